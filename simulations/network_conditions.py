@@ -21,7 +21,7 @@ from statistics import fmean
 
 from lib.frame import Simulation
 from p2p_labeldp import config, experiment
-from p2p_labeldp.accounting.leaving import tolerated_loss_for
+from p2p_labeldp.legacy.leaving import tolerated_loss_for
 
 DEMO = "breast-cancer"
 LOSSES = (0.0, 0.1, 0.2, 0.25, 0.3, 0.4)

@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from p2p_labeldp import events
-from p2p_labeldp.events import Accepted, Asked, Ended, Held, Outcome, Reason
+from p2p_labeldp.events import Accepted, Asked, Ended, Held, Outcome, Pooled, Reason, Settled, Took
 
 
 def test_events_are_the_same_after_encoding():
@@ -12,6 +12,9 @@ def test_events_are_the_same_after_encoding():
         Asked(peer=3, mate=4, at=1.5),
         Accepted(peer="ab", cluster=0, label=1),
         Ended(peer=1, outcome=Outcome.ABSTAINED, reason=Reason.MATE_TIMEOUT),
+        Took(peer=3, pool=b"\xff\1"),
+        Pooled(peer="learner", cluster=0, pool=b"\xff\1"),
+        Settled(peer="learner", cluster=0, present=b"\7", finished=b"\3", agreed=True, best_pool=3),
     ):
         assert events.decode(events.encode(event)) == event
 

@@ -40,7 +40,7 @@ Used by ``planning``:
 - ``two_class_rosters`` and ``multiclass_rosters`` decide whether a roster meets an epsilon and a delta
 - ``roster_cases`` names the cases that they decide: an agreed pool, or missing and late members
 - ``roster_colluders`` says what colluders leave of a roster
-- ``added_delta`` adds the terms that their formulas omit; ``probes`` derives the term for peers that are cut off
+- ``added_delta`` adds the terms that their formulas omit; ``legacy.cut_off`` has the one for peers that are cut off
 
 ``distributions`` has the distributions of flipped and reported labels. ``bisection`` inverts delta(epsilon), and
 ``ranges`` checks arguments.

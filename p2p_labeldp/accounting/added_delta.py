@@ -3,8 +3,8 @@
 import math
 
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT
-from p2p_labeldp.accounting.probes import cut_off_delta
 from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.legacy.cut_off import cut_off_delta
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
 

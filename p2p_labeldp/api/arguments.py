@@ -30,6 +30,7 @@ ARGUMENTS = {
     "mechanism.target_epsilon": "epsilon",
     "mechanism.flip_probability": "flip_probability",
     "mechanism.tolerated_loss": "tolerated_loss",
+    "exchange.adversary": "adversary",
     "learner.model": "model",
     "target_epsilon": "epsilon",
     "local_target": "local_epsilon",
@@ -44,6 +45,10 @@ MAX_AUDITED_SIZE, MAX_TRIALS = 20_000, 10**8
 
 class Default(int):
     """A default value that a function can tell from the same number given by its caller."""
+
+
+class DefaultShare(float):
+    """Like ``Default``, for a share."""
 
 
 def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:

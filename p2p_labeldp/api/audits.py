@@ -21,6 +21,7 @@ from p2p_labeldp.auditing.mechanism import measured_epsilon
 from p2p_labeldp.engines import peer_source, population_source, table
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
@@ -96,6 +97,7 @@ def audit(
     conditions: Mapping[str, float] | None = None,
     steps: int = STEPS,
     progress: Callable[[str], None] = silent,
+    adversary: Adversary | None = None,
 ) -> AuditResult:
     """Runs many rounds of one cluster, measures epsilon, and tests the distribution of the reports.
 
@@ -120,6 +122,8 @@ def audit(
         conditions: ``message_loss`` and ``delay`` on the virtual engine, as in a configuration.
         steps: Length of umbrella sampling; 0 turns it off.
         progress: Gets the state of the work as text, very often.
+        adversary: ``curious``, the default, or ``malicious``: the rule that the peers of ``virtual`` or ``processes``
+            follow, as ``exchange.adversary``.
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
@@ -146,6 +150,10 @@ def audit(
         simulated.refuse()
     if simulated.leaving:
         raise ConfigurationError("given, but an audit needs whole clusters; remove the key", field="conditions.leaving")
+    if config.Exchange(adversary=adversary).adversary is not None and not has_peers:
+        raise ConfigurationError(
+            f"{adversary!r} given, but only real peers follow a rule; add --engine virtual", field="exchange.adversary"
+        )
     if honest is not None and kind != masked_counts.KIND:
         raise ConfigurationError(f"{honest} given; only the mechanism masked_counts takes it", field="honest")
     if kind is not None and kind != resampling.KIND:
@@ -175,6 +183,7 @@ def audit(
         playing=on_round,
         clock=clock,
         conditions=simulated,
+        adversary=adversary or "curious",
     )
     return _result(cluster.of_resampling(network, flip)[1])
 

@@ -15,14 +15,16 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import conditions_of, in_python, own_errors
+from p2p_labeldp.api.arguments import DefaultShare, conditions_of, in_python, own_errors
 from p2p_labeldp.api.chosen_data import chosen_data, with_settings
 from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.config import tolerated_loss as default_loss
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -33,6 +35,7 @@ from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
 
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
+_TOLERATED_LOSS = DefaultShare(default_loss.IF_ALL_STAY)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
@@ -145,13 +148,14 @@ def simulate(
     mechanism: str | object | None = None,
     clusters: int | None = None,
     minimum_size: int = 20,
-    tolerated_loss: float = 0.05,
+    tolerated_loss: float = _TOLERATED_LOSS,
     test_size: float = 0.2,
     model: str = "logistic_regression",
     engine: Engine = "population",
     seed: Seed = None,
     labels: Predictions = "text",
     conditions: Mapping[str, float] | None = None,
+    adversary: Adversary | None = None,
 ) -> Simulated:
     """Runs a round in which every row is a peer, and trains a model on the reports.
 
@@ -165,7 +169,8 @@ def simulate(
             ``masked_counts`` run on all engines. Default: as ``data`` says, otherwise ``resampling``.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
-        tolerated_loss: Share of a cluster's answers that may be lost.
+        tolerated_loss: Share of a cluster's members that may be missing. If it is not given and ``conditions`` let
+            peers leave, resampling tolerates 0.25.
         test_size: Share of rows that are held out to test the model. Their labels are not protected. With 0, all
             labels are protected and no accuracy is measured.
         model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
@@ -175,6 +180,8 @@ def simulate(
         labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``.
         conditions: ``message_loss``, ``delay`` and ``leaving`` on the virtual engine, as in a configuration.
             ``result.conditions`` then has their effects.
+        adversary: For resampling, the learner against which epsilon holds: ``curious`` or ``malicious``, as
+            ``exchange.adversary``. Default: as ``data`` says, otherwise ``curious``.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -187,13 +194,16 @@ def simulate(
     kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
     if conditions is not None:
         base = msgspec.structs.replace(base, conditions=conditions_of(conditions))
+    if adversary is not None:
+        base = msgspec.structs.replace(base, exchange=msgspec.structs.replace(base.exchange, adversary=adversary))
+    base = experiment.with_kind(base, kind)
     config = with_settings(
-        experiment.with_kind(base, kind),
+        base,
         table,
         epsilon=epsilon,
         clusters=clusters,
         minimum_size=minimum_size,
-        tolerated_loss=tolerated_loss,
+        tolerated_loss=default_loss.default_for(base) if tolerated_loss is _TOLERATED_LOSS else tolerated_loss,
         test_size=test_size,
         model=model,
         seed=number,

@@ -25,18 +25,20 @@ from p2p_labeldp.api.arguments import overrides_of
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.api.simulation import Simulated, account_of
 from p2p_labeldp.config.public_features import refuse_updates
+from p2p_labeldp.config.reading import gives_tolerated_loss
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, check_number, refusing_path
-from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
-from p2p_labeldp.experiment import deployed_learner, public_round
-from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.events import Adversary, Ended, Event, Guaranteed, Outcome, Reason
+from p2p_labeldp.experiment import deployed_learner, public_round, signed_round
 from p2p_labeldp.network import deployed_peers, key_state, options
-from p2p_labeldp.network.learner import LearnerSetup
+from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
 from p2p_labeldp.network.stop_signals import first_of
 from p2p_labeldp.protocol.address import Address, parse_place
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.results import run_directory
+
+_log = logging.getLogger(__name__)
 
 _T = TypeVar("_T")
 _ARGUMENTS = {
@@ -45,6 +47,7 @@ _ARGUMENTS = {
     "mechanism.target_epsilon": "epsilon",
     "exchange.quorum": "peers",
     "clusters.count": "clusters",
+    "exchange.adversary": "adversary",
 }
 _LINGER_SECONDS = 1.0  # for peers that lost their receipt; shorter than for the command, because a caller waits
 
@@ -99,6 +102,7 @@ async def take_part(
     colluders: int | None = None,
     max_colluder_epsilon: float | None = None,
     minimum_size: int = 3,
+    trust_learner: bool = False,
     label_budget: float | None = None,
     enrolment: str | None = None,
     enrolment_key: str | None = None,
@@ -128,6 +132,8 @@ async def take_part(
         colluders: Members that may collude with the learner, for ``max_colluder_epsilon``.
         max_colluder_epsilon: Largest epsilon of the round against the learner and these members.
         minimum_size: Smallest cluster to take part in.
+        trust_learner: Trust the learner to follow the protocol. Without this, a roster that is not made against a
+            malicious learner must meet ``max_epsilon`` and ``max_colluder_epsilon`` with its local epsilon.
         label_budget: Largest total epsilon of the label.
         enrolment: File with this peer's enrolment.
         enrolment_key: Id of the key whose enrolments the round must require.
@@ -163,20 +169,26 @@ async def take_part(
             check_number(label_budget, "label_budget", above=0)
         tls = options.tls_of(tls_certificate, tls_key, tls_authority)
         monitor = None if operator is None else parse_place(operator, field="operator")
+        policy = options.policy_of(
+            max_epsilon=max_epsilon,
+            max_local_epsilon=max_local_epsilon,
+            colluders=colluders,
+            max_colluder_epsilon=max_colluder_epsilon,
+            minimum_size=minimum_size,
+            enrolment_key=enrolment_key,
+            trust_learner=trust_learner,
+        )
+        if policy.trusts_in_vain:
+            array_warnings.warn(
+                ["trust_learner has no effect without max_epsilon or max_colluder_epsilon"], UserWarning
+            )
         with deployed_peers.opened(
             Example(features=tuple(row.tolist()), label=index, label_id=label_id),
             label_space,
             place=_place(listen),
             learner=options.address_of(learner, "learner"),
             contacts=[options.address_of(text, "contacts") for text in contacts],
-            policy=options.policy_of(
-                max_epsilon=max_epsilon,
-                max_local_epsilon=max_local_epsilon,
-                colluders=colluders,
-                max_colluder_epsilon=max_colluder_epsilon,
-                minimum_size=minimum_size,
-                enrolment_key=enrolment_key,
-            ),
+            policy=policy,
             bind=options.bind_of(bind),
             secret=_secret(Path(key)),
             key=Path(key),
@@ -210,6 +222,7 @@ async def open_round(
     listen: str,
     peers: int | None = None,
     clusters: int | None = None,
+    adversary: Adversary | None = None,
     key: str | Path | None = None,
     out: str | Path | None = None,
     settings: Mapping[str, Any] | None = None,
@@ -228,6 +241,8 @@ async def open_round(
         listen: ``HOST:PORT`` at which peers reach the learner. Port 0 takes a free port.
         peers: The round goes on as soon as this many peers are there. Default: when the time to join has passed.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the peers.
+        adversary: The learner against which epsilon holds: ``malicious``, the default, or ``curious``, which needs
+            fewer messages. Peers with a limit may accept the latter only with ``trust_learner``.
         key: Key file, created if it is missing. With it, the same call resumes a round after a crash.
         out: New directory for the result, as ``verify``, ``report`` and ``predict`` read it.
         settings: Values of the configuration by their keys: ``{"mechanism.kind": "masked_counts"}``.
@@ -241,15 +256,20 @@ async def open_round(
         ConfigurationError: An argument is wrong, or the key is in use. No round was opened.
     """
 
-    def prepare() -> PreparedRun:
+    def public_side() -> public_round.PublicRound:
         rows, names = _numbers(features, dimensions=2), getattr(features, "columns", None)
         reading = public_round.numbers(rows.shape[1] if names is None else list(map(str, names)), _label_space(classes))
-        given = {"mechanism.target_epsilon": epsilon, "exchange.quorum": peers, "clusters.count": clusters}
+        given: dict[str, Any] = {
+            "mechanism.target_epsilon": epsilon,
+            "exchange.quorum": peers,
+            "clusters.count": clusters,
+        }
+        given["exchange.adversary"] = adversary
         values = {name: np.asarray(value).tolist() for name, value in given.items() if value is not None}
         values |= settings or {}
-        config = configs.from_mapping({"data": {"name": "public features"}}, overrides_of(values))
+        config = configs.from_mapping({"data": {"name": "public features"}}, overrides_of(values), deployed=True)
         refuse_updates(config, overrides_of(values))
-        return public_round.of_features(config, rows, reading, suggest="clusters.count" not in values).prepared()
+        return public_round.of_features(config, rows, reading, suggest="clusters.count" not in values)
 
     async def lead() -> Simulated:
         done = await deployed_learner.lead(prepared, setup, stopped, say=lambda _line: None, out=directory)
@@ -270,7 +290,8 @@ async def open_round(
     with ExitStack() as files:
         with _naming_arguments():
             (host, port), tls = _place(listen), options.tls_of(tls_certificate, tls_key, tls_authority)
-            prepared = await asyncio.to_thread(prepare)
+            public = await asyncio.to_thread(public_side)
+            prepared = await asyncio.to_thread(public.prepared)
             directory = None if out is None else files.enter_context(run_directory.claimed(out))
             keys = Keys((secure() if key is None else Secret(_secret(Path(key)))).identity())
             kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
@@ -284,6 +305,13 @@ async def open_round(
                 linger=_LINGER_SECONDS,
                 announce=address.set_result,
                 sink=on_event,
+            )
+            prepared = signed_round.with_earlier_defaults(
+                prepared,
+                public,
+                signed_manifest(setup),
+                loss_is_given=gives_tolerated_loss(None, overrides_of(settings)),
+                say=_log.warning,
             )
         async with _running(lead(), stopped) as task:
             either: list[asyncio.Future[Any]] = [address, task]

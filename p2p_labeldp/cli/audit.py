@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import asdict
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 import typer
 
@@ -64,14 +64,18 @@ def command(
     honest: Annotated[int | None, typer.Option(metavar="R", help="Honest members in a sum of masked_counts.")] = None,
     overrides: Annotated[
         list[str] | None,
-        typer.Option("--set", metavar="KEY=VALUE", help="network.clock, conditions.message_loss or conditions.delay."),
+        typer.Option(
+            "--set",
+            metavar="KEY=VALUE",
+            help="network.clock, exchange.adversary, conditions.message_loss or conditions.delay.",
+        ),
     ] = None,
     steps: measuring.Steps = 300_000,
     exit_status: Annotated[
         bool, typer.Option("--exit-status", help="Exit with status 1 if the verdict is fail.")
     ] = False,
 ) -> None:
-    clock, conditions = _settings(overrides or [])
+    clock, conditions, adversary = _settings(overrides or [])
 
     from p2p_labeldp.api.arguments import check_audited_rounds
     from p2p_labeldp.engines.processes import check_engine
@@ -99,6 +103,7 @@ def command(
             honest=honest,
             clock=clock,
             conditions=conditions,
+            adversary=adversary,
             steps=steps,
             progress=measuring.progress_lines(quiet),
             on_round=measuring.round_lines(quiet),
@@ -112,12 +117,13 @@ def command(
         raise typer.Exit(1)
 
 
-def _settings(overrides: list[str]) -> tuple[str, dict[str, float]]:
-    """Returns the clock and the conditions that ``--set`` names. An audit reads no other key of a configuration."""
+def _settings(overrides: list[str]) -> tuple[str, dict[str, float], Literal["curious", "malicious"] | None]:
+    """Returns the clock, the conditions and the adversary that ``--set`` names. An audit reads no other key."""
     for override in overrides:
-        if not override.strip().startswith(("network.clock", "conditions.")):
+        if not override.strip().startswith(("network.clock", "conditions.", "exchange.adversary")):
             raise ConfigurationError(
-                f"{override!r} given; an audit takes only network.clock and conditions", field="--set"
+                f"{override!r} given; an audit takes only network.clock, conditions and exchange.adversary",
+                field="--set",
             )
     chosen = config.load("breast-cancer", overrides)
-    return chosen.network.clock, config.written(chosen.conditions)
+    return chosen.network.clock, config.written(chosen.conditions), chosen.exchange.adversary

@@ -195,7 +195,7 @@ def _plan(
     if peers is not None and shards is None:
         shards, fields["--shards"] = peers, "--shards (not given, so --peers)"
     with renaming_field(fields):
-        source = table.subject(configuration, seed=None, overrides=overrides)
+        source = table.subject(configuration, seed=None, overrides=overrides, deployed=True)
     refuse_updates(source.config, source.changes, source=source.file)
     with renaming_field({**source.options, **fields}):
         chosen = source.config
@@ -217,6 +217,10 @@ def _plan(
 
 def _note_losses(plan: Plan, chosen: Config) -> None:
     """Says if the round cannot do without one of its shards, and how to plan for peers that leave."""
+    from p2p_labeldp.experiment import config_checks, preparation
+
+    for note in config_checks.majority_notes(preparation.for_real_parties(chosen)):
+        _note(note)
     shards, needed, mechanism = len(plan.shards), plan.shards_needed, chosen.mechanism
     if needed is None or shards < needed:
         share = max(math.ceil(size / shards) / size for size in plan.cluster_sizes)

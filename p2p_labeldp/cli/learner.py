@@ -143,7 +143,8 @@ def command(
             bind=bind_of(serving.bind),
             tls=serving.tls(),
         )
-        work = partial(lead, prepared_for(chosen, setup, say), setup, say=say, progress=page, out=directory)
+        prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
+        work = partial(lead, prepared, setup, say=say, progress=page, out=directory)
         done = event_loop.run(stopping.around(work, cancel=exit_status and store is not None))
         if done is None:
             statuses.end_stopped(say)

@@ -17,7 +17,7 @@ from p2p_labeldp import errors
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits, warn_without_limit
+from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn_without_limit
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.output.answers import printable
@@ -27,6 +27,7 @@ from p2p_labeldp.network.options import bytes_of, peer_id
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES
 
 if TYPE_CHECKING:
+    from p2p_labeldp.events import Adversary
     from p2p_labeldp.network.learner import Proposal
     from p2p_labeldp.protocol.manifest import OpenedManifest
     from p2p_labeldp.protocol.peer.policy import Policy
@@ -74,6 +75,9 @@ The guarantee of a cluster depends on its size, which the manifest does not cont
 that the round allows, or for each --size. In the round the peer checks the real roster again. A peer does not take part
 if this machine's clock says that it is too late to join.
 
+Nor does the manifest name the rule; each roster does. The answer is for a roster against a malicious learner, which is
+the default. A note says if the peer would decide otherwise on a curious roster, or on one of version 0.2.0.
+
 Example:
 
 \b
@@ -100,10 +104,8 @@ def create(
 ) -> None:
     chosen = round_source.chosen(configuration, overrides, table, lambda line: typer.echo(printable(line), err=True))
 
-    from p2p_labeldp import experiment
     from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.experiment import config_checks
-    from p2p_labeldp.experiment.public_round import PublicRound
+    from p2p_labeldp.experiment import config_checks, signed_round
     from p2p_labeldp.protocol import manifest as manifests
 
     keys = keys_in(key)
@@ -111,11 +113,10 @@ def create(
     for name in (out, secret_file):
         if Path(name).exists():
             raise ConfigurationError(f"{name!r} exists already; choose a new file", field="--out")
-    if isinstance(chosen, PublicRound):
-        prepared = chosen.prepared()
-    else:
-        prepared = experiment.prepare(chosen, engine="processes", seed=None)
+    prepared = signed_round.prepared(chosen)
     config_checks.check_deployable(prepared.config)
+    for note in config_checks.majority_notes(prepared.config):
+        typer.echo(f"note: {note}", err=True)
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)
     manifest = parameters.manifest(round_key=Keys(secret).sealing_public, opened=time.time())
@@ -151,7 +152,7 @@ def show(
 
 
 @app.command("check", help=CHECK_HELP)
-@grouped("limits", Limits, after="classes")
+@grouped("limits", Limits, after={"classes": NUMBERS, "as_json": "trust_learner"})
 def check(
     file: File,
     learner: Annotated[str, typer.Option(metavar="ID", help="The learner this peer expects.")],
@@ -174,7 +175,9 @@ def check(
     except errors.ProtocolError as exc:
         reasons = [f"policy: manifest: {cause(exc)}"]
     else:
-        reasons = _reasons(opened, policy, size or [])
+        reasons = _reasons(opened, policy, size or [], "malicious")
+        if opened.manifest.masking is None:
+            typer.echo(f"note: {_other_rules(opened, policy, size or [], takes_part=not reasons)}", err=True)
         warn_without_limit(policy)
     if as_json:
         typer.echo(json.dumps({"takes_part": not reasons, "reasons": reasons}))
@@ -183,7 +186,21 @@ def check(
     return 1 if reasons else 0
 
 
-def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[str]:
+def _other_rules(opened: OpenedManifest, policy: Policy, sizes: list[int], *, takes_part: bool) -> str:
+    """Says whether the answer, which is for a roster against a malicious learner, holds under the other rules too."""
+    rules: dict[Adversary | None, str] = {"curious": "a curious roster", None: "a roster of version 0.2.0"}
+    differing = [rule for rule in rules if bool(_reasons(opened, policy, sizes, rule)) == takes_part]
+    if not differing:
+        return "the roster decides the rule; this answer holds for every rule"
+    names, trusting = " and ".join(rules[rule] for rule in differing), replace(policy, trust_learner=True)
+    text = "the roster decides the rule; this answer is for one against a malicious learner, and the peer would"
+    if not takes_part:
+        return f"{text} accept {names}"
+    trust_helps = not any(_reasons(opened, trusting, sizes, rule) for rule in differing)
+    return f"{text} refuse {names}{' unless it has --trust-learner' * trust_helps}"
+
+
+def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int], adversary: Adversary | None) -> list[str]:
     from p2p_labeldp.protocol.peer.policy import disagreement
 
     parameters = opened.manifest
@@ -197,7 +214,7 @@ def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[s
     for size in sizes or [_smallest_size(opened)]:
         if size < parameters.minimum_size:
             reasons.append(f"size {size}: the round needs at least {parameters.minimum_size} members")
-        elif (objection := _objection_to_size(opened, policy, size)) is not None:
+        elif (objection := _objection_to_size(opened, policy, size, adversary)) is not None:
             reasons.append(f"size {size}: {objection}")
     return reasons
 
@@ -214,8 +231,8 @@ def _smallest_size(opened: OpenedManifest) -> int:
     return least
 
 
-def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int) -> str | None:
-    from p2p_labeldp.protocol.roster import plan_for
+def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, adversary: Adversary | None) -> str | None:
+    from p2p_labeldp.protocol.roster import MAX_ENDORSING, plan_for
     from p2p_labeldp.protocol.summing.counts import mechanism_of
 
     if opened.manifest.masking is not None:
@@ -224,12 +241,15 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int) -> str
             return policy.against_sum(mechanism, mechanism.group(size).for_peers())
         except ConfigurationError as exc:
             return f"policy: {exc}"
-    plan = plan_for(size, opened.manifest)
+    if adversary == "malicious" and size > MAX_ENDORSING:  # no such roster exists
+        adversary = "curious"
+    plan = plan_for(size, opened.manifest, pool=adversary is not None)
     return policy.against_roster(
         size=size,
         holding_minimum=plan.holding_minimum,
         flip_probability=plan.flip_probability,
         num_classes=len(opened.label_space),
+        adversary=adversary,
     )
 
 

@@ -12,7 +12,7 @@ import typer
 
 from p2p_labeldp import events
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits, warn_without_limit
+from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.deployment.shard import ShardContent, read_content
@@ -32,6 +32,10 @@ So give a limit, such as --max-epsilon 1. The peer computes the guarantee of the
 limit is exceeded. Without a limit it warns, and accepts even a round that reveals its true label. When it accepts a
 roster, it prints each epsilon and whom it holds against.
 
+The learner chooses the rule of each roster. Only a roster against a malicious learner has its epsilon whatever the
+learner does. For a curious roster, or a learner of version 0.2.0, the limits therefore apply to the local epsilon,
+unless you give --trust-learner.
+
 The state file records that the label was released: each label is released only once, to whatever learner. The state
 file belongs to the key, and this command does not start with a key whose state file is missing. It also holds the
 peer's round: after a crash, start the same command again. The peer then continues or abstains. SIGTERM ends it.
@@ -48,7 +52,7 @@ Example:
 """
 
 
-@grouped("limits", Limits, after="contact")
+@grouped("limits", Limits, after={"contact": NUMBERS, "exit_status": "trust_learner"})
 @grouped("serving", Serving, after="as_json")
 def command(
     example: Annotated[str, typer.Argument(metavar="EXAMPLE", help="JSON file with features and label.")],
@@ -203,6 +207,8 @@ def _say(event: events.Event) -> None:
             text = "received the encrypted answer"
         case events.Ready():
             text = "ready, with an answer" if event.holding else "ready, without an answer"
+        case events.Took():
+            text = f"received the pool: {int.from_bytes(event.pool).bit_count()} members"
         case events.Reported():
             text = "reported"
         case events.Rejected():

@@ -11,7 +11,7 @@ import typer
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.garbage_collection import rare_collections
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import warn_without_limit
+from p2p_labeldp.cli.options.policy import TrustLearner, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.deployment.shard import Member, Shard, read
@@ -48,10 +48,11 @@ def command(
     state: Annotated[str, typer.Option(metavar="DIR", help="Directory for the state files; created if missing.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print each outcome as one JSON object.")] = False,
     exit_status: statuses.ExitStatus = False,
+    trust_learner: TrustLearner = False,
     *,
     serving: Serving,
 ) -> None:
-    from msgspec.structs import asdict
+    from msgspec.structs import asdict, replace
 
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.peer import take_part, tell_outcome
@@ -59,7 +60,8 @@ def command(
     from p2p_labeldp.network.stop_signals import Stopping
 
     shard = read(file)
-    policy, place, tls = policy_of(**asdict(shard.limits)), serving.operator_place(), serving.tls()
+    limits = asdict(replace(shard.limits, trust_learner=True) if trust_learner else shard.limits)
+    policy, place, tls = policy_of(**limits), serving.operator_place(), serving.tls()
     bind = bind_of(serving.bind)
     raise_descriptor_limit()
     log = serving.open_log()

@@ -7,6 +7,7 @@ privacy parameter would be ignored.
 - ``fields``: allowed values of a field, and the base class of sections
 - ``sections``, ``updates``: all sections, with every field documented
 - ``reading``: files, overrides, names of configurations, and the hash
+- ``tolerated_loss``: the default that depends on whether peers can leave
 - ``public_features``: keeps settings of private updates out of rounds that send features
 
 The bundled configurations are in ``p2p_labeldp/configs/experiments`` of an installed wheel, or in

@@ -43,6 +43,13 @@ class KeyRing(Protocol):
         """Decrypts data that was encrypted with ``sealing_public`` (``SealingKey.open``)."""
 
 
+class MemberKeys(KeyRing, Protocol):
+    """Keys of a peer that calls other members."""
+
+    def shared(self, public: bytes) -> bytes:
+        """Returns the secret that this peer has in common with the owner of ``public`` (``SealingKey.shared``)."""
+
+
 class Keys:
     """Real keys of one peer, all derived from 32 uniformly random bytes. Each one is computed when it is first used."""
 
@@ -84,3 +91,6 @@ class Keys:
 
     def open(self, box: bytes, *, info: bytes) -> bytes:
         return self._sealing_key.open(box, info=info)
+
+    def shared(self, public: bytes) -> bytes:
+        return self._sealing_key.shared(public)

@@ -14,10 +14,10 @@ import hashlib
 import numpy as np
 import numpy.typing as npt
 from cryptography.exceptions import InvalidTag
-from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
-from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
+from p2p_labeldp.crypto.sealing import SealingKey
+from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError
 
 KEY_BYTES = 32
 NUMBER_BYTES = 4
@@ -27,27 +27,15 @@ _NONCE = bytes(12)  # each key encrypts one content only
 Vector = npt.NDArray[np.uint32]
 
 
-class PairKey:
+class PairKey(SealingKey):
     """X25519 private key of 32 uniformly random bytes, with which a member agrees on a secret with each other one."""
 
-    __slots__ = ("_private", "public")
+    __slots__ = ()
 
     def __init__(self, secret: bytes) -> None:
         if len(secret) != KEY_BYTES:
             raise ConfigurationError(f"{len(secret)} bytes given; {KEY_BYTES} are needed", field="pair key")
-        self._private = X25519PrivateKey.from_private_bytes(secret)
-        self.public = self._private.public_key().public_bytes_raw()
-
-    def shared(self, public: bytes) -> bytes:
-        """Returns the secret that only this member and the owner of ``public`` know.
-
-        Raises:
-            MalformedMessage: ``public`` is not an X25519 key, or has low order and so gives an all-zero secret.
-        """
-        try:
-            return self._private.exchange(X25519PublicKey.from_public_bytes(public))
-        except ValueError as error:
-            raise MalformedMessage(f"not a usable key: {public[:KEY_BYTES].hex()}") from error
+        super().__init__(secret)
 
 
 def mask(secret: bytes, *, info: bytes, length: int) -> Vector:

@@ -54,6 +54,17 @@ class SealingKey:
         except (InvalidTag, ValueError) as error:
             raise AuthenticationFailed(f"sealed data of {len(box)} bytes cannot be decrypted") from error
 
+    def shared(self, public: bytes) -> bytes:
+        """Returns the secret of X25519 that only the owners of this key and of ``public`` know.
+
+        Raises:
+            MalformedMessage: ``public`` is not an X25519 key, or has low order and so gives an all-zero secret.
+        """
+        try:
+            return self._private.exchange(X25519PublicKey.from_public_bytes(public))
+        except ValueError as error:
+            raise MalformedMessage(f"not a usable key: {public[:PUBLIC_BYTES].hex()}") from error
+
 
 def seal(public: bytes, plaintext: bytes, *, info: bytes) -> bytes:
     """Encrypts ``plaintext`` for the owner of ``public``. Only the same ``info`` opens it.

@@ -23,7 +23,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import config_checks, public_round, tolerated_colluders
+from p2p_labeldp.experiment import config_checks, public_round, signed_round, tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
@@ -47,8 +47,9 @@ ALLOWANCE = 2.0
 START_SECONDS = 2.0
 """CPU time until the peers of a container listen."""
 _EXCHANGE_SECONDS, _EXCHANGE_TIMES = 10.0, 2.0
-"""The exchange phase has a constant part and a multiple of a local run's length. Deployed members store an answer for
-each call, and the peers of a container wait for its disk in turn."""
+"""The exchange phase has a constant part and a multiple of a local run's length, because the peers of a container wait
+for its disk in turn. Against a malicious learner the local length already has the time for all calls, and it is not
+multiplied: if a container is lost, the others wait for the whole phase."""
 _LEAST_SECONDS = {"join": 300.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
 """Shortest default of each phase. Containers can take minutes to start, and a lost message takes seconds to repeat.
 With a quorum, a round without faults does not wait for these deadlines."""
@@ -198,7 +199,7 @@ def make(
     config_checks.check_deployable(chosen)
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))
-    prepared = experiment.prepare(chosen, engine="processes", seed=None)
+    prepared = signed_round.prepared(chosen)
     local, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())
     if least < parameters.minimum_size:
@@ -264,9 +265,10 @@ def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[
     The learner's own defaults would depend on its cores, and it may have to resume its round on another computer.
     """
     pace, given = prepared.pace, prepared.config.exchange.deadlines
+    times = 1.0 if prepared.config.exchange.adversary == "malicious" else _EXCHANGE_TIMES
     needed = {
         "join": pace.join + start_seconds,
-        "exchange": _EXCHANGE_SECONDS + _EXCHANGE_TIMES * pace.exchange,
+        "exchange": _EXCHANGE_SECONDS + times * pace.exchange,
         "closing": pace.closing,
         "report": pace.report,
     }
@@ -277,7 +279,7 @@ def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[
 
 def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:
     """Loads a configuration, applies the overrides in ``settings``, and sets ``data.peers``."""
-    return config.load(configuration, [*settings, f"data.peers={peers}"])
+    return config.load(configuration, [*settings, f"data.peers={peers}"], deployed=True)
 
 
 def _limits(chosen: Config, num_classes: int, colluders: int) -> ShardLimits:
@@ -287,6 +289,8 @@ def _limits(chosen: Config, num_classes: int, colluders: int) -> ShardLimits:
     number of ``colluders``, and the peers insist on it, so that a learner gains nothing by serving only a few of them.
     """
     policy, flip = chosen.policy, chosen.mechanism.flip_probability
+    # A curious roster has its epsilon only for peers that trust the learner; the others would refuse it.
+    limited = (chosen.mechanism.target_epsilon, policy.epsilon, policy.colluder_epsilon) != (None, None, None)
     local = policy.local_epsilon
     if local is None and flip:
         local = math.ceil(local_epsilon(flip, num_classes) * 1e6) / 1e6  # another computer may round differently
@@ -299,6 +303,7 @@ def _limits(chosen: Config, num_classes: int, colluders: int) -> ShardLimits:
         colluders=policy.colluders,
         max_colluder_epsilon=policy.colluder_epsilon,
         minimum_size=policy.minimum_size,
+        trust_learner=chosen.exchange.adversary == "curious" and limited,
     )
 
 

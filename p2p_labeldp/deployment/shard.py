@@ -16,6 +16,7 @@ class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     colluders: int | None = None
     max_colluder_epsilon: float | None = None
     minimum_size: int = 3
+    trust_learner: bool = False
 
 
 class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -4,13 +4,20 @@ The peers of a local run share the cores of one computer, so more peers need mor
 takes no time, and only the number of gossip exchanges counts. Each length has a constant part, for example for the
 start of a process. The other part grows with the gossip period, for steps that need several exchanges, or with the
 number of peers, for work that each peer does once.
+
+Against a malicious learner, every peer calls all members of its cluster, so the exchange also grows with the squares of
+the clusters' sizes. A long exchange costs time only if a member is missing, because the learner otherwise fixes the
+pool as soon as all members reach each other. It needs no large margin either, because the learner waits longer by
+itself while the members still reach more of each other.
 """
 
 import os
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.engines import table
+from p2p_labeldp.protocol.learner.pools import POLLS_A_SECOND
 from p2p_labeldp.protocol.manifest import Deadlines
 
 VIRTUAL_PERIOD_SECONDS = 1.0
@@ -23,6 +30,8 @@ CLUSTERS_A_PERIOD = 5  # further clusters per additional period; without it, 500
 COMMITS_A_SECOND = 40  # peers that check their roster (15 ms of CPU time) and request a label (about as much)
 CLOSINGS_A_SECOND = 25  # peers that finish about six exchanges (15 ms of CPU time); half of the time stays free
 REPORTS_A_SECOND = 150
+CALLS_A_SECOND = 1000  # a call takes about 1 ms of CPU time at both ends together
+PAUSES = 4  # between a peer's polls after the pool is fixed; the learner makes them longer if it has many peers
 PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3 ms of CPU time); half stays free
 # Shortest phases with message loss or delay. With a join phase of 60 s, the last of 455 peers sometimes came too late
 # for a timetable at 20 % loss. A deployment has at least these lengths.
@@ -37,7 +46,7 @@ class Pace:
         gossip_period: Pause between two gossip exchanges of a peer.
         join: Time for peers to join, until the learner signs the rosters.
         exchange: Time to request and send flipped labels.
-        closing: Time for members to announce whether they hold an answer.
+        closing: Further time for members to tell the learner whom they have reached.
         report: Time to send the reports to the learner.
         clock: Clock on which these seconds pass on the engine ``processes``: ``real`` or ``simulated``.
     """
@@ -75,11 +84,13 @@ def phases(
     gossip_period: float | None = None,
     cores: float | None = None,
     lossy: bool = False,
+    calls: int = 0,
 ) -> Pace:
     """Returns the default gossip period and phase lengths for a number of peers.
 
     ``engine`` is ``processes`` or ``virtual``. The length of the join phase depends on ``gossip_period``, if one is
     configured. ``cores`` defaults to those of this computer. ``lossy`` says whether messages can be lost or delayed.
+    ``calls`` is the result of ``calls_among`` against a malicious learner, and otherwise 0.
     """
     if gossip_period is not None:
         period = gossip_period
@@ -89,19 +100,25 @@ def phases(
         period = max(LEAST_PERIOD_SECONDS, peers / (TICKS_A_CORE * (cores or os.cpu_count() or 1)))
     processes = peers if table.named(engine).has_processes else 0  # with the virtual clock, work takes no time
     join, exchange, closing, report = _LOSSY_SECONDS if lossy else (0.0,) * 4
+    calling, pausing = (calls / CALLS_A_SECOND, PAUSES * peers / POLLS_A_SECOND) if calls and processes else (0.0, 0.0)
     periods = JOIN_PERIODS + max(0, clusters - FEW_CLUSTERS) / CLUSTERS_A_PERIOD
     return Pace(
         gossip_period=period,
         join=max(join, JOIN_SECONDS + periods * period),
-        exchange=max(exchange, 5.0 + processes / COMMITS_A_SECOND),
+        exchange=max(exchange, 5.0 + processes / COMMITS_A_SECOND + calling),
         closing=max(closing, 4.0 + processes / CLOSINGS_A_SECOND),
-        report=max(report, 4.0 + processes / REPORTS_A_SECOND),
+        report=max(report, 4.0 + processes / REPORTS_A_SECOND, pausing),
     )
 
 
-def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs: int = 0) -> Pace:
+def calls_among(sizes: Sequence[int]) -> int:
+    """Returns the number of calls if all members of clusters of these sizes call each other."""
+    return sum(size * (size - 1) for size in sizes)
+
+
+def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs: int = 0, calls: int = 0) -> Pace:
     """Returns the length of each phase: the value in ``config`` if it is set, otherwise the default of ``phases``. On
-    the engine ``processes``, the defaults are extended by the time to compute ``pairs`` pairwise masks."""
+    the engine ``processes``, the defaults are extended by the time for ``pairs`` pairwise masks and for ``calls``."""
     masking = pairs / PAIRS_A_SECOND if table.named(engine).has_processes else 0.0
     given = config.exchange.deadlines
     default = phases(
@@ -110,6 +127,7 @@ def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs:
         clusters=clusters,
         gossip_period=config.network.gossip_period,
         lossy=config.conditions.affect_messages,
+        calls=calls,
     )
     return Pace(
         gossip_period=default.gossip_period,

@@ -36,7 +36,7 @@ from p2p_labeldp.events import Ended, Event, Flipped, Outcome, Reason
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
-from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, GetManifest, ManifestReply, Message
+from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, ManifestReply, Message
 from p2p_labeldp.protocol.retries import silence
 from p2p_labeldp.protocol.round_outcome import collected
 from p2p_labeldp.protocol.stored_events import CommittedTo, Summed
@@ -79,6 +79,9 @@ class _TransparentKeys:
         if box[:32] != self.public or box[32:64] != hashlib.sha256(info).digest():
             raise AuthenticationFailed("the sealed data cannot be decrypted")
         return box[72:]
+
+    def shared(self, public: bytes) -> bytes:
+        return min(self.public, public) + max(self.public, public)
 
 
 def transparent_keys(secret: bytes) -> KeyRing:
@@ -184,6 +187,7 @@ class _Round:
             keys=parties.learner_keys,
             round_keys=parties.round_keys,
             rng=self._generator(_LEARNER),
+            adversary=self._local.terms.adversary,
         )
         network.begin(collector, parties.learner)
         for peer in range(len(self._local)):
@@ -200,10 +204,10 @@ class _Round:
         )
 
     def _request_manifest(self, peer: int, tries: int = 1) -> None:
-        """Does what ``network.host.fetch_manifest`` does. Without loss and delay, the request takes no time."""
+        """Does what ``network.manifest_request`` does. Without loss and delay, the request takes no time."""
         network, spec = self._network, self._cast.specs[peer]
         learner, sender = self._cast.learner.peer_id, self._cast.rings[peer].peer_id
-        request = GetManifest(spec.host, spec.port)
+        request = of_study(spec, self._cast.rings[peer]).manifest_request()
         if not self._local.conditions.affect_messages:
             self._start(peer, network.request(learner, request, sender))
         elif peer in self._without_manifest and network.now < self._local.terms.deadlines.report:

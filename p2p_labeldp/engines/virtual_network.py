@@ -93,6 +93,7 @@ class _Request:
     message: AnyMessage
     then: Callable[[Message | str], None] | None
     expires: float = math.inf
+    counted: bool = True
     certain: bool = False  # whether a result is scheduled by then
 
     def finish(self, result: Message | str) -> None:
@@ -318,7 +319,7 @@ class VirtualNetwork:
         if not process.running:
             return
         then, expires = partial(self._when_unblocked, process, self._notify, send.send_id), self.now + send.timeout
-        request = _Request(process.address.peer_id, send.to.peer_id, send.message, then, expires)  # type: ignore[arg-type]  # machines send known ones
+        request = _Request(process.address.peer_id, send.to.peer_id, send.message, then, expires, send.counted)  # type: ignore[arg-type]  # machines send known ones
         if self._watcher is not None:
             self._watcher.sent(request.sender, request.to, request.message, self.now)
         self._transmit(request)
@@ -341,7 +342,7 @@ class VirtualNetwork:
         self._run_effects(process)
 
     def _transmit(self, request: _Request) -> None:
-        self.messages += 1
+        self.messages += request.counted
         in_time = False
         for latency in self._links.arrivals():
             if not self._links.lost(request.sender, request.to, self.now):
@@ -374,7 +375,7 @@ class VirtualNetwork:
     def _reply(self, process: _Process, request: _Request, reply: AnyMessage, clock: float, way_back: float) -> None:
         if not process.running:
             return
-        self.messages += 1
+        self.messages += request.counted
         if self._watcher is not None:
             self._watcher.replied(request.to, request.sender, request.message, reply, clock)
         if not self._links.lost(request.to, request.sender, self.now):

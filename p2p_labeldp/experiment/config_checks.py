@@ -50,6 +50,12 @@ def check_supported(config: Config, engine: str) -> None:
             f"{PERMUTE!r} given; peers can only 'resample'; a trusted shuffler needs the population engine",
             field="exchange.kind",
         )
+    if config.exchange.adversary is not None and not config.resamples:
+        other = f"exchange.kind {PERMUTE!r}" if kind == kinds.RESAMPLING else f"mechanism.kind {kind!r}"
+        raise ConfigurationError(
+            f"{config.exchange.adversary!r} given, but it has no effect with {other}; leave it out",
+            field="exchange.adversary",
+        )
     for name in ("epsilon", "local_epsilon", "colluders", "colluder_epsilon"):
         # This engine does not enforce peer limits. Refuse the run instead of ignoring the limit.
         if not has_peers and getattr(config.policy, name) is not None:
@@ -58,6 +64,17 @@ def check_supported(config: Config, engine: str) -> None:
                 "limit or change --engine",
                 field=f"policy.{name}",
             )
+
+
+def majority_notes(config: Config) -> list[str]:
+    """Returns a note if the tolerated loss promises more than a round against a malicious learner can survive."""
+    loss = config.mechanism.tolerated_loss
+    if config.exchange.adversary != "malicious" or loss < 0.5:
+        return []
+    return [
+        f"mechanism.tolerated_loss is {loss:g}, but against a malicious learner a cluster still reports only if more"
+        " than half of its members endorse its pool"
+    ]
 
 
 def check_deployable(config: Config) -> None:

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.events import Event, SumEnded
-from p2p_labeldp.experiment import config_checks, deployed_result, preparation, tolerated_colluders
+from p2p_labeldp.events import Event, Signed, SumEnded
+from p2p_labeldp.experiment import config_checks, deployed_result, preparation, signed_round, tolerated_colluders
 from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
@@ -79,6 +79,7 @@ async def lead(
     prepared = tolerated_colluders.as_signed(prepared, learner.signed_manifest(setup))
     parameters, keys = prepared.deployed_terms, setup.keys
     opened_at: float | None = None
+    prepared = replace(prepared, config=preparation.for_real_parties(prepared.config))  # the result names the adversary
     resumed = learner.in_a_round(setup.store)
     if not resumed:
         config_checks.check_deployable(prepared.config)
@@ -94,6 +95,13 @@ async def lead(
     def on_event(event: Event) -> None:
         remember(event)
         progress.happened(event)
+        if isinstance(event, Signed) and event.adversary is None and parameters.adversary is not None:
+            _log.warning(
+                "cluster %d uses the rule of version 0.2.0, because some of its members run that version or an earlier"
+                " one; its epsilon holds only if the learner follows the protocol, and peers with a limit on epsilon"
+                " may refuse it unless they have --trust-learner",
+                event.cluster,
+            )
         if setup.sink is not None:
             setup.sink(event)
         elif isinstance(event, SumEnded) and event.failure is not None:
@@ -108,6 +116,8 @@ async def lead(
             say(tolerated_colluders.announcement(parameters.masking, parameters.target_epsilon))
         if (quorum := parameters.quorum) and parameters.enrolment_key is None:
             say(f"joining can end with {quorum} peers, and anyone can be one of them; enrolments prevent that")
+        for note in config_checks.majority_notes(prepared.config):
+            say(f"note: {note}")
         if setup.announce is not None:
             setup.announce(address)
 
@@ -166,27 +176,28 @@ def _saved_elsewhere(done: Run) -> str | None:
     return None
 
 
-def prepared_for(config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None]) -> PreparedRun:
+def prepared_for(
+    config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None], *, loss_is_given: bool = True
+) -> PreparedRun:
     """Prepares the round. The labels of a configuration's data are used only to evaluate the model.
 
-    If version 0.1.0 has signed its clusters, the table keeps the split of that version.
+    If version 0.1.0 has signed its clusters, the table keeps the split of that version. ``signed_round`` says which
+    other defaults are kept; the tolerated loss is one of them unless ``loss_is_given``.
     """
     from p2p_labeldp.network import learner
 
-    if isinstance(config, PublicRound):
-        return config.prepared()
-    signed = learner.signed_clustering(setup)
-    prepared = preparation.prepare(config, engine="processes", seed=None)
-    if config.data.csv is None or signed in (None, prepared.study.terms.clustering):
-        return prepared
-    earlier = preparation.prepare(config, engine="processes", seed=preparation.PUBLIC_SEED)
-    if earlier.study.terms.clustering != signed:
-        return prepared  # the learner refuses the round, and says why
-    say(
-        f"warning: version 0.1.0 began this round, so its clusters and held-out rows depend on the order of the rows in"
-        f" {config.data.csv!r}; if that order follows the labels, it can show them"
-    )
-    return replace(earlier, study=replace(earlier.study, seed=None))
+    signed, prepared, seed = learner.signed_manifest(setup), signed_round.prepared(config), None
+    has_table = isinstance(config, Config) and config.data.csv is not None
+    if has_table and signed is not None and signed.clustering != prepared.study.terms.clustering:
+        earlier = signed_round.prepared(config, seed=preparation.PUBLIC_SEED)
+        if earlier.study.terms.clustering != signed.clustering:
+            return prepared  # the learner refuses the round, and says why
+        say(
+            "warning: version 0.1.0 began this round, so its clusters and held-out rows depend on the order of the rows"
+            f" in {prepared.config.data.csv!r}; if that order follows the labels, it can show them"
+        )
+        prepared, seed = replace(earlier, study=replace(earlier.study, seed=None)), preparation.PUBLIC_SEED
+    return signed_round.with_earlier_defaults(prepared, config, signed, loss_is_given=loss_is_given, say=say, seed=seed)
 
 
 def learn_from_peers(

@@ -93,9 +93,10 @@ def _result(config: Config, collected: Collected, events: Sequence[Event], **fie
     """Returns a result with these further fields. Its outcomes are those that the learner's own events show."""
     found = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
     members = sum(roster.size for roster in collected.rosters)
+    has_pool = any(roster.adversary is not None for roster in collected.rosters)
     return Result(
         peers=members,
-        outcomes=found.outcomes,
+        outcomes=found.outcomes if has_pool else turnout.with_earlier_key(found.outcomes),
         turnout=found,
         config_hash=config_hash(config),
         seed=None,

@@ -75,7 +75,8 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
             feature_names=names,
         )
         known = clustering.Clustered(clustering=fitted, clusters=np.repeat(np.arange(fitted.count), self.sizes))
-        local = preparation.prepare(self.config, engine="processes", seed=None, split=split, clustered=known)
+        config = preparation.for_real_parties(self.config)
+        local = preparation.prepare(config, engine="processes", seed=None, split=split, clustered=known)
         unset = [phase for phase in _LEAST_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
         longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _LEAST_SECONDS[phase]) for phase in unset}
         pace = replace(local.pace, **longer)
@@ -118,7 +119,9 @@ def read(file: str, overrides: Sequence[str] = ()) -> PublicRound:
     except (OSError, ValueError, RecursionError) as exc:
         why = exc.strerror if isinstance(exc, OSError) else f"{exc}; `p2p-labeldp deploy` writes such files"
         raise ConfigurationError(f"{file!r} can't be read: {why}", field="configuration") from exc
-    settings = configs.from_mapping(msgspec.json.decode(configs.canonical_json(public.config)), overrides)
+    settings = configs.from_mapping(
+        msgspec.json.decode(configs.canonical_json(public.config)), overrides, deployed=True
+    )
     return msgspec.structs.replace(public, config=settings)
 
 

@@ -130,7 +130,7 @@ def _processes(prepared: PreparedRun, progress: Progress) -> EngineResult:
 def _account_for_plans(prepared: PreparedRun) -> None:
     parameters = prepared.study.terms
     rosters = [
-        CollectedRoster.of(cluster, plan_for(size, parameters))
+        CollectedRoster.of(cluster, plan_for(size, parameters), parameters.adversary)
         for cluster, size in enumerate(prepared.sizes.tolist())
         if size >= max(2, parameters.minimum_size)
     ]
@@ -184,6 +184,7 @@ def _population(prepared: PreparedRun) -> RoundResult:
     else:
         plan_together(sizes, parameters)
         plans = [plan_for(size, parameters) for size in sizes]
+    adversary = None if exchange == PERMUTE else parameters.adversary
     flips = [plan.flip_probability for plan in plans]
     played = population.play(
         local.labels, prepared.clusters, flips, seed=local.seed, exchange=exchange, num_classes=classes
@@ -194,7 +195,7 @@ def _population(prepared: PreparedRun) -> RoundResult:
     return RoundResult(
         facts=LazyEvents(partial(_population_events, played, taking_part)),
         outcomes={name: count for name, count in counts.items() if count},
-        rosters=[CollectedRoster.of(cluster, plan) for cluster, plan in enumerate(plans)],
+        rosters=[CollectedRoster.of(cluster, plan, adversary) for cluster, plan in enumerate(plans)],
         noisy=NoisyReports(
             peers=reporters.tolist(),
             clusters=played.clusters[reporters],

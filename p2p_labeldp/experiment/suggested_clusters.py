@@ -98,7 +98,9 @@ def suggest(
     count = count_for(len(features), minimum_size, num_classes, kind=kind, target_epsilon=target_epsilon)
     fitted = clustering.clustered(features, count=count, minimum_size=minimum_size, seed=seed)
     sizes = sorted(np.bincount(fitted.clusters).tolist())
-    plans = planning.plan_rosters(sorted(set(sizes)), target_epsilon, tolerated_loss, num_classes=num_classes)
+    plans = planning.plan_rosters(
+        sorted(set(sizes)), target_epsilon, tolerated_loss, num_classes=num_classes, pool=True
+    )
     flips = [plan.flip_probability for plan in plans]
     return Suggestion(
         count=count,

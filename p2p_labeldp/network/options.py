@@ -75,6 +75,7 @@ def policy_of(
     max_colluder_epsilon: float | None,
     minimum_size: int,
     enrolment_key: str | None = None,
+    trust_learner: bool = False,
 ) -> Policy:
     """Builds a peer's policy from its command-line options: the limits that a round must meet for it to take part."""
     from p2p_labeldp.protocol.peer.policy import Policy
@@ -88,6 +89,7 @@ def policy_of(
             colluder_epsilon=max_colluder_epsilon,
             minimum_size=minimum_size,
             enrolment_key=pinned,
+            trust_learner=trust_learner,
         )
 
 

@@ -1,6 +1,7 @@
 """Everything a peer needs to join a round: keys, example, addresses, limits and stored state."""
 
-from dataclasses import dataclass
+import os
+from dataclasses import dataclass, field
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import KeyRing
@@ -9,6 +10,7 @@ from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import OpenedManifest
+from p2p_labeldp.protocol.messages import STATE_BYTES, GetManifest
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -54,11 +56,28 @@ class PeerSetup:
     store: Store | None = None
     enrolment: bytes = b""
     bind: str | None = None
+    _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property
     def name(self) -> Name:
         """The peer's name in events: its index in a local run, otherwise its id."""
         return self.ordinal if self.study else self.keys.peer_id.hex()
+
+    @property
+    def state_id(self) -> bytes:
+        """The bytes by which a roster recognises the peer's state file.
+
+        A peer without one forgets everything when it ends, so each of its starts has new bytes. The peers of a local
+        run never restart, and their bytes derive from their ids, so that a seed fixes the roster.
+        """
+        if self.store is not None:
+            return bytes.fromhex(self.store.state_id)[:STATE_BYTES]
+        return self.keys.peer_id[:STATE_BYTES] if self.study else self._start_id
+
+    def manifest_request(self) -> GetManifest:
+        """Returns the peer's first message to the learner."""
+        insists = not self.study and self.policy is not None and self.policy.insists
+        return GetManifest(self.host, self.port, self.state_id, insists)
 
     @property
     def spent(self) -> bool:
@@ -145,4 +164,5 @@ class PeerSetup:
             policy=self.policy,
             ledger=None if self.store is None else self.store.ledger(),
             enrolment=self.enrolment,
+            state_id=self.state_id,
         )

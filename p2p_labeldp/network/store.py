@@ -242,7 +242,7 @@ class Store:
                 for joined in stored_events.after_round(stored_events.decode(row[0]) for row in rows):
                     self._log(joined)
             case Closed():
-                self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Replied', 'StepEnded')")
+                self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Introduced', 'Replied', 'StepEnded')")
         self._log(event)
 
     def _log(self, event: Event) -> None:

@@ -7,6 +7,7 @@ gossip/    how peers find each other and exchange signed records
 
 messages.py, wire.py       messages and their encoding
 manifest.py, roster.py     signed parameters of a round, and of a cluster
+pool.py                    how the members of a roster agree on whose labels can be reported
 report.py, admission.py    sealed reports, and enrolments of peers
 machine.py, effects.py     what all state machines share
 stored_events.py           events that a restart needs

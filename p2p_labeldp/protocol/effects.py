@@ -28,12 +28,14 @@ class Send(msgspec.Struct, frozen=True):
     """Asks the host to send ``message``.
 
     Within ``timeout`` seconds, the host must call the state machine's ``answered`` or ``failed`` with ``send_id``.
+    Unless it is ``counted``, the request and its reply must not appear in any count of traffic.
     """
 
     send_id: int
     to: Address
     message: Message
     timeout: float
+    counted: bool = True
 
 
 Effect: TypeAlias = Persist | Observed | Send

@@ -17,7 +17,7 @@ from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Observed, Persist, Send
-from p2p_labeldp.protocol.messages import AnyMessage, Message
+from p2p_labeldp.protocol.messages import AnyMessage, Call, Message
 
 MAX_SECONDS_A_SEND = 10.0  # longest timeout of a request that is sent once
 MIN_SECONDS_A_SEND = 0.05
@@ -75,6 +75,11 @@ class StateMachine(ABC):
         """Reason why the state machine cannot serve other peers yet, or None."""
         return None
 
+    @property
+    def hides_calls(self) -> bool:
+        """Whether events and counts must leave out calls, because their number or their ends could show a selection."""
+        return False
+
     # -- called by the host ----------------------------------------------------------------------------------------
 
     def answered(self, send_id: int, reply: AnyMessage, now: float) -> None:
@@ -113,6 +118,10 @@ class StateMachine(ABC):
             self._next = alarm
         elif self._next[1] == name:
             self._find_next_alarm()
+
+    def on_alarm(self, name: str, handler: Callable[[float], None]) -> None:
+        """Sets the handler of the timer ``name``, and leaves its time as it is."""
+        self._handlers[name] = handler
 
     def hasten_alarm(self, name: str, at: float) -> None:
         """Moves a timer to the time ``at`` if it is set to a later time."""
@@ -154,7 +163,8 @@ class StateMachine(ABC):
         self._next_send += 1
         self._sent[send_id] = then, to, message, now
         timeout = min(longest, max(until - now, MIN_SECONDS_A_SEND))
-        self._effects.append(Send(send_id, to, message, timeout))
+        counted = not (isinstance(message, Call) and self.hides_calls)
+        self._effects.append(Send(send_id, to, message, timeout, counted))
 
     def _hear(self, send_id: int, reply: AnyMessage | None, reason: str, now: float) -> None:
         try:
@@ -162,17 +172,23 @@ class StateMachine(ABC):
         except KeyError:
             raise LocalProtocolError(f"there is no pending request {send_id}") from None
         self.wake(now)  # after a pause of the process, a reply can be handled before a timer that is due
-        self.observe(
-            Exchanged(
-                peer=self.name,
-                at=sent_at,
-                to=to.peer_id.hex()[:SHORT_ID],
-                about=type(message).__name__,
-                sent=len(wire.encode(message)),
-                received=0 if reply is None else len(wire.encode(reply)),
+        if not (isinstance(message, Call) and self.hides_calls):
+            self.observe(
+                Exchanged(
+                    peer=self.name,
+                    at=sent_at,
+                    to=to.peer_id.hex()[:SHORT_ID],
+                    about=type(message).__name__,
+                    sent=len(wire.encode(message)),
+                    received=0 if reply is None else len(wire.encode(reply)),
+                )
             )
-        )
+        if reply is not None:
+            self._note_reply_time(to, now - sent_at)
         then(reply, reason, now)
+
+    def _note_reply_time(self, sender: Address, seconds: float) -> None:  # noqa: B027  most state machines need nothing here
+        """Called with the time that each reply took, before the reply is handled."""
 
 
 State = TypeVar("State", bound=Enum)

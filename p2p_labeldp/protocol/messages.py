@@ -3,7 +3,7 @@
 ``docs/protocol.md`` says who sends each message in which phase, and lists the replies and refusals.
 
 Messages are MessagePack arrays in the body of a signed HTTP request. The signature identifies the sender, so no message
-has a field for it. Data that is stored or forwarded (manifest, peer record, roster, ready record, receipt) is a signed
+has a field for it. Data that is stored or forwarded (manifest, peer record, roster, endorsement, receipt) is a signed
 envelope.
 """
 
@@ -19,6 +19,7 @@ from p2p_labeldp.events import Reason
 
 DIGEST_BYTES = 32
 STATE_BYTES = 8  # of the random id of a peer's state file; a new file has the same ones with probability 2^-64
+NONCE_BYTES = 16
 ROOT_BYTES = 8  # salted hash of a set of records; short, because attackers do not know the salt in advance
 SALTED_ID_BYTES = 3  # id of a record in one gossip exchange; two records have the same with probability 2^-23
 ROUND_START_BYTES = 8  # first bytes of the round's id, which detect mistakes in gossip; records contain the whole id
@@ -33,6 +34,8 @@ MAX_EAGER_BYTES = 4096  # a smaller set of records is sent with the digest, whic
 MAX_CONTACTS = 4  # peers named in one reply; few, because a malicious peer can name invalid ones
 
 Hash = Annotated[bytes, Meta(min_length=DIGEST_BYTES, max_length=DIGEST_BYTES)]
+Nonce = Annotated[bytes, Meta(min_length=NONCE_BYTES, max_length=NONCE_BYTES)]
+Bitmap = Annotated[bytes, Meta(max_length=MAX_CLUSTER_SIZE // 8)]
 RoundStart = Annotated[bytes, Meta(min_length=ROUND_START_BYTES, max_length=DIGEST_BYTES)]
 SaltedIds = Annotated[bytes, Meta(max_length=SALTED_ID_BYTES * MAX_CLUSTER_SIZE)]
 Salt = Annotated[int, Meta(ge=0, le=(1 << 63) - 1)]  # the largest bound that msgspec supports
@@ -61,10 +64,17 @@ class Message(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_field
 
 
 class GetManifest(Message, frozen=True, tag="manifest?"):
-    """Requests the manifest from the learner. Contains the address of the sender."""
+    """Requests the manifest from the learner. Contains the address of the sender.
+
+    ``state`` is the start of the random id of the sender's state file. It also shows that the sender knows the rule of
+    the agreed pool: without it, the message has the encoding of 0.2.0. ``insist`` says that the sender has limits that
+    need a roster against a malicious learner.
+    """
 
     host: Host
     port: Port
+    state: Annotated[bytes, Meta(max_length=STATE_BYTES)] = b""
+    insist: bool = False
 
 
 class ManifestReply(Message, frozen=True, tag="manifest"):
@@ -171,8 +181,39 @@ class Contradiction(Message, frozen=True, tag="rosters"):
     second: RosterEnvelope
 
 
+class Call(Message, frozen=True, tag="call"):
+    """Calls a member. ``wanted`` is one encrypted byte: 1 if the sender has selected this member, otherwise 0."""
+
+    roster: Hash
+    nonce: Nonce
+    wanted: Annotated[bytes, Meta(min_length=17, max_length=17)]
+
+
+class CallReply(Message, frozen=True, tag="called"):
+    """A member's flipped label if it was wanted, otherwise 0: sealed for the learner, then encrypted for the caller."""
+
+    nonce: Nonce
+    box: Annotated[bytes, Meta(max_length=256)]
+
+
+class GetPool(Message, frozen=True, tag="pool?"):
+    """Asks the learner for the pool, with the sender's reach and, once it has a pool, its endorsement."""
+
+    roster: Hash
+    reach: Bitmap
+    endorsement: RecordBytes = b""
+
+
+class PoolReply(Message, frozen=True, tag="pool"):
+    """The pool and its certificate, as far as they exist. The peer waits ``pause`` seconds before it asks again."""
+
+    pause: Seconds
+    pool: Bitmap = b""
+    endorsements: Records = ()
+
+
 class Ask(Message, frozen=True, tag="ask"):
-    """Label request: asks a member for its flipped label. A repeated request has the same ``ask_id``."""
+    """Label request under the rule of 0.2.0. A repeated request has the same ``ask_id``."""
 
     round_id: Hash
     roster: Hash
@@ -180,20 +221,23 @@ class Ask(Message, frozen=True, tag="ask"):
 
 
 class Answer(Message, frozen=True, tag="answer"):
-    """Flipped label of a member, sealed for the learner."""
+    """Reply to an ``Ask``: the flipped label of a member, sealed for the learner."""
 
     box: Annotated[bytes, Meta(max_length=256)]
 
 
 class Probe(Message, frozen=True, tag="probe"):
-    """Asks a member whether it would now answer a label request for this round and roster."""
+    """Asks a member whether it would now answer an ``Ask`` for this round and roster."""
 
     round_id: Hash
     roster: Hash
 
 
 class Report(Message, frozen=True, tag="report"):
-    """Report of a peer: its features and a sealed label or a masked vector, sealed for the learner."""
+    """Report of a peer: its features and a sealed label or a masked vector, sealed for the learner.
+
+    A peer that is cleared but may not report leaves ``sealed`` empty, so that the learner does not wait for it.
+    """
 
     round_id: Hash
     roster: Hash
@@ -299,6 +343,10 @@ AnyMessage: TypeAlias = (
     | RosterReply
     | Begin
     | Contradiction
+    | Call
+    | CallReply
+    | GetPool
+    | PoolReply
     | Ask
     | Answer
     | Probe

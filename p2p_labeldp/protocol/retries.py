@@ -9,6 +9,8 @@ TCP detects loss in the same way (RFC 8985). Requests are repeated only on *beat
     is *overtaken*: a try that left no earlier has its reply   after 1.5 times the time of the latest replies
     is silent like all others                                  after a long pause: see ``silence``
 
+A sender of many requests can let these pauses grow, so that parties that are gone do not keep it busy.
+
 Earlier tries stay open, and the first final reply counts. The rule never looks at the kind of a request.
 """
 
@@ -27,6 +29,7 @@ LEAST_BEAT_SECONDS = 0.2  # a server allows each sender twice this rate
 WAIT_SECONDS = 2 * MAX_SECONDS_A_SEND  # longest timeout of a try; a late reply spares a busy party the next try
 _OVERDUE = 1.5  # multiple of the time of the latest replies; a reply that is only a little slower is not lost
 _OPEN_TRIES = 3  # a try times out after this many pauses, because each open try holds a connection
+_GROWTH = 1.25  # of the pause after an overtaken try; slow, because a lossy link needs a dozen tries in one phase
 _QUICK_TRIES = 12  # silent tries after which the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
 
 Try: TypeAlias = tuple[Address, Message, Continuation]
@@ -52,6 +55,11 @@ class _Request:
     tries: int = 0  # since its last reply
     first_at: float = 0.0  # when the first of these tries left
     last_at: float = 0.0
+    rest: float = 0.0  # pause after its latest failure or refusal
+    not_before: float = 0.0
+
+    def hurry(self) -> None:
+        self.rest = self.not_before = 0.0
 
 
 class Retries:
@@ -65,6 +73,7 @@ class Retries:
         until: Time at which all tries time out.
         last: Time after which no try leaves; by default ``until``. On the last beat, every request is repeated.
         at_once: Number of requests that wait for a reply, without those whose next try is due.
+        slowest: Seconds up to which the pauses grow after failed, refused and overtaken tries. Default: they stay.
     """
 
     def __init__(
@@ -77,27 +86,32 @@ class Retries:
         until: float = math.inf,
         last: float = math.inf,
         at_once: float = math.inf,
+        slowest: float = 0.0,
     ) -> None:
         self._machine = machine
         self._alarm = alarm
         self._beat = max(LEAST_BEAT_SECONDS, beat)
         self._patience = min(MAX_SECONDS_A_SEND, patience)
         self._until, self._last = until, min(last, until)
-        self._at_once = at_once
+        self._at_once, self._slowest = at_once, slowest
         self._open: dict[_Request, bool] = {}  # requests without a final reply, and whether each is in `_due`
         self._due: deque[_Request] = deque()
         self._awaited: set[_Request] = set()  # requests whose last try can still be answered in time
         self._answered = -math.inf  # when the latest try that has a reply left
         self._reply_seconds = 0.0  # time of the latest replies, on average
 
-    def add(self, make: Callable[[], Try | None], now: float) -> None:
-        """Starts a request. ``make`` returns each of its tries, or None if the request is no longer needed."""
+    def add(self, make: Callable[[], Try | None], now: float) -> Callable[[], None]:
+        """Starts a request. ``make`` returns each of its tries, or None if the request is no longer needed.
+
+        Returns a function that cancels a grown pause, for when the sender learns that the other party is there now.
+        """
         if not self._open:
             self._machine.set_alarm(self._alarm, now + self._beat, self.on_beat)
         request = _Request(make)
         self._open[request] = True
         self._due.append(request)
         self._send_due(now)
+        return request.hurry
 
     def stop(self) -> None:
         """Gives up all requests. Their replies are ignored."""
@@ -113,7 +127,8 @@ class Retries:
         self._machine.set_alarm(self._alarm, now + self._beat)
         is_last = now + self._beat > self._last
         for request, due in self._open.items():
-            if not due and (is_last or request not in self._awaited or now >= request.last_at + self._pause(request)):
+            waits = request.last_at + self._pause(request) if request in self._awaited else request.not_before
+            if not due and (is_last or now >= waits):
                 self._awaited.discard(request)
                 self._open[request] = True
                 self._due.append(request)
@@ -121,7 +136,8 @@ class Retries:
 
     def _pause(self, request: _Request) -> float:
         if self._answered >= request.first_at and request.tries <= _QUICK_TRIES:
-            return max(self._beat, _OVERDUE * self._reply_seconds)
+            grown = min(self._slowest, self._beat * _GROWTH ** (request.tries - 1))
+            return max(self._beat, grown, _OVERDUE * self._reply_seconds)
         return silence(request.tries, self._patience)
 
     def _send_due(self, now: float) -> None:
@@ -147,6 +163,9 @@ class Retries:
             return
         if sent_at == request.last_at:
             self._awaited.discard(request)
+            if reason != "timeout":
+                request.rest = min(self._slowest, 2 * request.rest or self._beat)
+                request.not_before = now + request.rest
         if reply is not None:
             self._reply_seconds = ((self._reply_seconds or now - sent_at) + now - sent_at) / 2
             self._answered, request.tries = max(self._answered, sent_at), 0

@@ -1,8 +1,8 @@
 """The roster: members of a cluster and the parameters of their guarantee. The learner signs it at the join deadline.
 
-For a cluster of s members it contains delta = 1/s^2, the flip probability and the *holding minimum* h: the number of
-members that must hold an answer before any member reports. Peers do not trust these values: they recompute the
-guarantee for this flip probability. They do not check whether a smaller one would be enough.
+For a cluster of s members it contains delta = 1/s^2, the flip probability and the *holding minimum* h: the smallest
+pool from which members report (``pool``). Peers do not trust these values: they recompute the guarantee for this flip
+probability. They do not check whether a smaller one would be enough.
 
 The roster of a masked sum has delta = 0, and the smallest number of summed members in place of h. No label is flipped,
 so its flip probability is the one at which a flipped label would be pure noise.
@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Annotated, Protocol
 
@@ -25,6 +25,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import (
     AuthenticationFailed,
     ClusterTooSmall,
+    ConfigurationError,
     MalformedMessage,
     PrivacyError,
     ProtocolError,
@@ -33,10 +34,19 @@ from p2p_labeldp.errors import (
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms.randomized_response import largest_flip
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.messages import DIGEST_BYTES, MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES, STATE_BYTES, Cluster, Hash
+from p2p_labeldp.protocol.messages import (
+    DIGEST_BYTES,
+    MAX_CLUSTER_SIZE,
+    MAX_ENVELOPE_BYTES,
+    MAX_OFFER_RECORDS,
+    STATE_BYTES,
+    Cluster,
+    Hash,
+)
 from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "roster"
+MAX_ENDORSING = 2 * MAX_OFFER_RECORDS - 1  # members of a roster against a malicious learner
 KEPT_ROSTERS = 256  # verified rosters that a process keeps, one for each cluster of its peers
 
 
@@ -71,24 +81,41 @@ _decoder = msgspec.msgpack.Decoder(Roster)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenedRoster:
-    """A verified roster. Label requests, ready records and reports name it by ``digest``, the envelope's SHA-256."""
+    """A verified roster. Calls, endorsements and reports name it by ``digest``, the envelope's SHA-256."""
 
     envelope: bytes
     digest: bytes
     roster: Roster
     members: tuple[bytes, ...]  # their ids, in the roster's order
     member_set: frozenset[bytes]
+    places: dict[bytes, int] = field(init=False, compare=False, repr=False)  # index of each member
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "places", {member: place for place, member in enumerate(self.members)})
+
+    def state_of(self, member: bytes) -> bytes:
+        """Returns the state id that the roster lists for a member; empty if the roster lists none."""
+        start = STATE_BYTES * self.places[member]
+        return self.roster.states[start : start + STATE_BYTES]
 
 
 def make(
-    opened: OpenedManifest, *, cluster: int, members: list[bytes], keys: KeyRing
+    opened: OpenedManifest,
+    *,
+    cluster: int,
+    members: list[bytes],
+    keys: KeyRing,
+    adversary: Adversary | None = None,
+    states: bytes = b"",
 ) -> tuple[bytes, planning.RosterPlan]:
     """Computes a cluster's privacy parameters and signs its roster. Sort ``members`` by ``PeerRecord.sort_key``.
 
     Raises:
         ClusterTooSmall: The cluster has only one member.
+        ConfigurationError: The cluster is too large for a certificate.
     """
-    plan = plan_for(len(members), opened.manifest)
+    check_size(len(members), adversary)
+    plan = plan_for(len(members), opened.manifest, pool=adversary is not None)
     roster = Roster(
         round_id=opened.round_id,
         cluster=cluster,
@@ -96,8 +123,19 @@ def make(
         delta=plan.delta,
         holding_minimum=plan.holding_minimum,
         flip_probability=plan.flip_probability,
+        adversary=adversary,
+        states=states,
     )
     return keys.sign(KIND, msgspec.msgpack.encode(roster)), plan
+
+
+def check_size(size: int, adversary: Adversary | None) -> None:
+    """Raises ``ConfigurationError`` if the endorsements of a majority of so many members would not fit in a message."""
+    if adversary == "malicious" and size > MAX_ENDORSING:
+        raise ConfigurationError(
+            f"'malicious' allows clusters of at most {MAX_ENDORSING} members, but one has {size}; use more clusters",
+            field="exchange.adversary",
+        )
 
 
 class RosterParameters(Protocol):
@@ -113,20 +151,34 @@ class RosterParameters(Protocol):
     def tolerated_loss(self) -> float: ...
 
 
-def plan_for(size: int, terms: RosterParameters) -> planning.RosterPlan:
+def plan_for(size: int, terms: RosterParameters, *, pool: bool | None = None) -> planning.RosterPlan:
     """Returns the privacy parameters of a cluster. The flip probability is the smallest that meets the target epsilon,
-    or the value that ``terms`` fixes. For masked counts with K classes it is (K - 1)/K."""
+    or the value that ``terms`` fixes. For masked counts with K classes it is (K - 1)/K.
+
+    ``pool`` says whether the members agree on a pool. By default they do if ``terms`` name an adversary, which the
+    learner's ``RoundParameters`` can and a manifest cannot.
+    """
     classes = len(terms.classes)
     if getattr(terms, "masking", None) is not None:  # parameters that programs of version 0.1 define have no such field
-        return replace(_plan(size, None, largest_flip(classes), terms.tolerated_loss, classes), delta=0.0)
-    return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, classes)
+        return replace(_plan(size, None, largest_flip(classes), terms.tolerated_loss, classes, False), delta=0.0)
+    pool = _has_pool(terms) if pool is None else pool
+    return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, classes, pool)
 
 
 def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
     """Computes the privacy parameters for many cluster sizes in one much faster batch. ``plan_for`` reuses them."""
     if terms.target_epsilon is not None:
-        distinct = sorted(set(sizes))
-        planning.plan_rosters(distinct, terms.target_epsilon, terms.tolerated_loss, num_classes=len(terms.classes))
+        planning.plan_rosters(
+            sorted(set(sizes)),
+            terms.target_epsilon,
+            terms.tolerated_loss,
+            num_classes=len(terms.classes),
+            pool=_has_pool(terms),
+        )
+
+
+def _has_pool(terms: RosterParameters) -> bool:
+    return getattr(terms, "adversary", None) is not None
 
 
 @lru_cache(maxsize=4096)
@@ -136,9 +188,10 @@ def _plan(
     flip_probability: float | None,
     tolerated_loss: float,
     num_classes: int,
+    pool: bool,
 ) -> planning.RosterPlan:
     if target_epsilon is not None:
-        return planning.plan_roster(size, target_epsilon, tolerated_loss, num_classes=num_classes)
+        return planning.plan_roster(size, target_epsilon, tolerated_loss, num_classes=num_classes, pool=pool)
     assert flip_probability is not None  # the manifest gives one of the two
     return planning.RosterPlan(
         size=size,
@@ -146,6 +199,7 @@ def _plan(
         holding_minimum=planning.holding_minimum(size, tolerated_loss),
         flip_probability=flip_probability,
         num_classes=num_classes,
+        pool=pool,
     )
 
 
@@ -165,6 +219,10 @@ def open_roster(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest, clust
         raise MalformedMessage("flip probability above (K - 1)/K: the true label would be the least likely output")
     if len(found.member_set) != len(found.members):
         raise RosterMismatch("a member is listed twice")
+    if roster.adversary is not None and opened.manifest.masking is not None:
+        raise MalformedMessage("the roster of a masked sum names an adversary")
+    if len(roster.states) != (STATE_BYTES * len(found.members) if roster.adversary == "malicious" else 0):
+        raise MalformedMessage("the state ids do not fit the members and the adversary of the roster")
     return found
 
 
@@ -217,15 +275,18 @@ def contradict(first: bytes, second: bytes, *, keys: KeyRing, opened: OpenedMani
 def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
     """Checks the parameters of a roster by computing them again from its size and flip probability.
 
-    A manifest does not say which version signed it. So its target counts as met if the formula of version 0.1.0 says
-    so, which leaves late members out. A peer's own limits are always checked with late members (``peer.policy``).
+    A roster without ``adversary`` does not say which version signed it. So its target counts as met if the formula of
+    version 0.1.0 says so, which leaves late members out. A peer's own limits are always checked with late members
+    (``peer.policy``).
 
     Raises:
         ClusterTooSmall: The roster has fewer members than the manifest's minimum.
         PrivacyError: Delta or the holding minimum does not fit the size, or the flip probability is too small for the
             target epsilon.
+        ConfigurationError: The roster is too large for a certificate.
     """
     manifest = opened.manifest
+    check_size(size, roster.adversary)
     if size < manifest.minimum_size:
         raise ClusterTooSmall(f"{size} members; the round needs {manifest.minimum_size}")
     if roster.delta != planning.roster_delta(size):
@@ -238,21 +299,27 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
     else:
         target = manifest.target_epsilon
         assert target is not None
-        if not fits(size, roster.holding_minimum, roster.flip_probability, target, len(opened.label_space)):
+        classes, pool = len(opened.label_space), roster.adversary is not None
+        if not fits(size, roster.holding_minimum, roster.flip_probability, target, classes, pool):
             raise PrivacyError("the roster's flip probability is too small for the target epsilon")
 
 
 def met_target(accepted: OpenedRoster, opened: OpenedManifest) -> float | None:
     """Returns the manifest's target epsilon if an accepted roster meets it also with late members, otherwise None."""
     signed, target = accepted.roster, opened.manifest.target_epsilon
-    if target is None or signed.is_for_sum:
+    if target is None or signed.is_for_sum or signed.adversary is not None:
         return target
     roster = (len(accepted.members), signed.holding_minimum, signed.flip_probability)
     return target if planning.roster_fits(*roster, target, signed.delta, num_classes=len(opened.label_space)) else None
 
 
 @lru_cache(maxsize=4096)
-def fits(size: int, holding_minimum: int, flip_probability: float, epsilon: float, num_classes: int) -> bool:
-    """Whether a roster meets a manifest's ``epsilon`` at delta = 1/size^2, without late members. Cached."""
+def fits(
+    size: int, holding_minimum: int, flip_probability: float, epsilon: float, num_classes: int, pool: bool = False
+) -> bool:
+    """Whether a roster meets a manifest's ``epsilon`` at delta = 1/size^2. Cached.
+
+    Without ``pool``, it uses the formula of version 0.1.0.
+    """
     roster, delta = (size, holding_minimum, flip_probability), planning.roster_delta(size)
-    return planning.roster_fits(*roster, epsilon, delta, num_classes=num_classes, late_members=False)
+    return planning.roster_fits(*roster, epsilon, delta, num_classes=num_classes, late_members=pool, pool=pool)

@@ -68,6 +68,8 @@ def evidence_of(collector: Collector) -> Evidence:
 
 def collected(collector: Collector) -> Collected:
     """Returns the rosters, reports and noisy counts that the learner's state machine holds."""
-    rosters = [CollectedRoster.of(cluster, roster.plan) for cluster, roster in sorted(collector.rosters.items())]
+    rosters = [
+        CollectedRoster.of(cluster, one.plan, one.adversary) for cluster, one in sorted(collector.rosters.items())
+    ]
     counted = tuple(one for _, one in sorted(collector.counted.items())) if isinstance(collector, SumCollector) else ()
     return Collected(rosters=tuple(rosters), reports=_in_order(collector), complete=collector.whole, counted=counted)

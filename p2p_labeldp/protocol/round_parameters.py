@@ -3,15 +3,24 @@
 from __future__ import annotations
 
 import os
+from typing import Any
 
 import msgspec
 
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking
 
+_BY_STUDY: Any = "by study"  # stands for the default adversary until the other fields are known
+
 
 class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
-    """Parameters of a round, before it has a key and an opening time. The fields are those of ``Manifest``."""
+    """Parameters of a round, before it has a key and an opening time.
+
+    The fields are those of ``Manifest``, except for ``adversary``. Only the rosters name it, so that peers of 0.2.0 can
+    read the manifest. By default it is ``curious`` in a local run and ``malicious`` in a deployment. None chooses the
+    rule of 0.2.0. Masked sums have no such rule, so with ``masking`` it is always None.
+    """
 
     classes: tuple[str, ...]
     clustering: dict[str, object]
@@ -25,6 +34,17 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     enrolment_key: bytes | None = None
     quorum: int = 0
     masking: Masking | None = None
+    adversary: Adversary | None = _BY_STUDY
+
+    def __post_init__(self) -> None:
+        if self.masking is not None:
+            msgspec.structs.force_setattr(self, "adversary", None)
+        elif self.adversary is _BY_STUDY:
+            msgspec.structs.force_setattr(self, "adversary", "curious" if self.study else "malicious")
+
+    def published(self) -> dict[str, Any]:
+        """Returns the fields that the manifest has too."""
+        return {name: value for name, value in msgspec.structs.asdict(self).items() if name != "adversary"}
 
     def slowed(self, factor: float, *, joining: float = 1.0) -> RoundParameters:
         """Returns these parameters with every phase ``factor`` times as long, for a busy computer.
@@ -39,7 +59,7 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     def manifest(self, *, round_key: bytes, opened: float) -> Manifest:
         """Creates the manifest of a round that opens at ``opened``, Unix seconds."""
         return Manifest(
-            **msgspec.structs.asdict(self),
+            **self.published(),
             round_key=round_key,
             opened=opened,
             nonce=os.urandom(16),

@@ -98,6 +98,16 @@ class Cleared(Event, frozen=True, kw_only=True, tag=True):
     report_at: float
 
 
+class TookPool(events.Took, frozen=True, kw_only=True, tag=True):
+    """The only pool that the peer endorses, with its reach at that time and the box of its selected member.
+
+    The box is zeros if that member has not answered, so the length of the event does not depend on the selection.
+    """
+
+    reach: bytes
+    box: bytes
+
+
 class ReportedAs(events.Reported, frozen=True, kw_only=True, tag=True):
     """The sealed report. If it is sent again, it has the same bytes and gets the same receipt."""
 
@@ -130,6 +140,14 @@ class Heard(Event, frozen=True, kw_only=True, tag=True):
     addresses: tuple[tuple[bytes, str, int], ...]
 
 
+class Introduced(Event, frozen=True, kw_only=True, tag=True):
+    """A peer that knows the rule of the agreed pool has requested the manifest; see ``GetManifest`` for the fields."""
+
+    peer_id: bytes
+    state: bytes
+    insist: bool
+
+
 class SignedRoster(msgspec.Struct, frozen=True, array_like=True):
     """A signed roster, the indices of its members in the same order, and proofs of contradictory records."""
 
@@ -145,6 +163,13 @@ class Rostered(Event, frozen=True, kw_only=True, tag=True):
     rosters: tuple[SignedRoster, ...]
 
 
+class Certified(Event, frozen=True, kw_only=True, tag=True):
+    """The learner has endorsements of a cluster's pool by more than half of its members."""
+
+    cluster: int
+    endorsements: tuple[bytes, ...]
+
+
 class AcceptedFrom(events.Accepted, frozen=True, kw_only=True, tag=True):
     """The learner has accepted a report. Holds its content, its receipt, and its digest to recognise a repetition."""
 
@@ -155,10 +180,18 @@ class AcceptedFrom(events.Accepted, frozen=True, kw_only=True, tag=True):
     receipt: bytes
 
 
+class Abstained(Event, frozen=True, kw_only=True, tag=True):
+    """A cleared member has sent an empty or invalid report. It does not send it again after the learner's restart."""
+
+    cluster: int
+    member: bytes
+
+
 class Closed(Event, frozen=True, kw_only=True, tag=True):
-    """A learner's round is over."""
+    """A learner's round is over. ``whole`` says that it ran to its end; earlier versions did not store that."""
 
     manifest: bytes
+    whole: bool = False
 
 
 class Summed(Event, frozen=True, kw_only=True, tag=True):
@@ -249,13 +282,19 @@ KeptFact: TypeAlias = (
     | events.Ready
     | ReadyWith
     | Cleared
+    | TookPool
     | ReportedAs
     | EndedIn
     | Abandoned
     | OpenedWith
     | Heard
+    | Introduced
     | Rostered
+    | events.Pooled
+    | Certified
+    | events.Settled
     | AcceptedFrom
+    | Abstained
     | Closed
     | events.Flipped
     | Summed

@@ -104,6 +104,14 @@ def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: i
     )
 
 
+def with_earlier_key(outcomes: dict[str, int]) -> dict[str, int]:
+    """Returns outcomes as version 0.2.0 wrote them, which counted every member without a report as ``unreachable``.
+
+    Programs read that key, so ``Result.outcomes`` keeps it for the rounds that this version could run too.
+    """
+    return {Outcome.UNREACHABLE.value if name == UNKNOWN else name: count for name, count in outcomes.items()}
+
+
 def tolerated_loss_for_all(lost: Iterable[LostCluster]) -> float | None:
     """Returns the smallest tolerated loss that would have saved all these clusters, or None if there is none."""
     needed = [cluster.tolerated_loss_needed for cluster in lost]

@@ -19,6 +19,7 @@ import msgspec
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -112,7 +113,7 @@ class SiteRound:
                 host = self._hosts[peer_id]
                 if host.broken:
                     await host.finished()
-                if peer.state is PeerState.CLOSING and peer.my.closing.complete:
+                if peer.state is PeerState.CLOSING and part_of(peer).closing.complete:
                     host.hasten("closing")  # stores now that it may report, so that an outage does not cost the report
                 busy |= peer.state not in (PeerState.REPORTING, PeerState.ENDED)
                 busy |= peer.part is not None and host.now < peer.deadlines.closing
@@ -154,7 +155,7 @@ class SiteRound:
                 return "this site was away for too long"
             if peer.part is None and (missing := line_up.members.difference(self._records)):
                 return f"{line_up.sites.names(missing)} did not answer before the roster"
-            heard = peer.directory.mates if peer.part is None else peer.part.closing.records
+            heard = peer.directory.mates if peer.part is None else part_of(peer).closing.records
             silent |= {self._site_of[member] for member in line_up.rosters[peer.cluster] if member not in heard}
         if silent == line_up.members:
             return "no site finished the exchange; are the phases too short, or is a relay overloaded?"

@@ -110,6 +110,8 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     check_engine(engine)
     randomness.check_seed(seed)
     config.conditions.refuse()
+    if config.exchange.adversary is not None:
+        raise ConfigurationError("has no effect on private updates; leave it out", field="exchange.adversary")
     chosen, data = config.updates, config.data
     if data.name is None:
         raise ConfigurationError("given, but private updates need a data set; set data.name instead", field="data.csv")

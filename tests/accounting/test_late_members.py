@@ -10,9 +10,10 @@ from scipy.stats import binom
 
 from accounting import brute_force
 from accounting.exact_reports import deltas_by_reports, late_delta
-from p2p_labeldp.accounting import planning, probes
+from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.two_class_rosters import TwoClassRoster
+from p2p_labeldp.legacy import cut_off as probes
 
 
 @pytest.mark.parametrize(("size", "epsilon"), [(40, 0.5), (35, 1.0), (20, 2.0)])

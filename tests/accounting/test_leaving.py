@@ -3,7 +3,9 @@
 import numpy as np
 import pytest
 
-from p2p_labeldp.accounting import leaving, planning, probes
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.legacy import cut_off as probes
+from p2p_labeldp.legacy import leaving
 
 ROUNDS = 4000
 

@@ -12,9 +12,9 @@ from p2p_labeldp.accounting import multiclass, multiclass_rosters, planning
 from p2p_labeldp.accounting.distributions.binomial import pmf
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
-from p2p_labeldp.accounting.probes import cut_off_delta
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.cut_off import cut_off_delta
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 POINTS = (Fraction(1), Fraction(3, 2), Fraction(3))

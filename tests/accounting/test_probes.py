@@ -9,8 +9,9 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from p2p_labeldp.accounting import planning, probes
+from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.legacy import cut_off as probes
 
 
 @pytest.mark.parametrize(

@@ -81,7 +81,7 @@ def test_frames_have_a_row_for_each_value():
     done = p2p_labeldp.simulate(X=features, y=labels)
     frame = done.frame()
     assert frame["size"].sum() == 160
-    assert list(frame.columns) == ["id", "size", "flip_probability", "epsilon", "delta", "local_epsilon"]
+    assert list(frame.columns) == ["id", "size", "flip_probability", "epsilon", "delta", "local_epsilon", "adversary"]
     said = p2p_labeldp.account(cluster_size=20, flip_probability=0.1)
     assert said.frame().set_index("view").loc["learner", "epsilon"] == said.epsilon
     assert p2p_labeldp.plan(cluster_size=20, epsilon=1.0).frame().shape == (1, 6)

@@ -42,7 +42,15 @@ def test_stdout_has_only_the_json_object(capsys, engine):
     }  # fmt: skip
     assert (said["peers"], said["outcomes"], said["seed"]) == (60, {"reported": 60}, 5)
     assert sum(cluster["size"] for cluster in said["clusters"]) == 60
-    assert set(said["clusters"][0]) == {"id", "size", "flip_probability", "epsilon", "delta", "local_epsilon"}
+    assert set(said["clusters"][0]) == {
+        "id",
+        "size",
+        "flip_probability",
+        "epsilon",
+        "delta",
+        "local_epsilon",
+        "adversary",
+    }
     assert [set(view) for view in said["views"]] == [{"view", "epsilon", "delta", "method"}] * 4
     assert [view["view"] for view in said["views"]] == ["learner", "learner+1", "learner+all", "mates"]
     assert all(0.99 < cluster["epsilon"] <= 1 < cluster["local_epsilon"] for cluster in said["clusters"])

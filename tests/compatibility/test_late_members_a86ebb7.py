@@ -16,8 +16,10 @@ from results.statement.verdicts import why_not
 from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.experiment import preparation
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import verify
 
@@ -56,6 +58,10 @@ def test_a_flip_probability_that_was_too_small_for_the_earlier_formula_still_fai
 
 @pytest.fixture
 def _earlier_learner(monkeypatch):
+    def without_a_pool(**fields):
+        return RoundParameters(**fields | {"adversary": None})
+
+    monkeypatch.setattr(preparation, "RoundParameters", without_a_pool)  # no configuration selects the earlier rule
     monkeypatch.setattr(roster, "_plan", roster._plan.__wrapped__)  # without its cache
     monkeypatch.setattr(planning, "plan_roster", partial(planning.plan_roster, late_members=False))
 
@@ -66,7 +72,7 @@ def _earlier_learner(monkeypatch):
     [(None, (Outcome.REPORTED, None)), (2.1, (Outcome.REPORTED, None)), (TARGET, (Outcome.REFUSED, Reason.POLICY))],
 )
 def test_a_peer_accepts_an_earlier_roster_unless_its_true_epsilon_is_above_the_peers_limit(round_of, limit, end):
-    study = round_of(seed=3, sizes=(SIZE,), target_epsilon=TARGET)
+    study = round_of(seed=3, sizes=(SIZE,), target_epsilon=TARGET, adversary=None)
     scene = Scene(study, own=lambda _, party: dataclasses.replace(party, policy=Policy(epsilon=limit))).play()
     assert scene.ends() == dict.fromkeys(range(SIZE), end)
     (signed,) = scene.collector.rosters.values()

@@ -1,5 +1,6 @@
 """All decoders of untrusted bytes, each with valid input and with the error that it raises for invalid input."""
 
+import hashlib
 import typing
 from dataclasses import dataclass, replace
 from functools import partial
@@ -19,9 +20,11 @@ from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.engines import interface
 from p2p_labeldp.engines.processes import supervisor
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, TransportError
-from p2p_labeldp.protocol import admission, manifest, report, roster, timetable, wire
+from p2p_labeldp.legacy import ready_records
+from p2p_labeldp.protocol import admission, manifest, pool, report, roster, timetable, wire
 from p2p_labeldp.protocol import messages as m
-from p2p_labeldp.protocol.gossip import directory, ready_records
+from p2p_labeldp.protocol.gossip import directory
+from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.summing import counts, lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
@@ -41,9 +44,17 @@ REPORT = report.make(
     round_key=ROUND.sealing_public,
 )
 PLACE = m.Place("127.0.0.1", 7400)
+POOL = pool.bitmap(pool.everyone(5), 5)
+ENDORSEMENT = pool.endorse(ROSTER.digest, POOL, keys=ME)
+CALLER, CALLED = (
+    Channel(keys=keys(own), roster=ROSTER, other=keys(other).peer_id, public=keys(other).sealing_public)
+    for own, other in ((1, 2), (2, 1))
+)
+CALL, CALL_REPLY = CALLER.call(wanted=True), CALLED.reply(bytes(60))
 
 MESSAGES = [
     m.GetManifest("127.0.0.1", 7400),
+    m.GetManifest("127.0.0.1", 7400, b"state id", True),
     m.CallBack("127.0.0.1", 7400),
     m.ManifestReply(b"envelope", 1.5),
     m.Digest(ROUND_ID[:8], m.Topic.DIRECTORY, 3, b"123456", (b"record",), 77, PLACE, b""),
@@ -55,6 +66,10 @@ MESSAGES = [
     m.RosterReply(b"envelope", timetable=b"envelope"),
     m.Begin(b"envelope"),
     m.Contradiction(b"one", b"another"),
+    CALL,
+    CALL_REPLY,
+    m.GetPool(ROSTER.digest, POOL, ENDORSEMENT),
+    m.PoolReply(0.5, POOL, (ENDORSEMENT,)),
     m.Ask(ROUND_ID, ROSTER.digest, bytes(16)),
     m.Probe(ROUND_ID, ROSTER.digest),
     m.Answer(bytes(60)),
@@ -165,6 +180,11 @@ ENVELOPES = {
         admission.Enrolment(bytes(32)),
         (admission.Enrolment,),
     ),
+    pool.KIND: (
+        partial(pool.endorser, roster=ROSTER.digest, pool=POOL, verify=LEARNER.verify),
+        pool.Endorsement(ROSTER.digest, hashlib.sha256(POOL).digest()),
+        (pool.Endorsement,),
+    ),
     ready_records.KIND: (
         open_ready,
         ready_records.ReadyRecord(ROUND_ID, ROSTER.digest, True),
@@ -257,6 +277,11 @@ ROW = row.Row(
     }
 )
 FACT = events.Ended(peer=3, at=1.5, outcome=events.Outcome.ABSTAINED, reason=events.Reason.MATE_TIMEOUT)
+POOL_FACTS = (
+    events.Took(peer=3, at=1.5, pool=POOL),
+    events.Pooled(peer="learner", at=1.5, cluster=0, pool=POOL),
+    events.Settled(peer="learner", at=1.5, cluster=0, present=POOL, finished=POOL, agreed=True, best_pool=5),
+)
 COLLECTED = interface.Collected(
     rosters=(interface.CollectedRoster(0, 5, 0.1, 0.04, 5),), reports=(interface.CollectedReport(1, 1, 0, (0.5,), 1),)
 )
@@ -323,6 +348,16 @@ DECODERS = {
     "manifest of masked counts": replace(
         signed_by_somebody(manifest.KIND), valid=msgspec.msgpack.encode(MASKED), covers=(manifest.Masking,)
     ),
+    "roster against a malicious learner": replace(
+        signed_by_somebody(roster.KIND), valid=signed_roster(signer=ME, adversary="malicious", states=bytes(40))[97:]
+    ),
+    "bitmap": Case(partial(pool.members_of, size=5), POOL, form="bytes"),
+    "encrypted byte of a call": Case(
+        lambda wanted: CALLED.open_call(msgspec.structs.replace(CALL, wanted=wanted)), CALL.wanted, form="bytes"
+    ),
+    "encrypted box of a call's reply": Case(
+        lambda box: CALLER.open_reply(m.CallReply(CALL_REPLY.nonce, box)), CALL_REPLY.box, form="bytes"
+    ),
     "masked vector": Case(
         open_vector, msgspec.msgpack.encode(lists.MaskedVector((0.0, 1.0), bytes(4))), covers=(lists.MaskedVector,)
     ),
@@ -335,6 +370,12 @@ DECODERS = {
         read_config, b'[data]\nname = "digits"\n[clusters]\ncount = 5\n', ConfigurationError, form="bytes"
     ),
     "line of facts.jsonl": Case(events.decode, events.encode(FACT), ConfigurationError, form="json"),
+    **{
+        f"line of facts.jsonl with {type(one).__name__}": Case(
+            events.decode, events.encode(one), ConfigurationError, form="json"
+        )
+        for one in POOL_FACTS
+    },
     "line of measure.jsonl": Case(row.from_line, row.to_line(ROW).encode(), ConfigurationError, form="json"),
     "guarantee.json": Case(content.from_file, SIGNED.encode(), ConfigurationError, form="json"),
     "unsigned guarantee.json": Case(content.from_file, UNSIGNED.encode(), ConfigurationError, form="json"),

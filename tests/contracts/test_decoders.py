@@ -22,7 +22,7 @@ from hypothesis import strategies as st
 import p2p_labeldp
 import p2p_labeldp.updates.protocol
 from contracts.decoders import DECODERS, FACT, MESSAGES, Case, read_config
-from p2p_labeldp import events, protocol, updates
+from p2p_labeldp import events, legacy, protocol, updates
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import effects, stored_events, wire
@@ -75,11 +75,12 @@ TESTED_HERE = {
     "events.py",
     "api/measuring/row.py",
     "engines/processes/supervisor.py",
+    "legacy/ready_records.py",
     "protocol/admission.py",
-    "protocol/gossip/ready_records.py",
     "protocol/gossip/directory.py",
     "updates/protocol/manifest.py",
     "protocol/manifest.py",
+    "protocol/pool.py",
     "protocol/report.py",
     "protocol/roster.py",
     "protocol/summing/adder.py",
@@ -99,11 +100,11 @@ READS = re.compile(
 
 def struct_types():
     found = set()
-    for package in (protocol, updates.protocol):
+    for package in (protocol, legacy, updates.protocol):
         for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
             members = vars(importlib.import_module(module.name)).values()
             found |= {one for one in members if isinstance(one, type) and issubclass(one, msgspec.Struct)}
-    ours = (protocol.__name__, updates.protocol.__name__)
+    ours = (protocol.__name__, legacy.__name__, updates.protocol.__name__)
     return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS - PIPED
 
 

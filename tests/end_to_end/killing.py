@@ -21,7 +21,7 @@ import socket
 import sys
 import tempfile
 import time
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -35,14 +35,15 @@ from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Ended, Event
-from p2p_labeldp.network import http, key_state, learner, store
+from p2p_labeldp.network import key_state, learner, store
 from p2p_labeldp.network.stop_signals import Stopping
-from p2p_labeldp.protocol import stored_events, timetable, wire
+from p2p_labeldp.protocol import stored_events, timetable
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.messages import Ask
+from p2p_labeldp.protocol.messages import Call
+from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.protocol.stored_events import AnsweredWith
+from p2p_labeldp.protocol.stored_events import TookPool
 from p2p_labeldp.randomness import Secret
 
 PEERS, LEARNER = 7, 7  # the learner's index among the parties
@@ -203,7 +204,7 @@ class Round:
         return self._learn() if party == LEARNER else self._take_part(party)
 
     def _tap(self, journal: int, asks: int, kill: Kill | None) -> None:
-        write, post, count = store.Store.__call__, http.HttpClient.post, 0
+        write, call, count = store.Store.__call__, Channel.call, 0
 
         def stored(self_: store.Store, fact: Event) -> None:
             nonlocal count
@@ -215,13 +216,13 @@ class Round:
             if kill is not None and count == kill.fact:
                 os.kill(os.getpid(), signal.SIGKILL)
 
-        async def posted(self_, key, to, body, **options):  # type: ignore[no-untyped-def]  # hands all on
-            if isinstance(wire.decode(body), Ask):
-                os.write(asks, to.peer_id)
-            return await post(self_, key, to, body, **options)
+        def called(self_: Channel, *, wanted: bool) -> Call:
+            if wanted:  # on the network, nobody but the called member can tell
+                os.write(asks, self_._other)
+            return call(self_, wanted=wanted)
 
         store.Store.__call__ = stored  # type: ignore[method-assign, assignment]  # the tap
-        http.HttpClient.post = posted  # type: ignore[method-assign]  # the tap
+        Channel.call = called  # type: ignore[method-assign, assignment]  # the tap
 
     def _take_part(self, party: int) -> int:
         address = [f"{self._ids[i]}@127.0.0.1:{self._ports[i]}" for i in range(PEERS + 1)]
@@ -284,11 +285,8 @@ class Round:
             reports = {report.peer: report.label for report in collected.reports}
             self.outcome.reports = len(reports)
             found += violations(facts, reports=reports)
-        boxes = defaultdict(set)
-        for fact in facts:
-            if isinstance(fact, AnsweredWith):
-                boxes[fact.peer, fact.asker].add((fact.ask_id, fact.box))
-        found += [f"{who} was given two boxes" for who, given in boxes.items() if len(given) > 1]
+        pools = Counter(fact.peer for fact in facts if isinstance(fact, TookPool))
+        found += [f"{who} took {count} pools" for who, count in pools.items() if count > 1]
         for party in range(PEERS):
             asked = (self._directory / f"{party}.asks").read_bytes()
             if len({asked[i : i + 32] for i in range(0, len(asked), 32)}) > 1:

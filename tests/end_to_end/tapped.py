@@ -45,17 +45,21 @@ def sealing_off():
 @sabotage
 def sealed_for_the_asker():
     """Members seal their answer for the requesting peer instead of the learner."""
-    from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
+    from p2p_labeldp.legacy.exchange_phase import ExchangePhase
+    from p2p_labeldp.protocol.peer.calls import Calls
 
-    reply = ExchangePhase.reply
+    for answering in (Calls, ExchangePhase):
+        answering.reply = _for_the_asker(answering.reply)
 
-    def leaky(self, message, sender, now):
+
+def _for_the_asker(reply):
+    def leaky(self, message, sender, *now):
         peer = self._peer
         if peer.part is not None:
             peer.part.exchange._round_key = peer.directory.find(sender).content.sealing_key
-        return reply(self, message, sender, now)
+        return reply(self, message, sender, *now)
 
-    ExchangePhase.reply = leaky
+    return leaky
 
 
 @sabotage

@@ -3,7 +3,7 @@ another peer can read.
 
 The capture has every byte that the processes send or receive, recorded at the system calls (``tapped.py``). The tests
 decode every message as a peer would, and try to open every sealed label with every peer's keys. As a control, the same
-search finds all labels in rounds without one of the defences.
+search finds all labels in rounds without one of the defences. All tests run under each rule.
 """
 
 import dataclasses
@@ -28,7 +28,8 @@ from p2p_labeldp.engines.processes import launcher, supervisor
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import SHORT_ID, Accepted, Asked, Exchanged, Flipped
 from p2p_labeldp.protocol import report, wire
-from p2p_labeldp.protocol.messages import Answer, Ask, Report
+from p2p_labeldp.protocol.messages import Answer, Ask, Call, CallReply, Report
+from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
 
 pytestmark = pytest.mark.processes
@@ -86,12 +87,29 @@ class Capture:
                 found.append(Message(peer_id(key), to, body, next(replies, (b"", b""))[1]))
         return found
 
-    def answers(self):
-        """Returns requesting peer, answering peer, round, roster and sealed label of every answer."""
+    def calls(self):
+        """Yields each answered call: the caller, the called member, the call and its reply."""
         for message in self.messages():
-            ask, reply = decoded(message.asked), decoded(message.replied)
-            if isinstance(ask, Ask) and isinstance(reply, Answer):
-                yield self.ordinals[message.sender], self.ordinals[message.receiver], ask, reply.box
+            call, reply = decoded(message.asked), decoded(message.replied)
+            if isinstance(call, Ask | Call) and isinstance(reply, Answer | CallReply):
+                yield self.ordinals[message.sender], self.ordinals[message.receiver], call, reply
+
+    def answers(self, *, wanted=True):
+        """Yields caller, called member, the context of the box and the box, as the caller sees it, for each answer
+        whose label is ``wanted``, or for each other one."""
+        round_id = next(self.reports())[1].round_id
+        for asker, mate, call, reply in self.calls():
+            is_wanted, box = True, reply.box
+            if isinstance(call, Call):
+                roster = SimpleNamespace(digest=call.roster, roster=SimpleNamespace(round_id=round_id))
+                is_wanted = self._channel(mate, asker, roster).open_call(call)
+                box = self._channel(asker, mate, roster).open_reply(reply)
+            if is_wanted == wanted:
+                yield asker, mate, answer_info(round_id, call.roster, self.rings[asker].peer_id), box
+
+    def _channel(self, own, other, roster):
+        theirs = self.rings[other]
+        return Channel(keys=self.rings[own], roster=roster, other=theirs.peer_id, public=theirs.sealing_public)
 
     def reports(self):
         for message in self.messages():
@@ -159,9 +177,9 @@ def read(directory):
     return dict(connections), pipes, secrets
 
 
-@pytest.fixture(scope="module")
-def captures(round_of, tmp_path_factory):
-    study = round_of(seed=8, sizes=SIZES, flip_probability=FLIP)
+@pytest.fixture(scope="module", params=["malicious", "curious", None])
+def captures(request, round_of, tmp_path_factory):
+    study = round_of(seed=8, sizes=SIZES, flip_probability=FLIP, adversary=request.param)
     study = dataclasses.replace(study, simulated_clock=True)
     place = tmp_path_factory.mktemp("taps")
 
@@ -193,8 +211,7 @@ def label_in(box, ring, info):
 def labels_found(capture, rings):
     """Maps requesting peers to the labels in their answers, as far as the keys ``rings``, or no keys, can open them."""
     found = {}
-    for asker, _, ask, box in capture.answers():
-        info = answer_info(ask.round_id, ask.roster, capture.rings[asker].peer_id)
+    for asker, _, info, box in capture.answers():
         for ring in rings:
             label = label_in(box, ring, info)
             if label is not None:
@@ -286,6 +303,18 @@ def test_only_flipped_labels_leave_a_peer(captures):
     assert reports_found(capture, [capture.round_key]) == set(range(sum(SIZES)))
 
 
+def test_the_learner_can_open_no_call_of_the_agreed_pool_and_unwanted_boxes_hold_no_label(captures):
+    """Under the rule of 0.2.0 the round's key opens every answer on the network, which is the control."""
+    capture = captures["nothing"]
+    infos = {asker: info for wanted in (True, False) for asker, _, info, _ in capture.answers(wanted=wanted)}
+    readable = {
+        label_in(reply.box, capture.round_key, infos[asker]) is not None for asker, *_, reply in capture.calls()
+    }
+    assert readable == {capture.study.terms.adversary is None}
+    unwanted = [label_in(box, capture.round_key, info) for *_, info, box in capture.answers(wanted=False)]
+    assert set(unwanted) == (set() if capture.study.terms.adversary is None else {0})
+
+
 def test_events_for_the_launcher_contain_no_label(captures):
     for line in b"".join(captures["nothing"].pipes).splitlines():
         fact = events.decode(line)
@@ -294,7 +323,7 @@ def test_events_for_the_launcher_contain_no_label(captures):
 
 def test_all_sealed_labels_and_all_reports_have_the_same_length(captures):
     for capture in captures.values():
-        assert len({len(box) for *_, box in capture.answers()}) == 1
+        assert len({len(reply.box) for *_, reply in capture.calls()}) == 1
         assert len({len(sent.sealed) for _, sent in capture.reports()}) == 1
 
 

@@ -27,17 +27,17 @@ from protocol.scenes import Scene
 
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
-from p2p_labeldp.events import Answered, Asked, Ended, Joined, Outcome, Reason
+from p2p_labeldp.events import Answered, Asked, Ended, Joined, Outcome, Reason, transcript
 from p2p_labeldp.network import peers as peer_process
 from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.network.http.connection import SHUTDOWN_SECONDS
 from p2p_labeldp.network.monitoring import SHUTDOWN_SECONDS as OPERATORS_SECONDS
 from p2p_labeldp.network.peers import FINISH_SECONDS
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
-from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
+from p2p_labeldp.protocol.messages import Answer, Ask, CallReply, Refusal
 from p2p_labeldp.reports.dashboard.server import FAREWELL_SECONDS
 
-BAD_BOX, TIMED_OUT = (Outcome.INVALID, Reason.BAD_BOX), (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
+BAD_BOX, NOT_IN_POOL = (Outcome.INVALID, Reason.BAD_BOX), (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
 
 
 # -- 1: all peers restart and one comes back with an older sequence number ------------------------------------------
@@ -65,7 +65,7 @@ def restarted(study, *, loses):
 
 @pytest.fixture(scope="module")
 def twelve(round_of):
-    return round_of(seed=3, sizes=(PEERS,))
+    return round_of(seed=3, sizes=(PEERS,), adversary=None)
 
 
 def test_1_after_a_restart_of_all_peers_one_with_an_older_clock_is_known_within_two_gossip_periods(twelve):
@@ -137,7 +137,23 @@ async def test_4_a_message_is_processed_once_even_after_more_messages_than_the_c
 # -- 5: a POST that is sent twice -----------------------------------------------------------------------------------
 
 
-def test_5_after_a_lost_answer_a_repeated_label_request_gets_the_same_bytes(round_of):
+@pytest.mark.parametrize("adversary", ["curious", "malicious"])
+def test_5_after_a_lost_answer_a_repeated_call_gives_the_same_reports(round_of, adversary):
+    study, lost = round_of(seed=5, sizes=(12,), adversary=adversary), set()
+
+    def tamper(machine, message, sender, reply):
+        if isinstance(reply, CallReply) and (sender, machine.peer_id) not in lost:
+            lost.add((sender, machine.peer_id))
+            return Refusal("lost", retry=True)
+        return reply
+
+    scene = Scene(study, tamper=tamper).play()
+    assert len(lost) >= 12
+    assert set(scene.ends().values()) == {REPORTED}
+    assert transcript(scene.network.facts) == transcript(Scene(study).play().network.facts)
+
+
+def test_5_under_the_rule_of_0_2_0_a_repeated_label_request_gets_the_same_bytes(round_of):
     given, lost = collections.defaultdict(list), set()
 
     def tamper(machine, message, sender, reply):
@@ -148,7 +164,7 @@ def test_5_after_a_lost_answer_a_repeated_label_request_gets_the_same_bytes(roun
                 return Refusal("lost", retry=True)  # a broken connection, as the requesting peer sees it
         return reply
 
-    scene = Scene(round_of(seed=5, sizes=(12,)), tamper=tamper).play()
+    scene = Scene(round_of(seed=5, sizes=(12,), adversary=None), tamper=tamper).play()
     assert len(lost) == 12
     assert all(len(replies) >= 2 and len(set(replies)) == 1 for replies in given.values())
     counts = collections.Counter(type(fact) for fact in scene.network.facts)
@@ -188,7 +204,7 @@ def test_6_peers_that_selected_a_suspended_member_abstain_and_the_round_ends_in_
     assert len(ends) == len(study)
     asked_it = [ends[peer] for peer in drawn if drawn[peer] == mate != peer]
     assert asked_it
-    assert {(end.outcome, end.reason) for end in asked_it} == {TIMED_OUT}
+    assert {(end.outcome, end.reason) for end in asked_it} == {NOT_IN_POOL}
     assert all(end.at <= deadlines.report + GRACE_SECONDS for peer, end in ends.items() if peer != mate)
 
 
@@ -207,18 +223,25 @@ def in_the_order_of_their_forks(pids):
 def late_by_two_rounds(study, nonces):
     """Each peer gets the answer that the same member gave it two rounds before."""
     first = Scene(study, nonce=nonces[0]).play()
-    boxes = {(to, sender): reply for _, sender, to, message, reply in first.traffic if isinstance(message, Ask)}
+    answers = Answer | CallReply
+    boxes = {(to, sender): reply for _, sender, to, _, reply in first.traffic if isinstance(reply, answers)}
 
     def tamper(machine, message, sender, reply):
-        return boxes[machine.peer_id, sender] if isinstance(message, Ask) and isinstance(reply, Answer) else reply
+        return boxes[machine.peer_id, sender] if isinstance(reply, answers) else reply
 
     return Scene(study, nonce=nonces[-1], tamper=tamper).play()
 
 
-def test_7_an_answer_that_arrives_two_rounds_late_is_refused_by_the_round_in_the_sealed_bytes(round_of):
-    study = round_of(seed=5, sizes=(12,))
+@pytest.mark.parametrize(
+    ("adversary", "ending"),
+    [("malicious", (Outcome.ABSTAINED, Reason.NO_POOL)), ("curious", NOT_IN_POOL), (None, BAD_BOX)],
+)
+def test_7_an_answer_that_arrives_two_rounds_late_is_refused_by_the_round_in_its_encryption(
+    round_of, adversary, ending
+):
+    study = round_of(seed=5, sizes=(12,), adversary=adversary)
     nonces = [bytes([i]) * 16 for i in range(3)]
-    assert set(late_by_two_rounds(study, nonces).ends().values()) == {BAD_BOX}
+    assert set(late_by_two_rounds(study, nonces).ends().values()) == {ending}
     assert set(late_by_two_rounds(study, nonces[:1]).ends().values()) == {REPORTED}  # the control: the same round
 
 

@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 from contracts.engines import accuracy, on_arrays, on_machines
+from protocol.scenes import ADVERSARIES
 
 from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
@@ -22,10 +23,26 @@ def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(round_o
     assert accuracy(local, features, machine_reports) == accuracy(local, local.features, reports)
 
 
+@pytest.mark.parametrize("terms", [{"flip_probability": 0.2}, {"target_epsilon": 1.0}])
+@pytest.mark.parametrize("seed", range(2))
+def test_a_seed_gives_the_same_reports_against_both_adversaries(round_of, seed, terms):
+    expected = on_arrays(round_of(seed=seed, **terms))
+    for adversary in ADVERSARIES:
+        local = round_of(seed=seed, adversary=adversary, **terms)
+        assert on_arrays(local) == on_machines(local)[:2] == expected
+
+
+@pytest.mark.parametrize("terms", [{"flip_probability": 0.2}, {"target_epsilon": 1.0}])
+def test_the_engines_also_agree_under_the_rule_of_0_2_0(round_of, terms):
+    local = round_of(seed=1, adversary=None, **terms)
+    assert on_machines(local)[:2] == on_arrays(local)
+
+
+@pytest.mark.parametrize("adversary", ADVERSARIES)
 @pytest.mark.parametrize("terms", [{"flip_probability": 0.6}, {"target_epsilon": 1.0}])
 @pytest.mark.parametrize(("num_classes", "seed"), [(3, 0), (10, 2)])
-def test_more_than_two_classes_give_the_same_reports(round_of, num_classes, seed, terms):
-    local = round_of(seed=seed, classes=tuple(map(str, range(num_classes))), **terms)
+def test_more_than_two_classes_give_the_same_reports(round_of, num_classes, seed, terms, adversary):
+    local = round_of(seed=seed, adversary=adversary, classes=tuple(map(str, range(num_classes))), **terms)
     assert len(np.unique(local.labels)) == num_classes
     transcript, reports = on_arrays(local)
     again, machine_reports, features = on_machines(local)
@@ -46,8 +63,9 @@ def test_another_seed_gives_another_transcript(round_of):
     assert transcripts[0][1] != transcripts[1][1]
 
 
-def test_first_contacts_and_latency_do_not_change_the_round(round_of):
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_first_contacts_and_latency_do_not_change_the_round(round_of, adversary):
     expected = on_arrays(round_of(seed=3))
-    assert on_machines(round_of(seed=3, topology_seed=8))[:2] == expected
-    slow = virtual.play(round_of(seed=3), latency=(0.05, 0.2))
+    assert on_machines(round_of(seed=3, adversary=adversary, topology_seed=8))[:2] == expected
+    slow = virtual.play(round_of(seed=3, adversary=adversary), latency=(0.05, 0.2))
     assert events.transcript(slow.facts) == expected[0]

@@ -40,7 +40,8 @@ def test_file_for_the_learner_is_the_same_whatever_the_labels_are(tmp_path):
     again = public_round.read(str(tmp_path / "r.public.json"), ["exchange.deadlines.join=7"]).prepared()
     assert again.study.terms.clustering == one.study.terms.clustering
     assert again.reading == one.reading
-    assert (again.pace.join, again.pace.exchange, len(again.split.train_labels)) == (7, 30, 0)
+    assert (again.pace.join, len(again.split.train_labels)) == (7, 0)
+    assert again.pace.exchange >= 30  # the shortest default of real parties
 
 
 @pytest.mark.parametrize("change", [{"sizes": [1]}, {"sizes": [10**12]}, {"version": 2}, {"clustering": {}}])

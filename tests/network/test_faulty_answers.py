@@ -11,16 +11,17 @@ import re
 import pytest
 from own_clock import on_own_clock
 
-from network.test_peers import REPORTED, play
+from network.test_peers import REPORTED, play, terms
 from p2p_labeldp.crypto import http_signatures as signatures
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Asked, Held, Outcome, Reason
 from p2p_labeldp.network.http import HttpServer, posting
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.messages import Answer
+from p2p_labeldp.protocol.messages import Answer, CallReply
 from p2p_labeldp.protocol.peer.resampling import Exchange
 
-NO_ANSWER = (Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)
+# Without answers, no two members reach each other. A curious learner does not know that, and names all in its pool.
+WITHOUT_ANSWERS = {"malicious": Reason.NO_POOL, "curious": Reason.NOT_IN_POOL, None: Reason.MATE_UNREACHABLE}
 
 
 def redirected(_, response, elsewhere):
@@ -81,7 +82,7 @@ FAULTS = {
 }
 
 
-async def spoilt(directory, monkeypatch, fault):
+async def spoilt(directory, monkeypatch, fault, adversary="malicious"):
     """Runs a round in which every answer has this fault. Returns outcomes, events and the followed redirects."""
     visits, answer = [], HttpServer._answer
 
@@ -92,7 +93,7 @@ async def spoilt(directory, monkeypatch, fault):
     async def faulty(self, request):
         response, self.asked = await answer(self, request), request.headers
         try:
-            boxed = isinstance(wire.decode(response.body), Answer)
+            boxed = isinstance(wire.decode(response.body), Answer | CallReply)
         except ProtocolError:  # a refusal in words
             boxed = False
         if boxed:
@@ -109,19 +110,23 @@ async def spoilt(directory, monkeypatch, fault):
     elsewhere = await asyncio.start_server(visited, "127.0.0.1", 0)
     monkeypatch.setattr(HttpServer, "_answer", faulty)
     try:
-        ends, events, _ = await play(directory, keep=None)
+        ends, events, _ = await play(directory, round_terms=terms(adversary=adversary), keep=None)
     finally:
         elsewhere.close()
         await elsewhere.wait_closed()
     return ends, events, len(visits)
 
 
-@pytest.mark.parametrize("why", FAULTS)
+@pytest.mark.parametrize(
+    ("why", "adversary"), [*((why, "malicious") for why in FAULTS), ("a redirect", "curious"), ("a redirect", None)]
+)
 @on_own_clock
-async def test_a_response_with_an_http_fault_does_not_count_and_its_recipient_abstains(tmp_path, monkeypatch, why):
+async def test_a_response_with_an_http_fault_does_not_count_and_its_recipient_abstains(
+    tmp_path, monkeypatch, why, adversary
+):
     fault, _ = FAULTS[why]
-    ends, events, visits = await spoilt(tmp_path, monkeypatch, fault)
-    assert ends == [NO_ANSWER] * 3
+    ends, events, visits = await spoilt(tmp_path, monkeypatch, fault, adversary)
+    assert ends == [(Outcome.ABSTAINED, WITHOUT_ANSWERS[adversary])] * 3
     assert len([event for event in events if isinstance(event, Asked)]) == 3
     assert not [event for event in events if isinstance(event, Held)]
     assert visits == 0

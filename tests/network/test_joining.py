@@ -12,10 +12,10 @@ import pytest
 from network.http import wire
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import PeerUnreachable
-from p2p_labeldp.network import host
-from p2p_labeldp.network.host import FIRST_ANSWER_SECONDS, fetch_manifest
+from p2p_labeldp.network import manifest_request
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.learner import Proposal, serve
+from p2p_labeldp.network.manifest_request import FIRST_ANSWER_SECONDS, fetch_manifest
 from p2p_labeldp.network.peers import ASKING_AT_ONCE, Scout
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import GetManifest, ManifestReply, Refusal
@@ -56,19 +56,19 @@ def test_only_a_launched_peer_corrects_a_stale_reply_by_the_clock(terms, age, el
 
 
 async def test_after_a_lost_request_a_peer_gives_the_reason_that_holds_now(monkeypatch, caplog):
-    monkeypatch.setattr(host, "RETRY_SECONDS", (0.0, 0.0))
-    monkeypatch.setattr(host, "SILENT_SECONDS", math.inf)
+    monkeypatch.setattr(manifest_request, "RETRY_SECONDS", (0.0, 0.0))
+    monkeypatch.setattr(manifest_request, "SILENT_SECONDS", math.inf)
     replies = [ManifestReply(b"", 1.0), Refusal("not_ready", retry=True), None]
 
     async def post(*_, timeout):
         if (reply := replies.pop()) is None:
             raise PeerUnreachable("lost")
-        monkeypatch.setattr(host, "SILENT_SECONDS", 0.0)
+        monkeypatch.setattr(manifest_request, "SILENT_SECONDS", 0.0)
         return encode(reply)
 
     learner, told = Address(LEARNER.peer_id, "learner", 1), []
     await fetch_manifest(SimpleNamespace(post=post), None, learner, host="p", port=1, patience=600, waiting=told.append)
-    assert told == [host._NO_ROUND]
+    assert told == [manifest_request._NO_ROUND]
     Scout().waits("lost")
     assert caplog.messages == ["no manifest from the learner yet; asking again: lost"]
 

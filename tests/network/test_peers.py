@@ -24,8 +24,8 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason, Rejected
-from p2p_labeldp.network import host, peers
 from p2p_labeldp.network import learner as learner_process
+from p2p_labeldp.network import manifest_request, peers
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.key_state import open_beside
@@ -246,8 +246,8 @@ async def test_a_manifest_with_another_signer_is_refused_even_if_the_learner_sen
 @on_own_clock
 async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkeypatch, caplog, deployed):
     """Peers of a local run do not log this."""
-    monkeypatch.setattr(host, "SILENT_SECONDS", 0.0)
-    monkeypatch.setattr(host, "RETRY_SECONDS", (0.01, 0.01))
+    monkeypatch.setattr(manifest_request, "SILENT_SECONDS", 0.0)
+    monkeypatch.setattr(manifest_request, "RETRY_SECONDS", (0.01, 0.01))
     monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.1)
     nobody, *ports = free_ports(4)
     ends = []

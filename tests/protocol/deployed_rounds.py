@@ -20,7 +20,6 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
-from p2p_labeldp.protocol.messages import GetManifest
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.summing.collector import collector_for
@@ -43,23 +42,37 @@ TERMS = RoundParameters(
     deadlines=Deadlines(join=15.0, exchange=23.0, closing=31.0, report=35.0),
     gossip_period=1.0,
     study=False,
+    adversary=None,
 )
 
 
 class Round:
-    """A new round of three peers with the labels 0, 1 and 0, or the round of ``envelope`` with the learner's log."""
+    """A new round of three peers with the labels 0, 1 and 0, or the round of ``envelope`` with the learner's log.
+
+    It follows the rule of 0.2.0, like the stored rounds of earlier releases, unless ``adversary`` is given.
+    """
 
     def __init__(self, *, envelope=None, log=(), **parameters):
-        manifest = msgspec.structs.replace(TERMS, **parameters).manifest(round_key=ROUND_KEYS.sealing_public, opened=0)
+        terms = msgspec.structs.replace(TERMS, **parameters)
+        manifest = terms.manifest(round_key=ROUND_KEYS.sealing_public, opened=0)
         self.envelope = envelope = envelope or manifests.sign(manifest, LEARNER)
         self.opened = manifests.open_manifest(envelope, keys=LEARNER, learner=LEARNER.peer_id)
         self.network = VirtualNetwork(rng=random.Random(0))
         self.learner = collector_for(self.opened).restore(
-            log, envelope=envelope, opened=self.opened, keys=LEARNER, round_keys=ROUND_KEYS, rng=random.Random(0)
+            log,
+            envelope=envelope,
+            opened=self.opened,
+            keys=LEARNER,
+            round_keys=ROUND_KEYS,
+            rng=random.Random(0),
+            adversary=terms.adversary,
         )
         self.address = Address(LEARNER.peer_id, "learner", 1)
 
     def peer(self, number, **more):
+        return self.setup(number, **more).peer(self.opened)
+
+    def setup(self, number, **more):
         return PeerSetup(
             keys=KEYS[number],
             coins=SECRETS[number],
@@ -70,7 +83,7 @@ class Round:
             learner=self.address,
             contacts=ADDRESSES,
             **more,
-        ).peer(self.opened)
+        )
 
     def play(self, *states, policy=None, since=0.0, stored=lambda store, event: None, **allowed):
         """Runs the round from the time ``since``. The first peers have state files. Returns how peer 0 ends.
@@ -90,8 +103,9 @@ class Round:
             def start():
                 self.network.add(self.learner, self.address)
                 for number, address in enumerate(ADDRESSES):
-                    self.network.request(LEARNER.peer_id, GetManifest(address.host, 1), address.peer_id)
-                    peer = self.peer(number, store=stores.get(number), policy=None if number else policy)
+                    setup = self.setup(number, store=stores.get(number), policy=None if number else policy)
+                    self.network.request(LEARNER.peer_id, setup.manifest_request(), address.peer_id)
+                    peer = setup.peer(self.opened)
                     self.network.add(peer, address, store=first_store if stores and not number else stores.get(number))
 
             self.network.at(since, start)

@@ -17,6 +17,7 @@ from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest
 from p2p_labeldp.protocol.messages import (
+    STATE_BYTES,
     Ask,
     Digest,
     Done,
@@ -101,10 +102,17 @@ def ids(numbers):
     return tuple(keys(number).peer_id for number in numbers)
 
 
-def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, **changes):
-    """Returns a signed roster, as an honest learner creates it except for ``changes``."""
+def state_id(number):
+    return keys(number).peer_id[:STATE_BYTES]
+
+
+def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, adversary=None, **changes):
+    """Returns a signed roster, as an honest learner creates it except for ``changes``.
+
+    Without ``adversary``, it follows the rule of 0.2.0.
+    """
     parameters = opened.manifest
-    plan = rosters.plan_for(max(len(members), 2), parameters)
+    plan = rosters.plan_for(max(len(members), 2), parameters, pool=adversary is not None)
     values = {
         "round_id": opened.round_id,
         "cluster": 0,
@@ -112,6 +120,8 @@ def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, **changes):
         "delta": plan.delta,
         "holding_minimum": plan.holding_minimum,
         "flip_probability": plan.flip_probability,
+        "adversary": adversary,
+        "states": b"".join(map(state_id, members)) if adversary == "malicious" else b"",
     }
     return signer.sign(rosters.KIND, msgspec.msgpack.encode(rosters.Roster(**{**values, **changes})))
 
@@ -137,6 +147,7 @@ def brought(number=1, *, opened=OPENED, label=0, seed=1, **changes):
         "contacts": (),
         "ordinal": number,
         "study": True,
+        "state_id": state_id(number),
     }
     return {**values, **changes}
 
@@ -145,13 +156,14 @@ def peer(number=1, **changes):
     return Peer(**brought(number, **changes))
 
 
-def collector(*, opened=OPENED, envelope=b"manifest"):
+def collector(*, opened=OPENED, envelope=b"manifest", adversary=None):
     return Collector(
         envelope=envelope,
         opened=opened,
         keys=LEARNER,
         round_keys=ROUND,
         rng=randomness.replay(0, 0).gossip(),
+        adversary=adversary,
     )
 
 
@@ -266,11 +278,11 @@ def given(envelope, *, hand=None, now=DEADLINES.join + 3.2, **changes):
     return hand
 
 
-def committed(number=1, **changes):
+def committed(number=1, *, adversary=None, **changes):
     """Returns a peer in the exchange phase that has sent no label request yet."""
     hand = gathered(number, **changes)
     opened = changes.get("opened", OPENED)
-    return given(roster(changes.get("members", MEMBERS), opened=opened), hand=hand)
+    return given(roster(changes.get("members", MEMBERS), opened=opened, adversary=adversary), hand=hand)
 
 
 def back(hand, now, *, number=1, **changes):

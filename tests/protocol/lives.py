@@ -15,7 +15,7 @@ from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
-from p2p_labeldp.protocol.messages import Ask, GetManifest
+from p2p_labeldp.protocol.messages import Ask, GetPool
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.round_outcome import collected
 from p2p_labeldp.randomness import Stream
@@ -25,6 +25,8 @@ LEARNER = "learner"
 
 class Disk:
     """Stored events of one party. A restart does not find those of the classes in ``loses``."""
+
+    state_id = "5a" * 16
 
     def __init__(self, lives, name, loses):
         self._lives, self.name, self.written, self._loses = lives, name, [], loses
@@ -40,15 +42,18 @@ class Disk:
 
 
 class Taped(VirtualNetwork):
-    """Records every label request."""
+    """Records every endorsement, and every label request of the rule of 0.2.0."""
 
     def __init__(self, **parameters):
         super().__init__(**parameters)
         self.asks = []
+        self.endorsements = set()
 
     def _send(self, process, send):
         if isinstance(send.message, Ask):
             self.asks.append((process.address.peer_id, send.to.peer_id))
+        if isinstance(send.message, GetPool) and send.message.endorsement:
+            self.endorsements.add((process.address.peer_id, send.message.endorsement))
         super()._send(process, send)
 
 
@@ -56,7 +61,7 @@ class Lives:
     """One local round, in which a party can crash and restart.
 
     Args:
-        study: As for ``virtual.play``.
+        study: As for ``virtual.play``. Its ``terms.adversary`` selects the rule.
         kill: Index of the stored event that crashes its party, among all stored events of the round.
         before: Whether the party crashes before the event is stored. Otherwise it crashes before the next effect.
         away: Seconds until it is started again; None for never.
@@ -116,8 +121,7 @@ class Lives:
 
     def _has_manifest(self, party):
         try:
-            question = GetManifest(party.host, party.port)
-            return self.network.request(self.keys.peer_id, question, party.keys.peer_id) is not None
+            return self.network.request(self.keys.peer_id, party.manifest_request(), party.keys.peer_id) is not None
         except KeyError:  # the learner is away
             return False
 
@@ -129,6 +133,7 @@ class Lives:
             keys=self.keys,
             round_keys=self._round_keys,
             rng=random.Random(self.study.seed + 1),
+            adversary=self.study.terms.adversary,
         )
 
     def persisting(self, disk, event):
@@ -167,4 +172,6 @@ class Lives:
         for sender, member in self.network.asks:
             if asked.setdefault(sender, member) != member:
                 found.append("an ask left for a second member")
+        if len(dict(self.network.endorsements)) < len(self.network.endorsements):
+            found.append("a peer endorsed a second pool")
         return found

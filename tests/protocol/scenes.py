@@ -15,8 +15,11 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
-from p2p_labeldp.protocol.messages import Ask, GetManifest
+from p2p_labeldp.protocol.messages import Ask, Call
 from p2p_labeldp.randomness import Stream
+
+ADVERSARIES = "curious", "malicious"
+RULES = *ADVERSARIES, None  # None selects the rule of 0.2.0
 
 
 def only_the_label_request(roster, *, me, randomness, selected):
@@ -25,7 +28,7 @@ def only_the_label_request(roster, *, me, randomness, selected):
 
 
 class Watched:
-    """Wraps a state machine and records its messages. It can ignore label requests for some time."""
+    """Wraps a state machine and records its messages. It can ignore calls for some time."""
 
     def __init__(self, machine, scene, deaf):
         self._machine, self._scene, self._deaf = machine, scene, deaf
@@ -39,7 +42,7 @@ class Watched:
         return effects
 
     def receive(self, message, sender, now):
-        if isinstance(message, Ask) and self._deaf(now):
+        if isinstance(message, Ask | Call) and self._deaf(now):
             self._scene.unheard += 1
             return None
         reply = self._machine.receive(message, sender, now)
@@ -53,8 +56,8 @@ class Scene:
     """The peers and the learner of a local round on their own virtual network.
 
     Args:
-        study: As for ``virtual.play``.
-        deaf: Ordinal -> function of ``now``: whether that peer ignores label requests, like a suspended process.
+        study: As for ``virtual.play``. Its ``terms.adversary`` selects the rule.
+        deaf: Ordinal -> function of ``now``: whether that peer ignores calls, like a suspended process.
         joins: Ordinal -> seconds after the opening; within the first second if not given.
         tamper: Function of the replying state machine, message, sender and reply. Returns the reply that arrives.
         nonce: Distinguishes rounds with the same peers and parameters.
@@ -104,6 +107,7 @@ class Scene:
             keys=signing_keys,
             round_keys=round_keys,
             rng=random.Random(study.seed + 1),
+            adversary=study.terms.adversary,
         )
         where = Address(self.learner, "learner", 1)
         self._add(self.collector, where.address(), lambda _: False)
@@ -128,7 +132,7 @@ class Scene:
 
     def _join(self, ordinal, spec):
         party = self._own(ordinal, of_study(spec, self.rings[ordinal]))
-        reply = self.collector.receive(GetManifest(spec.host, spec.port), self.ids[ordinal], self.network.now)
+        reply = self.collector.receive(party.manifest_request(), self.ids[ordinal], self.network.now)
         try:
             opened = manifests.open_manifest(reply.manifest, keys=party.keys, learner=party.learner.peer_id)
         except ProtocolError as exc:  # as a peer process has it

@@ -40,9 +40,11 @@ class Storm:
     """One round in which each request and each reply takes ``seconds`` in a queue at its recipient.
 
     In the model ``learner`` only the learner has a queue. In the model ``computer`` all parties share one.
+    The round follows the rule of 0.2.0, as in a release, unless ``adversary`` is given.
     """
 
-    def __init__(self, study, model, seconds):
+    def __init__(self, study, model, seconds, adversary=None):
+        self._adversary = adversary
         self.now, self.messages = 0.0, 0
         self._model, self._seconds, self._free_at = model, seconds, 0.0
         self._rng, self._heap, self._count = random.Random(study.seed), [], itertools.count()
@@ -54,6 +56,7 @@ class Storm:
             keys=cast.learner_keys,
             round_keys=cast.round_keys,
             rng=self._rng,
+            **({} if adversary is None else {"adversary": adversary}),
         )
         self.parties, self._timers = {self._learner: self.collector}, {}
         self._call(self._learner, self.collector.start)
@@ -68,7 +71,7 @@ class Storm:
         heapq.heappush(self._heap, (when, next(self._count), action))
 
     def _fetch_manifest(self, spec, ring, tries):
-        """Follows ``network.host.fetch_manifest``."""
+        """Follows ``network.manifest_request.fetch_manifest``."""
 
         def start(reply):
             if reply is not None and ring.peer_id not in self.parties:
@@ -77,7 +80,8 @@ class Storm:
 
         if ring.peer_id not in self.parties:
             pause = retries.silence(tries)
-            self._request(ring.peer_id, self._learner, GetManifest(spec.host, spec.port), retries.timeout(pause), start)
+            request = of_study(spec, ring).manifest_request() if self._adversary else GetManifest(spec.host, spec.port)
+            self._request(ring.peer_id, self._learner, request, retries.timeout(pause), start)
             self._at(self.now + pause, partial(self._fetch_manifest, spec, ring, tries + 1))
 
     def _call(self, party, method, *given):

@@ -2,6 +2,7 @@
 
 import collections
 import dataclasses
+from functools import partial
 
 import pytest
 from altering import altered
@@ -13,7 +14,7 @@ from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.admission import Admission, NotAdmitted, check, enrol, signer_of
 from p2p_labeldp.protocol.peer.policy import Policy
 from protocol.little_round import LEARNER, Hand, keys, manifest, open_round, peer
-from protocol.scenes import Scene
+from protocol.scenes import ADVERSARIES, Scene
 
 KEY, OTHER_KEY = transparent_keys(b"enrolment"), transparent_keys(b"other enrolment")
 REAL, REAL_OTHER = keys(700), keys(701)
@@ -117,6 +118,12 @@ UNENROLLED = {
         "peer", enrol(me, KEY)[len(KEY.sign(admission.KIND, b"")) :]
     ),
 }
+
+
+@pytest.fixture(params=ADVERSARIES)
+def round_of(round_of, request):
+    """Runs each simulated round against both adversaries."""
+    return partial(round_of, adversary=request.param)
 
 
 def intruded(round_of, brings):

@@ -7,21 +7,39 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule, run_state_machine_as_test
 
 from p2p_labeldp.crypto import sealing
-from p2p_labeldp.events import Accepted, Answered, Asked, Committed, Ended, Flipped, Ready, Rejected, Reported
-from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.gossip import ready_records
+from p2p_labeldp.events import (
+    Accepted,
+    Answered,
+    Asked,
+    Committed,
+    Ended,
+    Flipped,
+    Pooled,
+    Ready,
+    Rejected,
+    Reported,
+    Took,
+)
+from p2p_labeldp.legacy import ready_records
+from p2p_labeldp.legacy.exchange_phase import ExchangePhase
+from p2p_labeldp.protocol import pool, report
 from p2p_labeldp.protocol.learner import collector
+from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.messages import (
     Answer,
     Ask,
+    Call,
     CallBack,
+    CallReply,
     Contradiction,
     Digest,
     Done,
     GetManifest,
+    GetPool,
     GetRoster,
     ManifestReply,
     Offer,
+    PoolReply,
     Push,
     Receipt,
     Refusal,
@@ -30,8 +48,9 @@ from p2p_labeldp.protocol.messages import (
     Topic,
 )
 from p2p_labeldp.protocol.peer import peer
-from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
+from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
+from p2p_labeldp.protocol.stored_events import Certified
 from protocol import little_round as little
 from protocol.any_input import MESSAGE_SENDERS, AnyInput, careless, snapshot
 from protocol.little_round import LEARNER, MEMBERS, OPENED, ROUND, keys, record, roster
@@ -99,7 +118,7 @@ def sealed_answer(asker):
 
 
 class PeerUnderAnyInput(AnyInput):
-    """Peer 1 of five."""
+    """Peer 1 of five, under the rule of 0.2.0."""
 
     visited: set = set()  # noqa: RUF012  of all runs
 
@@ -154,7 +173,8 @@ class PeerUnderAnyInput(AnyInput):
             2,
         )  # one selected member, one request
         assert len({send.message for send in self.sent if isinstance(send.message, Report)}) <= 1
-        assert bool(self.facts_of(Reported)) >= any(isinstance(send.message, Report) for send in self.sent)
+        sealed = any(isinstance(send.message, Report) and send.message.sealed for send in self.sent)
+        assert bool(self.facts_of(Reported)) >= sealed
         if self.facts_of(Reported):
             assert self.facts_of(Ready)
         assert all(event.about.isprintable() for event in self.facts_of(Rejected))
@@ -176,13 +196,14 @@ class PeerThatIsAsked(PeerUnderAnyInput):
 
 
 class CollectorUnderAnyInput(AnyInput):
-    """A learner whose cluster has five members."""
+    """A learner whose cluster has five members, under the rule of 0.2.0."""
 
+    adversary = None
     visited: set = set()  # noqa: RUF012  of all runs
 
     def make(self):
         self.rosters = {}
-        return little.collector()
+        return little.collector(adversary=self.adversary)
 
     def introduce(self):
         self.step(lambda: self.machine.receive(GetManifest("peer-1", 7000), keys(1).peer_id, self.now))
@@ -195,16 +216,14 @@ class CollectorUnderAnyInput(AnyInput):
         signed = self.machine.rosters.get(0)
         if signed is None:
             return st.builds(Report, ROUND_IDS, DIGESTS, st.binary(max_size=50))
-        opened = little.open_roster(signed.envelope)
+        features = st.sampled_from([(0.1, 0.2), (0.1,), (0.1, float("nan"))])
+        return st.builds(self.report_of, st.integers(1, 6), st.integers(0, 2), features)
 
-        def made(reporter, label, features):
-            info = answer_info(OPENED.round_id, opened.digest, keys(reporter).peer_id)
-            box = keys(5).seal(ROUND.sealing_public, bytes([label]), info=info)
-            return report.make(features, box, roster=opened, keys=keys(reporter), round_key=ROUND.sealing_public)
-
-        return st.builds(
-            made, st.integers(1, 6), st.integers(0, 2), st.sampled_from([(0.1, 0.2), (0.1,), (0.1, float("nan"))])
-        )
+    def report_of(self, reporter, label=1, features=(0.1, 0.2)):
+        opened = little.open_roster(self.machine.rosters[0].envelope)
+        info = answer_info(OPENED.round_id, opened.digest, keys(reporter).peer_id)
+        box = keys(5).seal(ROUND.sealing_public, bytes([label]), info=info)
+        return report.make(features, box, roster=opened, keys=keys(reporter), round_key=ROUND.sealing_public)
 
     def right_reply(self, send):
         return Offer(tuple(record(i) for i in MEMBERS), b"")
@@ -212,7 +231,9 @@ class CollectorUnderAnyInput(AnyInput):
     def replied(self, message, reply):
         if isinstance(reply, Receipt):
             assert isinstance(message, Report)
-        assert isinstance(reply, ManifestReply | RosterReply | Receipt | Refusal | Done)  # and no peer record, ever
+        assert isinstance(
+            reply, ManifestReply | RosterReply | PoolReply | Receipt | Refusal | Done
+        )  # and no peer record, ever
 
     def check(self):
         state = self.machine.state
@@ -232,14 +253,168 @@ class CollectorUnderAnyInput(AnyInput):
         self.hears(data.draw(self.reports()), sender)
 
 
-CASES = {PeerUnderAnyInput: peer.PeerState, CollectorUnderAnyInput: collector.CollectorState}
+# -- the agreed pool --------------------------------------------------------------------------------------------------
+
+EVERYONE, WITHOUT_LAST = b"\x1f", b"\x0f"
+BITMAPS = st.sampled_from([EVERYONE, EVERYONE, WITHOUT_LAST, b"\0", b"\xff", b"", bytes(2)])
+
+
+def endorsements(digest, bits, signers):
+    return tuple(pool.endorse(digest, bits, keys=keys(signer)) for signer in signers)
+
+
+class PeerWithACuriousLearner(PeerUnderAnyInput):
+    """Peer 1 of five. The learner has its pool from 25 s on and the certificate from 33 s on, unless it lies."""
+
+    adversary = "curious"
+
+    def make(self):
+        self.roster = little.open_roster(roster(adversary=self.adversary))
+        self.certified = set()  # pools of which the peer was sent a certificate
+        return super().make()
+
+    def channel(self, member):
+        return Channel(keys=keys(member), roster=self.roster, other=keys(1).peer_id, public=keys(1).sealing_public)
+
+    def pool_reply(self, bits, endorsed, signers):
+        if len(set(signers) & set(MEMBERS)) >= pool.majority(len(MEMBERS)):
+            self.certified.add(endorsed)
+        return PoolReply(0.0, bits, endorsements(self.roster.digest, endorsed, signers))
+
+    def pool_replies(self):
+        return st.builds(self.pool_reply, BITMAPS, BITMAPS, st.lists(st.integers(1, 6), max_size=5))
+
+    def messages(self):
+        boxes = st.sampled_from([b"", bytes(1 + sealing.OVERHEAD_BYTES)])
+        replies = st.builds(lambda member, box: self.channel(member).reply(box), MESSAGE_SENDERS, boxes)
+        return st.one_of(SAID, replies, self.pool_replies(), st.just(RosterReply(self.roster.envelope)))
+
+    def right_reply(self, send):
+        match send.message:
+            case GetRoster():
+                return RosterReply(self.roster.envelope)
+            case Call():
+                member = MEMBERS[self.roster.places[send.to.peer_id]]
+                return self.channel(member).reply(sealed_answer(keys(1).peer_id).box)
+            case GetPool() if self.now < 25:
+                return PoolReply(0.0)
+            case GetPool():
+                return self.pool_reply(EVERYONE, EVERYONE, () if self.now < 33 else (2, 3, 4))
+            case Report() if self.now < 37:
+                return Refusal("not_yet", retry=True)
+            case _:
+                return super().right_reply(send)
+
+    @property
+    def has_a_pool_roster(self):
+        """Any input can also be a valid roster of the rule of 0.2.0."""
+        return any(event.roster == self.roster.envelope for event in self.facts_of(Committed))
+
+    def replied(self, message, reply):
+        if self.has_a_pool_roster:
+            assert not isinstance(reply, Answer)  # the learner could open it
+        if isinstance(reply, CallReply):
+            assert isinstance(message, Call)
+            assert self.facts_of(Flipped)  # stored before it was sent
+
+    def check(self):
+        super().check()
+        if not self.has_a_pool_roster:
+            return
+        sent = [send.message for send in self.sent]
+        pools = [event.pool for event in self.facts_of(Took)]
+        assert len(pools) <= 1
+        assert not any(isinstance(message, Ask) for message in sent)
+        endorsed = {message.endorsement for message in sent if isinstance(message, GetPool)} - {b""}
+        assert endorsed <= {pool.endorse(self.roster.digest, bits, keys=keys(1)) for bits in pools}
+        for message in sent:
+            if isinstance(message, Report):
+                assert pools == [EVERYONE] if message.sealed else pools  # the roster needs all five
+                assert self.adversary == "curious" or pools[0] in self.certified
+
+    @rule(wanted=st.booleans(), author=MESSAGE_SENDERS, sender=st.none() | MESSAGE_SENDERS)
+    def is_called(self, wanted, author, sender):
+        self.hears(self.channel(author).call(wanted=wanted), sender or author)
+
+    @rule(data=st.data())
+    def polls_get_any_pool(self, data):
+        for send_id in [send_id for send_id, send in self.sends.items() if isinstance(send.message, GetPool)]:
+            del self.sends[send_id]
+            reply = data.draw(self.pool_replies())
+            self.step(lambda i=send_id, r=reply: self.machine.answered(i, r, self.now))
+
+
+class PeerWithAMaliciousLearner(PeerWithACuriousLearner):
+    adversary = "malicious"
+
+
+class CuriousCollector(CollectorUnderAnyInput):
+    """A learner whose five members all know the agreed pool."""
+
+    adversary = "curious"
+
+    def introduce(self):
+        for member in MEMBERS:
+            request = GetManifest(f"peer-{member}", 7000, little.state_id(member))
+            self.step(lambda r=request, m=member: self.machine.receive(r, keys(m).peer_id, self.now))
+
+    @property
+    def digest(self):
+        return self.machine.rosters[0].digest if 0 in self.machine.rosters else bytes(32)
+
+    def replied(self, message, reply):
+        super().replied(message, reply)
+        if isinstance(reply, PoolReply) and reply.pool:
+            assert [event.pool for event in self.facts_of(Pooled)] == [reply.pool]  # stored before it was sent
+            if reply.endorsements:
+                assert [event.endorsements for event in self.facts_of(Certified)] == [reply.endorsements]
+                opened = little.open_roster(self.machine.rosters[0].envelope)
+                assert pool.is_certificate(reply.endorsements, opened, reply.pool, keys=LEARNER)
+
+    def check(self):
+        super().check()
+        assert len(self.facts_of(Pooled)) <= 1
+        if self.facts_of(Accepted) and self.machine.rosters[0].adversary is not None:
+            self.visited.add("accepted")
+            assert self.facts_of(Certified if self.adversary == "malicious" else Pooled)
+
+    @rule(reach=BITMAPS, endorsed=BITMAPS, signer=st.none() | MESSAGE_SENDERS, sender=MESSAGE_SENDERS)
+    def is_polled(self, reach, endorsed, signer, sender):
+        self.hears(GetPool(self.digest, reach, *endorsements(self.digest, endorsed, [signer or sender])), sender)
+
+    @rule(times=st.integers(0, 2), reporter=st.sampled_from(MEMBERS))
+    def all_members_poll_and_one_reports(self, times, reporter):
+        for member in MEMBERS * times:
+            self.hears(GetPool(self.digest, EVERYONE, *endorsements(self.digest, EVERYONE, [member])), member)
+        if 0 in self.machine.rosters:
+            self.hears(self.report_of(reporter), reporter)
+
+    @rule(sender=MESSAGE_SENDERS)
+    def one_abstains(self, sender):
+        self.hears(Report(OPENED.round_id, self.digest, b""), sender)
+
+
+class MaliciousCollector(CuriousCollector):
+    """The same learner, whose rosters protect against a malicious one."""
+
+    adversary = "malicious"
+
+
+CASES = {
+    PeerUnderAnyInput: set(peer.PeerState),
+    PeerWithACuriousLearner: set(peer.PeerState) - {peer.PeerState.CLOSING},  # the pool clears it in the same step
+    PeerWithAMaliciousLearner: set(peer.PeerState),
+    CollectorUnderAnyInput: set(collector.CollectorState),
+    CuriousCollector: {*collector.CollectorState, "accepted"},
+    MaliciousCollector: {*collector.CollectorState, "accepted"},
+}
 
 
 @pytest.mark.parametrize("machine", CASES)
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(machine):
     machine.visited.clear()
     run_state_machine_as_test(machine, settings=SETTINGS)
-    assert machine.visited == set(CASES[machine])
+    assert machine.visited == CASES[machine]
 
 
 @pytest.mark.parametrize("machine", CASES)
@@ -267,6 +442,20 @@ def test_a_peer_that_answers_too_late_is_found(monkeypatch):
     monkeypatch.setattr(ExchangePhase, "reply", any_time)
     with pytest.raises(AssertionError):
         run_state_machine_as_test(PeerThatIsAsked, settings=SETTINGS)
+
+
+def test_a_peer_that_reports_without_a_certificate_is_found(monkeypatch):
+    """Control."""
+    monkeypatch.setattr(pool, "is_certificate", lambda *_, **__: True)
+    with pytest.raises(AssertionError):
+        run_state_machine_as_test(PeerWithAMaliciousLearner, settings=SETTINGS)
+
+
+def test_a_learner_that_accepts_a_report_before_the_certificate_is_found(monkeypatch):
+    """Control."""
+    monkeypatch.setattr(ClusterPool, "agreed", property(lambda self: bool(self._pool)))
+    with pytest.raises(AssertionError):
+        run_state_machine_as_test(MaliciousCollector, settings=SETTINGS)
 
 
 def test_a_snapshot_includes_nested_state():

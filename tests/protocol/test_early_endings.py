@@ -14,16 +14,17 @@ from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.messages import Answer, Ask, Begin, GetManifest, Probe, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.probes import Calls
-from p2p_labeldp.protocol.peer.report_phase import ReportPhase
+from p2p_labeldp.protocol.messages import Begin, GetManifest, Refusal, RosterReply
 from protocol import deployed_rounds
-from protocol.scenes import Scene
+from protocol.scenes import ADVERSARIES, RULES, Scene
 
 SIZES = 12, 8
 PEERS = sum(SIZES)
 REPORTED = (Outcome.REPORTED, None)
+TIMED = "curious", None  # the rules with a timetable; against a malicious learner, calls begin with the roster
 LATEST = Deadlines(join=16.0, exchange=24.0, closing=32.0, report=40.0)
+# Time before which a round does not end if it follows the manifest.
+WITHOUT_TIMETABLE = {"malicious": LATEST.join, "curious": LATEST.exchange, None: LATEST.closing}
 
 
 class Losing:
@@ -44,9 +45,10 @@ def losing(lost, of=range(PEERS)):
     return lambda ordinal, machine: Losing(machine, lost) if ordinal in of else None
 
 
-def scene(seed=1, *, sizes=SIZES, quorum=None, terms=None, **changes):
+def scene(seed=1, *, sizes=SIZES, quorum=None, terms=None, adversary="curious", **changes):
     quorum = sum(sizes) if quorum is None else quorum
-    return Scene(make_round(seed=seed, sizes=sizes, deadlines=LATEST, quorum=quorum, **(terms or {})), **changes)
+    study = make_round(seed=seed, sizes=sizes, deadlines=LATEST, quorum=quorum, adversary=adversary, **(terms or {}))
+    return Scene(study, **changes)
 
 
 def ends_at(played):
@@ -62,55 +64,66 @@ def said(facts):
 @pytest.mark.parametrize(
     ("seed", "sizes"), [*((seed, (3,)) for seed in range(9)), *((seed, SIZES) for seed in range(9))]
 )
-def test_with_a_quorum_all_report_earlier_the_same_labels_of_the_same_members(seed, sizes):
-    study = make_round(seed=seed, sizes=sizes)
+@pytest.mark.parametrize("adversary", RULES)
+def test_with_a_quorum_all_report_earlier_the_same_labels_of_the_same_members(seed, sizes, adversary):
+    study = make_round(seed=seed, sizes=sizes, adversary=adversary)
     early = msgspec.structs.replace(study.terms, quorum=sum(sizes))
     usual, fast = (virtual.play(replace(study, terms=parameters)).facts for parameters in (study.terms, early))
     assert said(fast) == said(usual)
     assert len(said(fast)[1]) == sum(sizes)
     last = [max(event.at for event in facts if isinstance(event, events.Ended)) for facts in (fast, usual)]
-    assert last[0] < 17 < 32 < last[1]
+    assert last[0] < 17
+    assert last[1] > WITHOUT_TIMETABLE[adversary]
 
 
-def test_a_round_without_its_quorum_follows_the_manifest():
-    played = scene(quorum=PEERS + 1).play()
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_round_without_its_quorum_follows_the_manifest(adversary):
+    played = scene(quorum=PEERS + 1, adversary=adversary).play()
     assert set(played.ends().values()) == {REPORTED}
-    assert ends_at(played) > LATEST.closing
+    assert ends_at(played) > WITHOUT_TIMETABLE[adversary]
 
 
 @pytest.mark.parametrize("lost", [RosterReply, Begin, (RosterReply, Begin)])
-def test_if_all_peers_lose_the_learners_messages_all_report_by_the_manifest(lost):
-    played = scene(made=losing(lambda message, _: isinstance(message, lost))).play()
+@pytest.mark.parametrize("adversary", TIMED)
+def test_if_all_peers_lose_the_learners_messages_all_report_by_the_manifest(lost, adversary):
+    played = scene(adversary=adversary, made=losing(lambda message, _: isinstance(message, lost))).play()
     assert set(played.ends().values()) == {REPORTED}
-    assert LATEST.closing < ends_at(played) < LATEST.report + 1
+    assert WITHOUT_TIMETABLE[adversary] < ends_at(played) < LATEST.report + 1
 
 
-def test_a_peer_that_loses_the_timetable_gets_it_from_a_member():
-    played = scene(made=losing(lambda message, _: isinstance(message, Begin), of=[3, 7, 11])).play()
+@pytest.mark.parametrize("adversary", TIMED)
+def test_a_peer_that_loses_the_timetable_gets_it_from_a_member(adversary):
+    played = scene(
+        adversary=adversary, made=losing(lambda message, _: isinstance(message, Begin), of=[3, 7, 11])
+    ).play()
     assert set(played.ends().values()) == {REPORTED}
     assert ends_at(played) < LATEST.join
 
 
-def test_a_peer_that_loses_its_roster_costs_the_others_no_report():
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_peer_that_loses_its_roster_costs_the_others_no_report(adversary):
     played = scene(
-        made=losing(lambda message, _: isinstance(message, RosterReply), of=[3]), terms={"tolerated_loss": 0.2}
+        adversary=adversary,
+        made=losing(lambda message, _: isinstance(message, RosterReply), of=[3]),
+        terms={"tolerated_loss": 0.2},
     )
     ends = played.play().ends()
     assert sum(end == REPORTED for end in ends.values()) >= PEERS - 4  # those that selected it, or probed it
     assert ends[3][0] is not Outcome.REPORTED
 
 
-def test_a_peer_that_is_stopped_in_the_closing_phase_still_finds_the_others():
-    def stopped(_message, now):
-        return first < now < first + 3
-
-    first = ready_at(scene().play())
-    played = scene(made=losing(stopped, of=[5])).play()
-    assert set(played.ends().values()) == {REPORTED}
-
-
-def ready_at(played):
-    return min(event.at for event in played.facts(events.Ready))
+@pytest.mark.parametrize("quorum", [4, 5])
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_the_learner_may_leave_as_soon_as_the_members_of_a_too_small_cluster_have_their_roster(adversary, quorum):
+    """If it left earlier, they would end as unreachable. With the quorum of 4 it sends the roster by itself."""
+    played = scene(sizes=(4,), quorum=quorum, adversary=adversary, terms={"minimum_size": 5})
+    for step in range(4000):
+        played.network.run(left := step / 100)
+        if played.collector.complete:
+            break
+    played.lose_learner(left + 0.1)  # its last reply is still on its way
+    assert played.play().ends() == dict.fromkeys(range(4), (Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL))
+    assert left < (LATEST.join if quorum == 4 else LATEST.exchange)
 
 
 def test_a_newcomer_is_told_that_it_is_too_late_and_a_member_the_time():
@@ -120,138 +133,6 @@ def test_a_newcomer_is_told_that_it_is_too_late_and_a_member_the_time():
         played.collector.receive(GetManifest("somewhere", 1), peer_id, 12.0) for peer_id in (bytes(32), played.ids[0])
     )
     assert newcomer.elapsed > played.collector.opened.manifest.newcomers_until > member.elapsed == 12.0
-
-
-# -- what sending times tell -------------------------------------------------------------------------------------------
-
-
-def selecting(member, ordinal, party):
-    """Peer 2 with another random number for the member that it selects; all other peers as they are."""
-    if ordinal != 2:
-        return party
-
-    class Coins:
-        def __getattr__(self, name):
-            return getattr(party.coins, name)
-
-        def mate_word(self, **_):
-            return (member << 64) // SIZES_OF_ONE + 1
-
-    return replace(party, coins=Coins())
-
-
-SIZES_OF_ONE = 12
-HELD_BACK = 5
-
-
-def seen(member, **changes):
-    """All messages but calls, in a round in which peer 2 selects ``member``. Of its calls, only the times count."""
-    played = scene(sizes=(SIZES_OF_ONE,), own=partial(selecting, member), terms={"tolerated_loss": 0.2}, **changes)
-    played.network._links._spread = 0.0  # all messages take equally long, so that one more does not delay others
-    played.play()
-    assert played.mates()[2] == member
-    return played, [
-        (round(now, 6), sender, receiver, type(message), type(reply))
-        for now, sender, receiver, message, reply in played.traffic
-        if not isinstance(message, Ask | Probe)
-    ] + sorted(
-        {(round(now, 6), sender, b"", Probe, None) for now, sender, _, message, _ in first_calls(played.traffic)}
-    )
-
-
-def first_calls(traffic):
-    """The first label request or probe of each peer. Repetitions depend on who is called."""
-    calls = [one for one in traffic if isinstance(one[3], Ask | Probe)]
-    return {one[1]: one for one in reversed(calls)}.values()
-
-
-def test_no_sending_time_depends_on_the_selected_member():
-    """Not even after the exchange phase, if all members reply."""
-    (_, first), (_, second) = seen(3), seen(9)
-    assert len(first) > 100
-    assert first == second
-
-
-@pytest.mark.parametrize(("seconds", "defence"), [(0.2, True), (60.0, True), (60.0, False)])
-def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_is_held_back(
-    defence, seconds, monkeypatch
-):
-    """Without the defence, a peer's exchange ends as soon as it holds an answer."""
-    if not defence:
-        take = Calls._take
-
-        def take_and_end(self, member, reply, reason, now):
-            take(self, member, reply, reason, now)
-            if isinstance(reply, Answer):
-                self._peer.hasten_alarm("exchange", now)
-
-        monkeypatch.setattr(Calls, "_take", take_and_end)
-
-    def held_back(message, now):
-        return isinstance(message, RosterReply) and now < first + seconds
-
-    first = min(event.at for event in seen(3, seed=2)[0].facts(events.Signed))
-    runs = [seen(member, seed=2, made=losing(held_back, of=[HELD_BACK])) for member in (HELD_BACK, 9)]
-    end = min(_timetable(played).exchange for played, _ in runs)
-    before = [[one for one in messages if one[0] < end] for _, messages in runs]
-    assert any(kind is Probe for *_, kind, _ in before[0])
-    assert (before[0] == before[1]) == defence
-
-
-def _timetable(played):
-    begin = next(message for _, _, _, message, _ in played.traffic if isinstance(message, Begin))
-    opened = played.collector.opened
-    return timetable.open_timetable(begin.timetable, keys=played.rings[0], opened=opened)
-
-
-@pytest.mark.parametrize("defence", [True, False])
-def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypatch):
-    """One member never signs one. Without the defence, h members are enough."""
-    if not defence:
-
-        def end_early(self, now):
-            peer = self._peer
-            if peer.part is not None and len(peer.my.closing.records) >= peer.my.roster.roster.holding_minimum:
-                peer.hasten_alarm("closing", now)
-
-        monkeypatch.setattr(ReportPhase, "end_closing_early", end_early)
-    sizes, parameters = (12,), {"tolerated_loss": 0.2}
-    played = scene(sizes=sizes, terms=parameters)
-    played.lose(HELD_BACK, ready_at(scene(sizes=sizes, terms=parameters).play()) - 0.05)
-    played.play()
-    reports = [event.at for event in played.facts(events.Reported)]
-    assert len(reports) >= 8
-    assert (min(reports) >= _timetable(played).closing) == defence
-
-
-# -- two timetables ----------------------------------------------------------------------------------------------------
-
-
-def test_two_timetables_are_a_proof_and_no_peer_reports():
-    study = make_round(seed=4, sizes=(12,), quorum=12, deadlines=LATEST)
-    played = Scene(study, made=lambda ordinal, machine: Misled(machine, played) if ordinal < 6 else None)
-    ends = played.play().ends()
-    assert set(ends.values()) == {(Outcome.REFUSED, Reason.ROSTER_MISMATCH)}
-
-
-class Misled:
-    """A peer that the learner gives another timetable."""
-
-    def __init__(self, machine, played):
-        self._machine, self._played = machine, played
-
-    def __getattr__(self, name):
-        return getattr(self._machine, name)
-
-    def receive(self, message, sender, now):
-        if isinstance(message, Begin):
-            keys, opened = self._played.collector._keys, self._played.collector.opened
-            ends = timetable.open_timetable(message.timetable, keys=keys, opened=opened)
-            other = timetable.Timetable(
-                round_id=opened.round_id, ends=msgspec.structs.replace(ends, report=ends.report + 0.5)
-            )
-            message = Begin(keys.sign(timetable.KIND, msgspec.msgpack.encode(other)))
-        return self._machine.receive(message, sender, now)
 
 
 def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_rosters_at_once(round_of):

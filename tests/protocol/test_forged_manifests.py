@@ -6,6 +6,7 @@ In the control, the same forgery is accepted without the one check, and all labe
 import collections
 import dataclasses
 from collections import OrderedDict
+from functools import partial
 
 import pytest
 
@@ -17,13 +18,19 @@ from p2p_labeldp.events import Accepted, Answered, Asked, Outcome, Reason, Rejec
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.admission import enrol
-from p2p_labeldp.protocol.messages import Ask
+from p2p_labeldp.protocol.messages import Ask, Call
 from p2p_labeldp.protocol.peer.policy import Policy
-from protocol.scenes import Scene
+from protocol.scenes import RULES, Scene
 
 SIZE = 12
 IMPOSTOR = transparent_keys(b"impostor")
 REPORTED, POLICY = (Outcome.REPORTED, None), (Outcome.REFUSED, Reason.POLICY)
+
+
+@pytest.fixture(params=RULES)
+def round_of(round_of, request):
+    """Runs each simulated round under each rule."""
+    return partial(round_of, adversary=request.param)
 
 
 def of_their_own(classes):
@@ -69,8 +76,8 @@ def forged(round_of, why, monkeypatch, *, labels=(0, 1) * (SIZE // 2)):
         case "a flip too small":
             planned = rosters.plan_for
 
-            def smaller(*arguments):
-                plan = planned(*arguments)
+            def smaller(*arguments, **options):
+                plan = planned(*arguments, **options)
                 return dataclasses.replace(plan, flip_probability=0.99 * plan.flip_probability)
 
             monkeypatch.setattr(rosters, "plan_for", smaller)  # the learner plans with it, peers recompute
@@ -116,7 +123,7 @@ def test_every_peer_refuses_a_forged_round_and_no_label_is_released(round_of, mo
     abouts = collections.Counter(event.about[: len(FORGERIES[why])] for event in scene.facts(Rejected))
     assert abouts[FORGERIES[why]] == SIZE
     assert not [event for kind in (Asked, Answered, Accepted) for event in scene.facts(kind)]
-    assert not any(isinstance(send.message, Ask) for _, send in scene.sends)
+    assert not any(isinstance(send.message, Ask | Call) for _, send in scene.sends)
 
 
 @pytest.mark.parametrize("why", FORGERIES)

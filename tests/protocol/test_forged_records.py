@@ -5,6 +5,7 @@ One peer of twelve is malicious. Its records reach the other members and the lea
 
 import hashlib
 from collections import OrderedDict
+from functools import partial
 
 import msgspec
 import pytest
@@ -20,11 +21,17 @@ from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Push, Topic
 from protocol.little_round import gathered, keys, record
-from protocol.scenes import Scene
+from protocol.scenes import ADVERSARIES, Scene
 
 LIAR = 4
 REPORTED = (Outcome.REPORTED, None)
 SAID_AT = 5.0  # in the join phase, of 16 s
+
+
+@pytest.fixture(params=ADVERSARIES)
+def round_of(round_of, request):
+    """Runs each simulated round against both adversaries."""
+    return partial(round_of, adversary=request.param)
 
 
 @pytest.fixture

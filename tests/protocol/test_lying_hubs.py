@@ -7,7 +7,7 @@ from p2p_labeldp.events import Outcome
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.messages import Digest, Offer, Topic
-from protocol.scenes import Scene
+from protocol.scenes import RULES, Scene
 
 
 def nothing(offer):
@@ -37,12 +37,12 @@ def reports_with_lying_hubs(study, says):
 
 
 @pytest.mark.parametrize("says", [nothing, one_record])
-@pytest.mark.parametrize("seed", [1, 2])
-def test_a_hub_that_sends_few_records_does_not_prevent_reports(round_of, says, seed):
-    assert reports_with_lying_hubs(round_of(seed=seed, sizes=(20, 20, 20)), says) == 57
+@pytest.mark.parametrize(("seed", "adversary"), [*((1, rule) for rule in RULES), (2, "curious"), (2, None)])
+def test_a_hub_that_sends_few_records_does_not_prevent_reports(round_of, says, seed, adversary):
+    assert reports_with_lying_hubs(round_of(seed=seed, sizes=(20, 20, 20), adversary=adversary), says) == 57
 
 
 def test_without_a_limit_on_visits_such_a_hub_prevents_reports(round_of, monkeypatch):
-    """Control."""
+    """Control, under the rule of 0.2.0: there, members also get the ready records from their hub."""
     monkeypatch.setattr(dissemination, "HUB_VISITS", dict.fromkeys(Topic, 100))
-    assert reports_with_lying_hubs(round_of(seed=1, sizes=(20, 20, 20)), one_record) < 57
+    assert reports_with_lying_hubs(round_of(seed=1, sizes=(20, 20, 20), adversary=None), one_record) < 57

@@ -2,30 +2,38 @@
 
 import asyncio
 import hashlib
+import hmac
 import http.client
+import math
 import re
 import time
 import typing
 from pathlib import Path
 
 import msgspec
+import numpy as np
 import pytest
+from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
+from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from free_ports import free_ports
 from msgspec import inspect
 from network.test_peers import LEARNER, terms
+from scipy.stats import binom
 
 import p2p_labeldp
 from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.network.http import server
 from p2p_labeldp.network.learner import serve
-from p2p_labeldp.protocol import admission, manifest, messages, report, roster, timetable
-from p2p_labeldp.protocol.gossip import directory, ready_records
+from p2p_labeldp.protocol import admission, manifest, messages, pool, report, roster, timetable
+from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.updates.protocol import manifest as updates
 from protocol import foreign_peer as foreign
+from protocol.pool.cluster import IDS, KEYS, ROUND, Cluster
 
 PAGE = (Path(__file__).parents[2] / "docs" / "protocol.md").read_text(encoding="utf-8")
-MODULES = (messages, manifest, directory, admission, roster, timetable, ready_records, report, lists, updates)
+MODULES = (messages, manifest, directory, admission, roster, pool, timetable, ready_records, report, lists, updates)
 STRUCTS = {
     one
     for module in MODULES
@@ -84,7 +92,9 @@ def test_no_message_is_forgotten_and_no_row_is_left_over():
 def test_each_refusal_and_status_is_on_the_page():
     package = Path(p2p_labeldp.__file__).parent
     code = "".join(
-        path.read_text() for name in ("protocol", "updates/protocol") for path in (package / name).rglob("*.py")
+        path.read_text()
+        for name in ("protocol", "legacy", "updates/protocol")
+        for path in (package / name).rglob("*.py")
     )
     reasons = set(re.findall(r'Refusal\("(\w+)"', code))
     statuses = set(re.findall(r'\b([45]\d\d), f?"(\w+)', Path(server.__file__).read_text()))
@@ -92,6 +102,53 @@ def test_each_refusal_and_status_is_on_the_page():
     assert len(statuses) > 10
     assert not {reason for reason in reasons if f"`{reason}`" not in PAGE}
     assert not {pair for pair in statuses if "{} `{}".format(*pair) not in PAGE}
+
+
+def divergence(s, n, x, y, f, epsilon):
+    """Returns D(n, x, y) as the page defines it."""
+    p, a, b = x + y + 1, 1 - f - math.exp(epsilon) * f, math.exp(epsilon) * (1 - f) - f
+    ones = np.convolve(binom.pmf(range(x + 1), x, 1 - f), binom.pmf(range(y + 1), y, f))
+    r, t, j = np.ogrid[: n + 1, : n + 1, :p]
+    excess = (a * binom.pmf(t, r, j / p) - b * binom.pmf(t, r, (j + 1) / p)) @ ones
+    return binom.pmf(range(n + 1), n, p / s) @ np.maximum(excess, 0).sum(axis=1)
+
+
+def passes(s, h, f, epsilon, x1, x2, y1, y2):
+    """Follows the four steps of the page's roster check."""
+    x1, y1 = max(x1, h - 1 - y2), max(y1, h - 1 - x2)
+    x2, y2 = min(x2, s - 1 - y1), min(y2, s - 1 - x1)
+    if x1 > x2 or y1 > y2 or divergence(s, min(s, x2 + y2 + 1), x1, y1, f, epsilon) <= 1 / s**2:
+        return True
+    if x1 == x2 and y1 == y2:
+        return False
+    x, y = (x1 + x2) // 2, (y1 + y2) // 2
+    halves = [(x1, x, y1, y2), (x + 1, x2, y1, y2)] if x2 - x1 > y2 - y1 else [(x1, x2, y1, y), (x1, x2, y + 1, y2)]
+    return all(passes(s, h, f, epsilon, *half) for half in halves)
+
+
+@pytest.mark.parametrize(("flip", "expected"), [(0.058, True), (0.057, False)])
+def test_the_roster_check_of_the_page_decides_as_a_peer_does(flip, expected):
+    assert f"*f* = {flip}" in PAGE
+    assert passes(25, 19, flip, 1.0, 0, 24, 0, 24) == roster.fits(25, 19, flip, 1.0, 2, pool=True) == expected
+
+
+def test_the_page_is_enough_to_open_a_call_and_its_reply():
+    cluster = Cluster("curious", labels=(1,) * 8).play()
+    [call], [reply] = cluster.sent_by(0, messages.Call), cluster.sent_by(1, messages.CallReply)
+    seed = hmac.digest(KEYS[0]._secret, b"p2p-labeldp key x25519\1", "sha256")
+    secret = X25519PrivateKey.from_private_bytes(seed).exchange(
+        X25519PublicKey.from_public_bytes(KEYS[1].sealing_public)
+    )
+
+    def opened(purpose, sender, recipient, nonce, data):
+        parts = purpose, cluster.opened.round_id, call.roster, sender, recipient, nonce
+        info = b"p2p-labeldp box" + b"".join(len(part).to_bytes(4, "big") + part for part in parts)
+        return ChaCha20Poly1305(hashlib.shake_256(secret + info).digest(32)).decrypt(bytes(12), data, None)
+
+    assert (len(call.wanted), len(reply.box)) == (17, 65)
+    assert opened(b"call", IDS[0], IDS[1], call.nonce, call.wanted) == b"\1"
+    box = opened(b"answer", IDS[1], IDS[0], reply.nonce, reply.box)
+    assert ROUND.open(box, info=report.answer_info(cluster.opened.round_id, call.roster, IDS[0])) == b"\1"
 
 
 def example():

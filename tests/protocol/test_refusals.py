@@ -13,17 +13,18 @@ import pytest
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Rejected
+from p2p_labeldp.legacy import exchange_phase
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Contradiction
-from p2p_labeldp.protocol.peer import exchange_phase, join_phase, label_ledger, peer, policy
+from p2p_labeldp.protocol.peer import join_phase, label_ledger, peer, policy
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing.peer import SummingPeer
 from protocol import little_round, test_manifest, test_roster
-from protocol.little_round import DEADLINES, Hand, committed, gathered, given, keys, open_round, record
+from protocol.little_round import DEADLINES, MEMBERS, Hand, committed, gathered, given, keys, open_round, record
 from protocol.little_round import peer as party
 from protocol.little_round import roster as signed
 from protocol.peer import test_label_ledger as test_ledger
@@ -78,6 +79,22 @@ def after_a_sum(label):
     return given(signed(), label=label, ledger=Ledger([entry], budget=100.0), policy=Policy(local_epsilon=10.0))
 
 
+def spent_in_this_roster(label):
+    """The ledger has the release, but the log that would resume the roster is gone."""
+    envelope = signed(adversary="malicious")
+    flip = little_round.open_roster(envelope).roster.flip_probability
+    return given(envelope, label=label, ledger=Ledger([test_ledger.release(envelope=envelope, flip_probability=flip)]))
+
+
+def distrusting(label):
+    """A deployed peer with a limit gets a roster against a curious learner."""
+    opened = open_round(study=False)
+    records = [record(i, opened=opened, ordinal=0) for i in MEMBERS[1:]]
+    hand = gathered(opened=opened, records=records, label=label, study=False, ordinal=0, policy=Policy(epsilon=1.0))
+    members = sorted(MEMBERS, key=lambda number: keys(number).peer_id)
+    return given(signed(members, opened=opened, adversary="curious"), hand=hand)
+
+
 def summed(label, opened):
     """The label was in the masked sum of the round ``MASKED``."""
     parameters = {"epsilon": 1.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
@@ -112,6 +129,8 @@ REFUSED = {
     "a label spent in a masked sum": lambda label: summed(label, open_round()),
     "a masked sum that the learner repeats": lambda label: summed(label, MASKED),
     "a label spent at another flip probability": spent,
+    "a label spent in this roster": spent_in_this_roster,
+    "a learner that is not trusted": distrusting,
     "a label that costs the local epsilon by now": again,
     **{
         f"limit: {view}": lambda label, limits=limits: test_policy.wanting(limits, label=label)

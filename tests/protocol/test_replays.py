@@ -3,31 +3,33 @@
 import msgspec
 import pytest
 
-from p2p_labeldp.events import Accepted, Held, Outcome, Reason, transcript
+from p2p_labeldp.events import Accepted, Outcome, Reason, transcript
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.messages import Answer, Ask, Digest, GetRoster, Push, Receipt, Refusal, Report
-from p2p_labeldp.protocol.peer import resampling
-from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
-from p2p_labeldp.protocol.peer.peer import Peer, PeerState
-from p2p_labeldp.protocol.peer.probes import Calls
-from protocol.scenes import Scene
+from p2p_labeldp.protocol.messages import Answer, Ask, Call, Digest, GetPool, GetRoster, Push, Receipt, Refusal, Report
+from p2p_labeldp.protocol.peer.peer import Peer
+from protocol.scenes import RULES, Scene
 
 REPORTED = (Outcome.REPORTED, None)
-IN_EXCHANGE = 23.0  # all have their roster, and the exchange (16 to 24 s) still runs
+BEFORE_ROSTERS = 15.0
 NEXT_ROUND = b"\1" * 16
 VICTIM = 3
 
 
-@pytest.fixture
-def study(round_of):
-    """One cluster of twelve."""
-    return round_of(seed=5, sizes=(12,))
+@pytest.fixture(params=RULES)
+def study(round_of, request):
+    """One cluster of twelve, under each rule."""
+    return round_of(seed=5, sizes=(12,), adversary=request.param)
 
 
 # -- other rounds ---------------------------------------------------------------------------------------------------
 
-BOUND = Digest | Push | GetRoster | Ask | Report
+BOUND = Digest | Push | GetRoster | Ask | Call | GetPool | Report
+
+
+def requests_of(study):
+    """Returns the kinds of requests that every round of this rule has."""
+    return {Digest, GetRoster, Report, *([Ask] if study.terms.adversary is None else [Call, GetPool])}
 
 
 def replayed(study, into, *, late=0.0, said=BOUND):
@@ -47,26 +49,36 @@ def replayed(study, into, *, late=0.0, said=BOUND):
 def test_messages_of_another_round_are_refused_and_change_nothing(study):
     scene, replies = replayed(study, NEXT_ROUND)
     kinds = {type(message) for message, _ in replies}
-    assert kinds >= {Digest, GetRoster, Ask, Report}
-    assert {reply for _, reply in replies} == {Refusal("another_round")}
+    assert kinds >= requests_of(study)
+    for message, reply in replies:
+        if isinstance(message, Call | GetPool):  # they name their round only through its roster
+            assert isinstance(reply, Refusal)
+            assert reply.reason in ("roster_mismatch", "not_ready", "too_late")
+        else:
+            assert reply == Refusal("another_round")
     assert scene.ends() == dict.fromkeys(range(12), REPORTED)
     undisturbed = Scene(study, nonce=NEXT_ROUND).play()
     assert transcript(scene.network.facts) == transcript(undisturbed.network.facts)
 
 
 def test_messages_repeated_in_their_own_round_are_answered_and_change_nothing(study):
-    """Control: these messages differ only in their round."""
-    scene, replies = replayed(study, bytes(16), late=0.3)
+    """Control. The messages are those of the same run, because another run seals its reports with other bytes."""
+    replies, repeated = [], set()
+
+    def again(to, message, sender):
+        replies.append((message, scene.network.request(to, message, sender)))
+
+    def tamper(machine, message, sender, reply):
+        if isinstance(message, BOUND) and (said := (machine.peer_id, message, sender)) not in repeated:
+            repeated.add(said)
+            scene.network.at(scene.network.now + 0.3, again, *said)
+        return reply
+
+    scene = Scene(study, tamper=tamper)
+    scene.play()
     served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
-    assert served >= {Digest, GetRoster, Ask, Report}
+    assert served >= requests_of(study)
     assert transcript(scene.network.facts) == transcript(Scene(study).play().network.facts)
-
-
-def test_a_label_request_after_the_exchange_is_too_late(study):
-    scene, replies = replayed(study, bytes(16), late=8.0)
-    asks = {reply for message, reply in replies if isinstance(message, Ask)}
-    assert asks == {Refusal("too_late")}
-    assert scene.ends() == dict.fromkeys(range(12), REPORTED)
 
 
 def believed(monkeypatch):
@@ -74,7 +86,7 @@ def believed(monkeypatch):
 
     def of_this_round(message, round_id, roster):
         changes = {"round_id": round_id} if hasattr(message, "round_id") else {}
-        if isinstance(message, Ask | Report) and roster is not None:
+        if isinstance(message, Ask | Call | GetPool | Report) and roster is not None:
             changes["roster"] = roster
         return msgspec.structs.replace(message, **changes)
 
@@ -99,82 +111,17 @@ def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered
     assert Refusal("another_round") not in {reply for _, reply in replies}
     served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
     assert served >= {Digest, GetRoster}
-    _, replies = replayed(
-        study, NEXT_ROUND, late=-0.2, said=Ask
-    )  # before this round's own requests to the same members
-    assert any(isinstance(reply, Answer) for _, reply in replies)
+    # Before this round's own requests to the same members.
+    _, replies = replayed(study, NEXT_ROUND, late=-0.2, said=Ask | Call)
+    if study.terms.adversary is None:
+        assert any(isinstance(reply, Answer) for _, reply in replies)
+    else:  # the key of a call derives from the round, so even then it cannot be decrypted
+        assert GetPool in served
+        assert Refusal("malformed") in {reply for _, reply in replies}
+        assert all(isinstance(reply, Refusal) for _, reply in replies)
 
 
 # -- late -----------------------------------------------------------------------------------------------------------
-
-
-def test_without_the_check_of_phases_a_late_label_request_is_answered(study, monkeypatch):
-    """Control of ``test_a_label_request_after_the_exchange_is_too_late``."""
-    answer = ExchangePhase.reply
-
-    def any_time(self, message, sender, now):
-        peer = self._peer
-        if peer.part is None or peer.state is PeerState.EXCHANGING:
-            return answer(self, message, sender, now)
-        state, peer.state = peer.state, PeerState.EXCHANGING
-        try:
-            return answer(self, message, sender, now)
-        finally:
-            peer.state = state
-
-    monkeypatch.setattr(ExchangePhase, "reply", any_time)
-    _, replies = replayed(study, bytes(16), late=8.0)
-    assert any(isinstance(reply, Answer) for message, reply in replies if isinstance(message, Ask))
-
-
-AFTER_EXCHANGE = 24.5
-
-
-def late_answers(study):
-    """The selected member of one peer answers only after the exchange, although the request was in time."""
-    held_back = []
-
-    def tamper(machine, message, sender, reply):
-        if isinstance(message, Ask) and isinstance(reply, Answer) and sender == scene.ids[VICTIM]:
-            held_back.append(reply)
-            return Refusal("not_ready", retry=True)
-        return reply
-
-    def deliver():
-        victim = scene.peers[VICTIM]
-        victim._exchanging._calls._take(victim.my.exchange.mate, held_back[0], "", scene.network.now)
-
-    scene = Scene(study, tamper=tamper)
-    scene.network.at(AFTER_EXCHANGE, deliver)
-    return scene.play()
-
-
-@pytest.fixture
-def tolerant(round_of):
-    """One cluster of twelve that reports while at least eight hold an answer."""
-    return round_of(seed=5, sizes=(12,), tolerated_loss=0.4)
-
-
-def test_an_answer_after_the_exchange_is_not_kept(tolerant):
-    scene = late_answers(tolerant)
-    assert scene.ends()[VICTIM] == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
-    assert VICTIM not in {event.peer for event in scene.facts(Held)}
-    assert {end for i, end in scene.ends().items() if i != VICTIM} == {REPORTED}
-
-
-def test_without_the_check_of_phases_a_late_answer_is_kept_and_reported(tolerant, monkeypatch):
-    take = Calls._take
-
-    def any_time(self, member, reply, reason, now):
-        state, self._peer.state = self._peer.state, PeerState.EXCHANGING
-        take(self, member, reply, reason, now)
-        self._peer.state = state
-
-    monkeypatch.setattr(Calls, "_take", any_time)
-    monkeypatch.setitem(resampling.TRANSITIONS, (resampling.Asking.EMPTY, "box"), resampling.Asking.HOLDING)
-    scene = late_answers(tolerant)
-    assert VICTIM in {event.peer for event in scene.facts(Held)}
-    assert scene.ends()[VICTIM] == REPORTED
 
 
 def late_reports(study):
@@ -201,7 +148,7 @@ def late_reports(study):
         node = scene.network._processes[scene.ids[VICTIM]]
         node.machine = Mute(node.machine)
 
-    scene.network.at(IN_EXCHANGE, silence)
+    scene.network.at(BEFORE_ROSTERS, silence)
     scene.network.at(45.5, lambda: replies.append(request_of(scene, held_back)))
     return scene.play(), replies
 

@@ -9,8 +9,8 @@ from altering import altered
 
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError
 from p2p_labeldp.events import Outcome, Reason, Reported
+from p2p_labeldp.legacy.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol import report as reports
-from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Answer, Ask, Push, Receipt, Refusal, Report, Topic
 from p2p_labeldp.protocol.peer.peer import PeerState

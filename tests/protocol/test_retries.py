@@ -6,10 +6,11 @@ from collections import Counter
 import pytest
 
 from p2p_labeldp.errors import DeadlineExceeded, PeerUnreachable
-from p2p_labeldp.network.host import fetch_manifest
+from p2p_labeldp.network.manifest_request import fetch_manifest
 from p2p_labeldp.protocol import retries, wire
 from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import Done, ManifestReply, Refusal
+from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.retries import Retries
 from protocol import storms
 from protocol.little_round import Hand, address
@@ -112,7 +113,7 @@ class Learner:
 
 async def test_a_silent_request_for_the_manifest_is_repeated_while_earlier_tries_stay_open(monkeypatch):
     monkeypatch.setattr(retries, "silence", lambda _tries: 0.01)
-    monkeypatch.setattr("p2p_labeldp.network.host.SILENT_SECONDS", 0.0)
+    monkeypatch.setattr("p2p_labeldp.network.manifest_request.SILENT_SECONDS", 0.0)
     told, own = [], {"host": "peer", "port": 1}
     reply = await fetch_manifest(Learner(1), None, address(0), **own, patience=600, waiting=told.append)
     assert (reply.elapsed, len(told)) == (1.0, 1)
@@ -129,3 +130,16 @@ def test_in_a_storm_no_fewer_peers_report_than_before_and_a_short_pause_loses_th
     assert storms.Storm(demo, model, seconds).reports >= on_a86ebb7
     monkeypatch.setattr(retries, "silence", lambda *_: 2.0)
     assert storms.Storm(demo, model, seconds).reports < on_a86ebb7 / 2
+
+
+@pytest.mark.parametrize(("model", "seconds"), [("learner", 0.016), ("computer", 0.0019)])
+def test_in_a_storm_all_peers_agree_on_their_pools_and_report(model, seconds):
+    """Polls add to the learner's load, so it has to be faster than under the rule of 0.2.0."""
+    assert storms.Storm(storms.study(), model, seconds, "curious").reports == 455
+
+
+def test_polls_wait_for_a_slow_learner_because_its_queue_would_otherwise_keep_all_reports_out(monkeypatch):
+    demo = storms.study()
+    assert storms.Storm(demo, "learner", 0.02, "curious").reports > 455 / 2
+    monkeypatch.setattr(Participant, "_note_reply_time", lambda *_: None)
+    assert storms.Storm(demo, "learner", 0.02, "curious").reports < 455 / 4

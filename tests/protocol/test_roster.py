@@ -31,6 +31,7 @@ from protocol.little_round import (
     peer,
     record,
     roster,
+    state_id,
 )
 
 FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05).flip_probability
@@ -38,6 +39,7 @@ MISMATCH = (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
 POLICY = (Outcome.REFUSED, Reason.POLICY)
 TOO_SMALL = (Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL)
 
+POOL_FLIP = planning.plan_roster(5, 1.0, 0.05, pool=True).flip_probability
 REFUSED = {
     "signed by another key": (lambda: roster(signer=keys(7)), MISMATCH),
     "changed after signing": (lambda: altered(roster()), MISMATCH),
@@ -59,8 +61,18 @@ REFUSED = {
     "with a smaller holding minimum": (lambda: roster(holding_minimum=4), POLICY),
     "with a larger holding minimum": (lambda: roster(holding_minimum=6), POLICY),
     "with no holding minimum": (lambda: roster(holding_minimum=0), MISMATCH),
+    "with an unknown adversary": (lambda: roster(adversary="friendly"), MISMATCH),
+    "with state ids and no adversary": (lambda: roster(states=bytes(40)), MISMATCH),
+    "with too few state ids": (lambda: roster(adversary="malicious", states=state_id(1) * 4), MISMATCH),
+    "with another state id": (lambda: roster(adversary="malicious", states=bytes(40)), MISMATCH),
+    "with a flip too small for a pool": (
+        lambda: roster(adversary="curious", flip_probability=0.98 * POOL_FLIP),
+        POLICY,
+    ),
 }
 SAID = {
+    "with another state id": "roster: it was signed for another state file",
+    "with a flip too small for a pool": "policy: the roster's flip probability is too small",
     "empty": "roster: this peer is not in it",
     "without the peer itself": "roster: this peer is not in it",
     "without a mate that the peer must find": "roster: a member that this peer knew in time is not in it",
@@ -317,7 +329,7 @@ def test_a_peer_refuses_for_three_classes_a_flip_that_is_enough_only_for_two(mon
     assert "too small for the target" in hand.facts(Rejected)[-1].about
     assert hand.label_is_untouched
     fits = rosters.fits
-    monkeypatch.setattr(rosters, "fits", lambda *asked: fits(*asked[:-1], 2))  # the control: classes not counted
+    monkeypatch.setattr(rosters, "fits", lambda *asked: fits(*asked[:4], 2))  # the control: classes not counted
     assert given_for_three(FLIP).machine.state is PeerState.EXCHANGING
 
 

@@ -11,8 +11,9 @@ from hypothesis import strategies as st
 
 from p2p_labeldp.errors import MalformedMessage, ProtocolError
 from p2p_labeldp.events import Reason
-from p2p_labeldp.protocol import admission, manifest, report, roster, wire
-from p2p_labeldp.protocol.gossip import directory, ready_records
+from p2p_labeldp.legacy import ready_records
+from p2p_labeldp.protocol import admission, manifest, pool, report, roster, wire
+from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.messages import (
     MAX_CLUSTER_SIZE,
     MAX_CONTACTS,
@@ -20,11 +21,14 @@ from p2p_labeldp.protocol.messages import (
     MAX_MESSAGE_BYTES,
     MAX_OFFER_RECORDS,
     MAX_RECORD_BYTES,
+    STATE_BYTES,
     Answer,
     AnyMessage,
     Ask,
     Begin,
+    Call,
     CallBack,
+    CallReply,
     Confirmations,
     Contact,
     Contradiction,
@@ -35,12 +39,14 @@ from p2p_labeldp.protocol.messages import (
     Done,
     GetDeal,
     GetManifest,
+    GetPool,
     GetRoster,
     GetRound,
     ManifestReply,
     NoSum,
     Offer,
     Place,
+    PoolReply,
     Probe,
     Push,
     Receipt,
@@ -62,10 +68,14 @@ CLUSTER = st.integers(0, 1_000_000)
 TOPIC = st.sampled_from(Topic)
 BLOB = st.binary(max_size=500)
 ROUND_START = st.binary(min_size=8, max_size=32)
-PLACES = st.builds(Place, st.from_regex(r"\A[a-z0-9_.:-]{1,253}\Z"), st.integers(1, 65535))
+NONCE = st.binary(min_size=16, max_size=16)
+HOST, PORT = st.from_regex(r"\A[a-z0-9_.:-]{1,253}\Z"), st.integers(1, 65535)
+PLACES = st.builds(Place, HOST, PORT)
 PLACE, NOWHERE = Place("h", 1), Place("", 1)
 CONTACT = Contact(bytes(32), 0, PLACE)
 ROOTED = Digest(bytes(8), Topic.CLOSING, 0, b"", (), 0, None, bytes(8))
+CALL = Call(bytes(32), bytes(16), bytes(17))
+LARGEST_BITMAP = pool.bitmap(pool.everyone(MAX_CLUSTER_SIZE), MAX_CLUSTER_SIZE)
 
 MESSAGES = {
     GetDeal: st.builds(GetDeal, HASH),
@@ -73,10 +83,9 @@ MESSAGES = {
     Dealers: st.builds(Dealers, BLOB, BLOB),
     **{kind: st.builds(kind, BLOB) for kind in (Summands, Confirmations, Shares)},
     NoSum: st.builds(NoSum, st.sampled_from(Reason)),
-    **{
-        kind: st.builds(kind, st.from_regex(r"\A[a-z0-9_.:-]{1,253}\Z"), st.integers(1, 65535))
-        for kind in (GetManifest, CallBack)
-    },
+    GetManifest: st.builds(GetManifest, HOST, PORT)
+    | st.builds(GetManifest, HOST, PORT, st.binary(min_size=1, max_size=STATE_BYTES), st.booleans()),
+    CallBack: st.builds(CallBack, HOST, PORT),
     ManifestReply: st.builds(ManifestReply, BLOB, st.floats(0, 1e9)),
     Digest: st.builds(
         Digest,
@@ -103,7 +112,11 @@ MESSAGES = {
     RosterReply: st.builds(RosterReply, BLOB, RECORDS, BLOB),
     Begin: st.builds(Begin, BLOB),
     Contradiction: st.builds(Contradiction, BLOB, BLOB),
-    Ask: st.builds(Ask, HASH, HASH, st.binary(min_size=16, max_size=16)),
+    Call: st.builds(Call, HASH, NONCE, st.binary(min_size=17, max_size=17)),
+    CallReply: st.builds(CallReply, NONCE, st.binary(max_size=256)),
+    GetPool: st.builds(GetPool, HASH, IDS, BLOB),
+    PoolReply: st.builds(PoolReply, st.floats(0, 1e9), IDS, RECORDS),
+    Ask: st.builds(Ask, HASH, HASH, NONCE),
     Answer: st.builds(Answer, st.binary(max_size=256)),
     Probe: st.builds(Probe, HASH, HASH),
     Report: st.builds(Report, HASH, HASH, BLOB),
@@ -123,6 +136,24 @@ def test_every_message_of_the_protocol_is_tested_here():
 @given(ANY)
 def test_a_message_is_unchanged_after_encoding_and_decoding(message):
     assert wire.decode(wire.encode(message)) == message
+
+
+def test_a_request_for_the_manifest_without_a_state_id_has_the_encoding_of_0_2_0():
+    assert msgspec.msgpack.decode(wire.encode(GetManifest("h", 1))) == ["manifest?", "h", 1]
+    assert msgspec.msgpack.decode(wire.encode(GetManifest("h", 1, b"state id"))) == [
+        "manifest?",
+        "h",
+        1,
+        b"state id",
+        False,
+    ]
+
+
+def test_the_largest_certificate_fits_one_message():
+    endorsement = pool.endorse(bytes(32), b"", keys=keys(1))
+    everyone = pool.bitmap(pool.everyone(roster.MAX_ENDORSING), roster.MAX_ENDORSING)
+    reply = PoolReply(0.0, everyone, (endorsement,) * pool.majority(roster.MAX_ENDORSING))
+    assert wire.decode(wire.encode(reply)) == reply
 
 
 @given(st.binary(max_size=300))
@@ -205,6 +236,15 @@ def test_deep_nesting_is_malformed():
         (Offer((bytes(MAX_RECORD_BYTES),), b""), Offer((bytes(MAX_RECORD_BYTES + 1),), b"")),
         (GetRoster(bytes(32), 1_000_000), GetRoster(bytes(32), 1_000_001)),
         (GetRoster(bytes(32), 0), GetRoster(bytes(31), 0)),
+        (GetManifest("h", 1, bytes(STATE_BYTES)), GetManifest("h", 1, bytes(STATE_BYTES + 1))),
+        *((CALL, msgspec.structs.replace(CALL, wanted=bytes(length))) for length in (16, 18)),
+        *((CALL, msgspec.structs.replace(CALL, nonce=bytes(length))) for length in (15, 17)),
+        (CallReply(bytes(16), bytes(256)), CallReply(bytes(16), bytes(257))),
+        (GetPool(bytes(32), LARGEST_BITMAP), GetPool(bytes(32), LARGEST_BITMAP + b"\0")),
+        (GetPool(bytes(32), b"", bytes(MAX_RECORD_BYTES)), GetPool(bytes(32), b"", bytes(MAX_RECORD_BYTES + 1))),
+        (PoolReply(0.0, LARGEST_BITMAP), PoolReply(0.0, LARGEST_BITMAP + b"\0")),
+        (PoolReply(0.0, b"", (b"",) * MAX_OFFER_RECORDS), PoolReply(0.0, b"", (b"",) * (MAX_OFFER_RECORDS + 1))),
+        *((PoolReply(0.0), PoolReply(pause)) for pause in (-1.0, float("nan"), float("inf"))),
         (Ask(bytes(32), bytes(32), bytes(16)), Ask(bytes(32), bytes(32), bytes(17))),
         (Probe(bytes(32), bytes(32)), Probe(bytes(32), bytes(33))),
         (Answer(bytes(256)), Answer(bytes(257))),
@@ -229,6 +269,7 @@ OPENERS = {
         data, keys=LEARNER, opened=dataclasses.replace(OPENED, learner=keys(1).peer_id), cluster=0
     ),
     admission.KIND: lambda data: admission.signer_of(data, LEARNER),
+    pool.KIND: lambda data: pool.endorser(data, open_roster().digest, b"\x1f", verify=LEARNER.verify),
     ready_records.KIND: lambda data: ready_records.ReadyRecords(roster=open_roster(), keys=LEARNER)._open(data),
 }
 SHORT = st.binary(max_size=31)  # a list of one id is an enrolment, which any key can sign

@@ -31,7 +31,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.mechanisms import resampling
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.peer import resampling as exchange
-from p2p_labeldp.protocol.peer.report_phase import ReportPhase
+from p2p_labeldp.protocol.peer.report_delivery import ReportDelivery
 from p2p_labeldp.reports.adversary_view import parse_adversary, view
 
 SIZES = (5, 12)
@@ -68,7 +68,13 @@ def asked(recorded):
 def test_the_learner_sees_rosters_and_one_label_for_each_report(local):
     recorded = played(local)
     lines = seen(recorded, "learner")
-    assert set(collections.Counter(line["saw"] for line in lines)) == {"roster", "report", "exchange"}
+    assert set(collections.Counter(line["saw"] for line in lines)) == {
+        "roster",
+        "pool",
+        "report",
+        "settled",
+        "exchange",
+    }
     rosters = of(lines, "roster")
     assert [(one["cluster"], one["size"], len(one["members"])) for one in rosters] == [(0, 5, 5), (1, 12, 12)]
     assert sorted(member for one in rosters for member in one["members"]) == list(range(17))
@@ -120,14 +126,17 @@ def test_a_coalition_knows_the_origin_of_labels_that_its_members_exchanged(local
 
 def test_an_observer_sees_only_senders_receivers_and_sizes(local):
     recorded = played(local)
-    lines = seen(recorded, "observer")
+    lines, inferred = of(seen(recorded, "observer"), "exchange"), of(seen(recorded, "observer"), "ask")
+    assert len(lines) + len(inferred) == len(seen(recorded, "observer"))
     assert {tuple(line) for line in lines} == {("saw", "at", "peer", "to", "sent", "received")}
     assert len(lines) == sum(isinstance(event, Exchanged) for event in recorded)
-    ask = next(one for one in of(seen(recorded, MATES), "exchange") if one["about"] == "Ask")
-    lengths = ask["sent"], ask["received"]
-    assert {(one["peer"], one["to"]) for one in lines if (one["sent"], one["received"]) == lengths} == {
-        (asker, chosen) for asker, chosen in asked(recorded).items() if asker != chosen
-    }  # so an observer recognises label requests by their length
+    call = next(one for one in of(seen(recorded, MATES), "exchange") if one["about"] == "Call")
+    lengths, selected = (call["sent"], call["received"]), asked(recorded)
+    calls = {(one["peer"], one["to"]) for one in lines if (one["sent"], one["received"]) == lengths}
+    # An observer recognises calls by their length. Against a curious learner they show the selections.
+    of_others = {(asker, chosen) for asker, chosen in selected.items() if asker != chosen}
+    assert {(asker, to) for asker, to in calls if selected[asker] != asker} == of_others
+    assert {(one["asker"], one["mate"]) for one in inferred} == of_others
 
 
 def test_a_run_of_the_population_engine_has_the_same_view_without_times(local):
@@ -205,15 +214,13 @@ def test_other_selected_members_do_not_change_the_view_of_the_learner(local, mon
 
 def test_the_comparison_detects_reports_in_the_order_of_selected_members(local, monkeypatch):
     """The positive control: the time of a report reveals the selected member."""
-    local, on_closing = one_label(local), ReportPhase.on_closing_deadline
+    local, on_report = one_label(local), ReportDelivery.on_report
 
-    def hasty(self, now):
-        on_closing(self, now)
+    def late(self, now):
         peer = self._peer
-        if "report" in peer._alarms:
-            peer.set_alarm("report", now + 0.01 * peer.name_of(peer.my.exchange.mate))
+        peer.set_alarm("report", now + 0.01 * peer.name_of(peer.my.exchange.mate), lambda then: on_report(self, then))
 
-    monkeypatch.setattr(ReportPhase, "on_closing_deadline", hasty)
+    monkeypatch.setattr(ReportDelivery, "on_report", late)
     before = played(local)
     drawing_others(monkeypatch)
     assert seen(before, "learner") != seen(played(local), "learner")

@@ -143,6 +143,7 @@ class MeasureSettings:
             seed=self.seed,
             peers=self.peers,
             clock=self.config.network.clock,
+            adversary=self.config.exchange.adversary or "curious",
         )
 
     def trials_at(self, size: int) -> int:

@@ -141,8 +141,10 @@ class TableOptions:
         lists: dict[str, Any] = {name: tuple(one) for name, one in given.items() if isinstance(one, list)}
         return Choices(**given | lists)
 
-    def subject(self, configuration: str | None, *, seed: int | None, overrides: list[str] | None) -> Subject:
-        """Checks the options and returns the configuration that they select. Reads no data."""
+    def subject(
+        self, configuration: str | None, *, seed: int | None, overrides: list[str] | None, deployed: bool = False
+    ) -> Subject:
+        """Checks the options and returns the configuration that they select, as ``config.load``. Reads no data."""
         csv, data = self.csv, {"label": self.label, **self._given()}
         if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
             csv, configuration = configuration, None
@@ -162,7 +164,10 @@ class TableOptions:
         own, title = csv is not None, csv or configuration or DEFAULT
         with renaming_field(options):
             of_table = {"data": {"csv": csv, **data}, "clusters": {"count": 1}}
-            chosen = from_mapping(of_table, changes) if own else load(title, changes)
+            if own:
+                chosen = from_mapping(of_table, changes, deployed=deployed)
+            else:
+                chosen = load(title, changes, deployed=deployed)
         seed = 0 if seed is None and not own and chosen.data.csv is None else seed
         fixed = not own or any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
         return Subject(title=title, config=chosen, own=own, fixed=fixed, seed=seed, options=options, changes=changes)

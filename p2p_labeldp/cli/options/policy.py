@@ -53,7 +53,17 @@ EnrolmentKey: TypeAlias = Annotated[
         help="Take part only in rounds that require enrolments by this key. Default: only rounds without enrolments.",
     ),
 ]
+TrustLearner: TypeAlias = Annotated[
+    bool,
+    typer.Option(
+        "--trust-learner",
+        help="Trust the learner to follow the protocol. Without this, a roster that is not made against a malicious"
+        " learner must meet --max-epsilon and --max-colluder-epsilon with its local epsilon.",
+    ),
+]
 
+NUMBERS = "max_epsilon max_local_epsilon colluders max_colluder_epsilon minimum_size"
+"""The ``Limits`` but for ``trust_learner``, which comes last in a command so that its other arguments do not move."""
 _LARGEST_LIMIT = 10.0  # at a larger epsilon, randomized response flips fewer than 1 in 22,000 labels
 
 
@@ -66,6 +76,7 @@ class Limits:
     colluders: Colluders = None
     max_colluder_epsilon: MaxColluderEpsilon = None
     minimum_size: MinimumSize = 3
+    trust_learner: TrustLearner = False
 
     def policy(self, enrolment_key: str | None) -> Policy:
         """Checks the limits, and returns them as the peer's policy."""
@@ -77,18 +88,26 @@ def warn_without_limit(
 ) -> None:
     """Warns on stderr unless a limit bounds how much a round reveals. A minimum size or an enrolment does not.
 
+    It also warns if the learner is trusted without a limit that depends on this trust.
+
     Args:
         policy: The peer's limits.
         budget: Its budget for the label.
         option: The setting to recommend.
         log_json: Whether stderr has JSON lines, so that the warning must go through the log.
     """
+    if policy.trusts_in_vain:
+        _warn("--trust-learner has no effect without --max-epsilon or --max-colluder-epsilon", log_json)
     given = (policy.epsilon, policy.local_epsilon, policy.colluder_epsilon, budget)
     least = min((limit for limit in given if limit is not None), default=None)
     if least is not None and least <= _LARGEST_LIMIT:
         return
     found = "no limit on epsilon is set" if least is None else f"a limit of epsilon {least:g} protects hardly at all"
     text = f"{found}, so the learner alone chooses how much is revealed, up to the true label; set {option}, such as 1"
+    _warn(text, log_json)
+
+
+def _warn(text: str, log_json: bool) -> None:
     if log_json:
         logging.getLogger(__name__).warning(text)
     else:

@@ -12,6 +12,7 @@ import typer
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.config.public_features import refuse_updates
+from p2p_labeldp.config.reading import gives_tolerated_loss
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
@@ -61,7 +62,7 @@ def chosen(
         unused = replace(options, epsilon=None, clusters=options.clusters if public else None)
         refuse_given(asdict(unused), f"given, but {source!r} is not a table; leave it out")
     if not (table or public):
-        config = options.subject(source, seed=None, overrides=overrides).config
+        config = options.subject(source, seed=None, overrides=overrides, deployed=True).config
         refuse_updates(config, overrides or (), source=source)
         return config
 
@@ -74,12 +75,18 @@ def chosen(
         refuse_updates(found.config, overrides or ())
         return found
     # A configuration with a table must name a label, but no column is read as such.
-    asked = replace(options, label="label").subject(source, seed=None, overrides=overrides)
+    asked = replace(options, label="label").subject(source, seed=None, overrides=overrides, deployed=True)
     refuse_updates(asked.config, asked.changes)
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
         found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say)
     say(f"each peer's features, in order: {', '.join(found.reading.features)}")
     return found
+
+
+def loss_is_given(source: str, overrides: list[str] | None) -> bool:
+    """Returns whether the tolerated loss of the ``chosen`` round is not a default. A file of ``deploy`` has one."""
+    table = source.lower().endswith(data_source.TABLES)
+    return source.endswith(_PUBLIC) or gives_tolerated_loss(None if table else source, overrides or ())
 
 
 def learner_store(key: str, *, state: str | None, used: str | None, new_state: bool) -> Store:

@@ -2,7 +2,8 @@
 
 The log never contains a true or flipped label, who requested whose label, or the number of requests that a peer got.
 Events are written without such fields. So two peers that differ only in their labels write the same lines, except for
-times and network errors.
+times and network errors. Nor does a line depend on the selected member before the peer is cleared to report: ``Asked``
+is written when the peer selects, whomever it selects, and ``Held`` and ``Ready`` occur only under the rule of 0.2.0.
 """
 
 from __future__ import annotations
@@ -36,6 +37,7 @@ LOGGED: dict[str, tuple[str, ...]] = {
     "Asked": (),
     "Held": (),
     "Ready": ("holding",),
+    "Took": (),
     "Reported": (),
     "Accepted": ("cluster",),
     "Rejected": ("about",),

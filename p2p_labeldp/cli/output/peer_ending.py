@@ -10,9 +10,11 @@ _CAUSES: dict[Outcome | Reason, str] = {
     Reason.CLUSTER_TOO_SMALL: "the cluster had too few members",
     Reason.CRASHED: "this peer was away for too long, or could not store its state",
     Reason.LABEL_SPENT: "the ledger has an earlier release",
+    Reason.NO_POOL: "the cluster agreed on no pool that is large enough; too many members or the learner were away",
     Reason.NO_RECEIPT: "the learner sent no receipt; it may have the report",
     Reason.NOT_ADMITTED: "the round needs another enrolment",
     Reason.NOT_CALLED: "no call reached this peer's address; check --listen and the firewall",
+    Reason.NOT_IN_POOL: "this peer or its selected member is not in the pool, or a member of the pool did not answer",
     Reason.POLICY: "the round does not fit this peer's limits",
     Reason.ROSTER_MISMATCH: "the roster does not fit the members that this peer knows; can they reach --listen?",
 }

@@ -8,6 +8,7 @@ from p2p_labeldp.protocol.stored_events import (
     Closed,
     EndedIn,
     Heard,
+    Introduced,
     JoinedAs,
     OpenedWith,
     Replied,
@@ -19,7 +20,8 @@ from p2p_labeldp.protocol.stored_events import (
 class MemoryStore:
     """In-memory replacement for a state file, which survives simulated crashes. Calling it stores an event."""
 
-    def __init__(self) -> None:
+    def __init__(self, state_id: str = "00" * 16) -> None:
+        self.state_id = state_id  # hex; a party that has lost its state gets a store with another one
         self._log: list[Event] = []
         self._releases: list[Flipped | Summed] = []
 
@@ -54,7 +56,9 @@ class MemoryStore:
                 self._log = [*stored_events.after_round(self._log)]
             case Closed():
                 self._log = [
-                    event for event in self._log if not isinstance(event, OpenedWith | Heard | Replied | StepEnded)
+                    event
+                    for event in self._log
+                    if not isinstance(event, OpenedWith | Heard | Introduced | Replied | StepEnded)
                 ]
         self._log.append(fact)
 

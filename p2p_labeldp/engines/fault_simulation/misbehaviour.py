@@ -30,11 +30,11 @@ from p2p_labeldp.engines.faults import LEARNER, STRANGER, Lie
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.virtual import Cast
 from p2p_labeldp.engines.virtual_network import Tamper, VirtualNetwork
+from p2p_labeldp.legacy.ready_records import KIND as READY
+from p2p_labeldp.legacy.ready_records import ReadyRecord
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
-from p2p_labeldp.protocol.gossip.ready_records import KIND as READY
-from p2p_labeldp.protocol.gossip.ready_records import ReadyRecord
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import (
     DIGEST_BYTES,

@@ -29,7 +29,9 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
     def check(self) -> None:
         """Computes the guarantee of each plan. Forked processes inherit the results."""
         for plan in self.plans:
-            roster.fits(plan.size, plan.holding_minimum, plan.flip_probability, self.target_epsilon, plan.num_classes)
+            roster.fits(
+                plan.size, plan.holding_minimum, plan.flip_probability, self.target_epsilon, plan.num_classes, plan.pool
+            )
 
 
 def expected_rosters(study: LocalRound) -> ExpectedRosters | None:

@@ -81,6 +81,10 @@ TOTAL_RATE = Rate(per_second=200.0, burst=5000.0)
 _log = logging.getLogger(__name__)
 
 
+class Uncounted(bytes):
+    """A reply that must not appear in the traffic that its server has sent."""
+
+
 class HttpServer(Listener):
     """Server of one peer or learner. One process can have thousands.
 
@@ -267,8 +271,9 @@ class HttpServer(Listener):
         return response
 
     def _response(self, status: int, body: bytes, signed: dict[str, str]) -> web.Response:
-        self.traffic.messages_sent += 1
-        self.traffic.bytes_sent += len(body)
+        if not isinstance(body, Uncounted):
+            self.traffic.messages_sent += 1
+            self.traffic.bytes_sent += len(body)
         return web.Response(status=status, body=body, headers={**signed, "server": NAME})
 
     def _charge(self, limiter: Limiter, key: bytes) -> None:

@@ -13,11 +13,11 @@ from collections.abc import Callable, Collection
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Name, Rejected
+from p2p_labeldp.legacy.ready_records import ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, contact_of
 from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
 from p2p_labeldp.protocol.gossip.pace import Pace
-from p2p_labeldp.protocol.gossip.ready_records import ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.gossip.record_set import GossipSet, draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.machine import Continuation, StateMachine

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.events import Event, Listed, Name, Signed
+from p2p_labeldp.events import Adversary, Event, Listed, Name, Signed
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.stored_events import SignedRoster
 
@@ -22,6 +22,7 @@ class ClusterRoster:
     plan: RosterPlan
     members: tuple[bytes, ...]
     proofs: tuple[bytes, ...]  # pairs of contradictory records
+    adversary: Adversary | None = None
 
     @classmethod
     def of(cls, signed: SignedRoster, *, keys: KeyRing) -> ClusterRoster:
@@ -33,6 +34,7 @@ class ClusterRoster:
             delta=content.delta,
             holding_minimum=content.holding_minimum,
             flip_probability=content.flip_probability,
+            pool=content.adversary is not None,
         )
         return cls(
             cluster=signed.cluster,
@@ -41,6 +43,7 @@ class ClusterRoster:
             plan=plan,
             members=opened.members,
             proofs=signed.proofs,
+            adversary=content.adversary,
         )
 
     def facts(self, *, by: Name, at: float, name_of: Callable[[bytes], Name]) -> Iterator[Event]:
@@ -54,6 +57,7 @@ class ClusterRoster:
             flip_probability=plan.flip_probability,
             delta=plan.delta,
             holding_minimum=plan.holding_minimum,
+            adversary=self.adversary,
         )
         for member in self.members:
             yield Listed(peer=name_of(member), at=at, cluster=self.cluster)

@@ -1,32 +1,32 @@
 """State machine of the learner in one round: sends the manifest, signs rosters and accepts reports. It has no I/O.
 
 Until the join deadline it requests peer records by gossip, first from the peers that request the manifest. At the
-deadline it signs one roster for each cluster. After the closing deadline it accepts one report of each rostered peer,
-and replies with a signed receipt. A repeated report gets the same receipt.
+deadline it signs one roster for each cluster. It then helps each cluster to agree on a pool (``cluster_pool``), accepts
+one report of each member of that pool, and replies with a signed receipt. A repeated report gets the same receipt.
 
     state       until             messages that it answers
     GATHERING   join deadline     GetManifest, CallBack, Push
-    ROSTERED    closing deadline  GetManifest, GetRoster
-    ACCEPTING   report deadline   GetManifest, GetRoster, Report
+    ROSTERED    closing deadline  GetManifest, GetRoster, GetPool, and Report in a cluster that has agreed on its pool
+    ACCEPTING   report deadline   the same, and Report in a cluster under the rule of 0.2.0
     ENDED
 
 With a ``quorum`` in the manifest, phases can end before their deadlines (``early_endings``).
 
-After a restart it still has the addresses of peers, the rosters, the reports and their receipts. It requests the peer
-records again. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
+After a restart it still has the addresses of peers, the rosters, pools and certificates, the reports and their
+receipts. It requests the peer records again, and gets the reaches with the next polls. If the join deadline has passed
+meanwhile, it signs the rosters a few gossip periods later.
 """
 
 from __future__ import annotations
 
 import random
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 from enum import Enum, auto
 from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError, ProtocolError
-from p2p_labeldp.events import SHORT_ID, Event, Name, Opened
+from p2p_labeldp.events import SHORT_ID, Adversary, Event, Name, Opened, Pooled, Settled
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.address import Address
@@ -35,12 +35,16 @@ from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
+from p2p_labeldp.protocol.learner.pools import Pools
+from p2p_labeldp.protocol.learner.rule_choice import RuleChoice
 from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     CallBack,
+    Done,
     GetManifest,
+    GetPool,
     GetRoster,
     ManifestReply,
     Message,
@@ -51,7 +55,18 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
 )
 from p2p_labeldp.protocol.report import AcceptedReport
-from p2p_labeldp.protocol.stored_events import AcceptedFrom, Closed, Heard, Rostered, SignedRoster, TimedBy, exported
+from p2p_labeldp.protocol.stored_events import (
+    Abstained,
+    AcceptedFrom,
+    Certified,
+    Closed,
+    Heard,
+    Introduced,
+    Rostered,
+    SignedRoster,
+    TimedBy,
+    exported,
+)
 from p2p_labeldp.protocol.timetable import open_timetable
 
 RECOVERY_PERIODS = 3  # gossip periods after a restart in which the learner collects the peer records again
@@ -84,6 +99,7 @@ class Collector(StateMachine):
         round_keys: Keys of this round, which open reports.
         rng: Chooses the peers to ask for records.
         log: Stored events of this round before a restart, the oldest first.
+        adversary: The adversary that the rosters name, where their members allow it (``rule_choice``).
     """
 
     def __init__(
@@ -95,6 +111,7 @@ class Collector(StateMachine):
         round_keys: KeyRing,
         rng: random.Random,
         log: Iterable[Event] = (),
+        adversary: Adversary | None = None,
     ) -> None:
         super().__init__()
         self.state = CollectorState.GATHERING
@@ -110,8 +127,17 @@ class Collector(StateMachine):
         self._period = opened.manifest.gossip_period
         self._records = PeerRecords()
         self._discovery = PeerDiscovery(
-            machine=self, census=self._records, opened=opened, keys=keys, rng=rng, all_there=self._on_all_there
+            machine=self,
+            census=self._records,
+            opened=opened,
+            keys=keys,
+            rng=rng,
+            all_there=self._on_all_there,
+            pool=adversary is not None,
         )
+        self._rules = RuleChoice(machine=self, adversary=adversary, tolerated_loss=opened.manifest.tolerated_loss)
+        self._pools = Pools(machine=self, manifest=opened.manifest, keys=keys)
+        self._unpooled: set[bytes] = set()  # members of rosters without an adversary that have not reported
         self._early = EarlyEndings(machine=self, opened=opened, keys=keys, signed=self._on_timetable)
         self.accepts_from = self._deadlines.closing  # seconds since the round opened; a timetable makes it earlier
         self._ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
@@ -163,6 +189,8 @@ class Collector(StateMachine):
             self.set_alarm("pull", first_pull)
             self.set_alarm("final pull", join - self._period / 2)
             self.set_alarm("join", join)
+        else:
+            self._pools.start(now)
         self._log = []
         self.set_alarm("closing", self.accepts_from)
         self.set_alarm("end", d.report + GRACE_SECONDS)
@@ -176,26 +204,25 @@ class Collector(StateMachine):
         match event:
             case Heard():
                 self._discovery.recall(event)
+            case Introduced():
+                self._rules.recall(event)
             case Rostered():
-                for signed in event.rosters:
-                    self._enter(signed)
+                self._enter_all(event)
                 self._go("rosters signed")
                 self._discovery.end()
             case TimedBy():
-                self.accepts_from = open_timetable(event.timetable, keys=self._keys, opened=self.opened).exchange
+                self._follow(open_timetable(event.timetable, keys=self._keys, opened=self.opened))
+            case Pooled() | Certified():
+                self._pools.of[event.cluster].recall(event)
             case AcceptedFrom():
-                self.reports[event.reporter] = AcceptedReport(
-                    peer=event.peer,
-                    reporter=event.reporter,
-                    ordinal=event.ordinal,
-                    cluster=event.cluster,
-                    features=event.features,
-                    label=event.label,
-                )
-                self._receipts[event.reporter] = (event.report, Receipt(event.receipt))
-                self._go("closing deadline")
+                self._keep_report(event)
+                if event.cluster not in self._pools.of:
+                    self._go("closing deadline")
+            case Abstained():
+                self._pools.of[event.cluster].finish(event.member)
             case Closed():
                 self._closed(event.at)
+                self.whole |= event.whole
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
@@ -203,6 +230,7 @@ class Collector(StateMachine):
         match message:
             case GetManifest():
                 if self.state is CollectorState.GATHERING:
+                    self._rules.note(message, sender, now)
                     self._discovery.note(Address(sender, message.host, message.port), now)
                 late = self.state is not CollectorState.GATHERING and sender not in self._cluster_of
                 reply: Message = ManifestReply(self.envelope, max(now, self._deadlines.join) if late else now)
@@ -212,6 +240,8 @@ class Collector(StateMachine):
                 reply = self._discovery.take_record(message, now)
             case GetRoster():
                 reply = self._reply_with_roster(message, sender)
+            case GetPool():
+                reply = self._reply_with_pool(message, sender, now)
             case Report():
                 reply = self._take_report(message, sender, now)
             case _:
@@ -224,7 +254,9 @@ class Collector(StateMachine):
         """Ends the round, keeping the accepted reports. Drops the round's key, so no more can be decrypted."""
         if self.state is not CollectorState.ENDED:
             self._closed(now)
-            self.persist(Closed(peer=self.name, at=now, manifest=self.envelope))
+            for settled in self._pools.settled(now):
+                self.persist(settled)
+            self.persist(Closed(peer=self.name, at=now, manifest=self.envelope, whole=self.whole))
 
     def _closed(self, at: float) -> None:
         self.whole = self.complete or at >= self._deadlines.report
@@ -241,16 +273,19 @@ class Collector(StateMachine):
         for cluster in sorted(self._records):
             entries = sorted(self._records.members(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
             members = [entry.signer for entry in entries]
+            adversary, states = self._rules.of(members)
             try:
-                envelope, _ = rosters.make(self.opened, cluster=cluster, members=members, keys=self._keys)
-            except LabelDPError as exc:  # too small for any privacy; its peers get no roster
+                envelope, _ = rosters.make(
+                    self.opened, cluster=cluster, members=members, keys=self._keys, adversary=adversary, states=states
+                )
+            except LabelDPError as exc:  # too small for any privacy, or too large; its peers get no roster
                 self.reject(f"cluster {cluster}: {exc}", now)
                 continue
             ordinals = tuple(entry.content.ordinal for entry in entries)
             signed.append(SignedRoster(cluster, envelope, ordinals, self._records.proofs(cluster)))
-        self.persist(Rostered(peer=self.name, at=now, rosters=tuple(signed)))
-        for roster in signed:
-            self._enter(roster)
+        self.persist(rostered := Rostered(peer=self.name, at=now, rosters=tuple(signed)))
+        self._enter_all(rostered)
+        self._pools.start(now)
         self._publish_rosters(now)
         self._go("rosters signed")
         if now < self._deadlines.join:
@@ -267,8 +302,12 @@ class Collector(StateMachine):
         """Stores the timetable. Reports are accepted once its exchange phase ends, because no peer reports earlier.
         Peers without the timetable follow the manifest's deadlines."""
         self.persist(TimedBy(peer=self.name, at=now, timetable=envelope))
-        self.accepts_from = ends.exchange
+        self._follow(ends)
         self.set_alarm("closing", ends.exchange)
+
+    def _follow(self, timetable: Deadlines) -> None:
+        self.accepts_from = timetable.exchange
+        self._pools.follow(timetable)
 
     def _publish_rosters(self, at: float) -> None:
         """Publishes the events about all rosters, which were signed at ``at``. A restart can publish the same again."""
@@ -287,12 +326,21 @@ class Collector(StateMachine):
                 case Rostered():
                     for signed in event.rosters:
                         yield from self.rosters[signed.cluster].facts(by=self.name, at=event.at, name_of=self.name_of)
-                case AcceptedFrom():
+                case AcceptedFrom() | Pooled() | Settled():
                     yield from filter(None, [exported(event)])
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""
         return self._ordinals[peer_id] if self.opened.manifest.study else peer_id.hex()
+
+    def _enter_all(self, rostered: Rostered) -> None:
+        for signed in rostered.rosters:
+            self._enter(signed)
+            roster = self.rosters[signed.cluster]
+            if roster.adversary is None:
+                self._unpooled.update(roster.members)
+            else:
+                self._pools.add(roster, rostered.at)
 
     def _enter(self, signed: SignedRoster) -> None:
         roster = ClusterRoster.of(signed, keys=self._keys)
@@ -308,7 +356,18 @@ class Collector(StateMachine):
         roster = self.rosters.get(message.cluster)
         if roster is None:
             return Refusal("no_roster")
+        self._pools.uninformed.discard(sender)
         return RosterReply(roster.envelope, roster.proofs, records=self._discovery.records_for(sender, message.cluster))
+
+    def _reply_with_pool(self, message: GetPool, sender: bytes, now: float) -> Message:
+        cluster = self._cluster_of.get(sender)
+        if cluster is None:
+            return Refusal("not_in_roster")
+        if cluster not in self._pools.of or message.roster != self.rosters[cluster].digest:
+            return Refusal("roster_mismatch")
+        if self.over:
+            return Refusal("too_late")
+        return self._pools.of[cluster].reply(message, sender, now, pause=self._pools.pause)
 
     # -- accepting -------------------------------------------------------------------------------------------------
 
@@ -321,13 +380,19 @@ class Collector(StateMachine):
         if sender in self._receipts:
             digest, receipt = self._receipts[sender]
             return receipt if digest == report.digest(message) else Refusal("second_report")
-        if self.state is not CollectorState.ACCEPTING:
-            return Refusal("too_late") if self.state is CollectorState.ENDED else Refusal("not_yet", retry=True)
+        if self.over:
+            return Refusal("too_late")
         cluster = self._cluster_of.get(sender)
+        agreement = None if cluster is None else self._pools.of.get(cluster)
+        if not (self.state is CollectorState.ACCEPTING if agreement is None else agreement.agreed):
+            return Refusal("not_yet", retry=True)
         if cluster is None:
             return Refusal("not_in_roster")
         if message.roster != self.rosters[cluster].digest:
             return Refusal("roster_mismatch")
+        if agreement is not None and not (message.sealed and agreement.has(sender)):
+            self._without_report(sender, cluster, now)
+            return Refusal("not_in_pool") if message.sealed else Done()
         assert self._round_keys is not None  # dropped only at the end of the round
         try:
             content = report.open_report(
@@ -338,31 +403,43 @@ class Collector(StateMachine):
                 num_classes=len(self.opened.label_space),
             )
         except ProtocolError:
+            self._without_report(sender, cluster, now)
             return Refusal("bad_box")
         receipt = self._accept(message, content, sender=sender, cluster=cluster, now=now)
         if self.complete:
             self._early.release(now)
         return receipt
 
+    def _without_report(self, member: bytes, cluster: int, now: float) -> None:
+        """Stops waiting for a member that ends without an accepted report."""
+        if cluster in self._pools.of and self._pools.of[cluster].finish(member):
+            self.persist(Abstained(peer=self.name, at=now, cluster=cluster, member=member))
+
     def _accept(self, message: Report, content: AcceptedReport, *, sender: bytes, cluster: int, now: float) -> Receipt:
-        ordinal, name = self._ordinals[sender], self.name_of(sender)
-        self.reports[sender] = replace(content, peer=name, ordinal=ordinal, cluster=cluster, reporter=sender)
-        digest, receipt = report.digest(message), Receipt(report.sign_receipt(message, sender, keys=self._keys))
-        self._receipts[sender] = (digest, receipt)
-        self.persist(
-            AcceptedFrom(
-                peer=name,
-                at=now,
-                cluster=cluster,
-                label=content.label,
-                reporter=sender,
-                ordinal=ordinal,
-                features=content.features,
-                report=digest,
-                receipt=receipt.receipt,
-            )
+        accepted = AcceptedFrom(
+            peer=self.name_of(sender),
+            at=now,
+            cluster=cluster,
+            label=content.label,
+            reporter=sender,
+            ordinal=self._ordinals[sender],
+            features=content.features,
+            report=report.digest(message),
+            receipt=report.sign_receipt(message, sender, keys=self._keys),
         )
-        return receipt
+        self.persist(accepted)
+        self._keep_report(accepted)
+        return Receipt(accepted.receipt)
+
+    def _keep_report(self, event: AcceptedFrom) -> None:
+        member = event.reporter
+        self.reports[member] = AcceptedReport(
+            event.peer, event.ordinal, event.cluster, event.features, event.label, member
+        )
+        self._receipts[member] = (event.report, Receipt(event.receipt))
+        self._unpooled.discard(member)
+        if event.cluster in self._pools.of:
+            self._pools.of[event.cluster].finish(member)
 
     def receipt_of(self, reporter: bytes) -> bytes:
         """Returns the receipt for an accepted report."""
@@ -370,5 +447,10 @@ class Collector(StateMachine):
 
     @property
     def complete(self) -> bool:
-        """Whether all reports are accepted. The round goes on, so that peers can ask for lost receipts again."""
-        return self.state is CollectorState.ACCEPTING and len(self.reports) == len(self._cluster_of)
+        """Whether no further report is expected. The round goes on, so that peers can ask for lost receipts again."""
+        begun = self.state is CollectorState.ACCEPTING or (
+            self.state is CollectorState.ROSTERED
+            and bool(self._pools.of)
+            and self._pools.uninformed <= self._early.informed
+        )
+        return begun and not self._unpooled and self._pools.done

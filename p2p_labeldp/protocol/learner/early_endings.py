@@ -1,8 +1,10 @@
 """Ends phases early: the learner sends each member its roster, and then all members one timetable.
 
 It signs the timetable when all members have accepted their rosters, or after a timeout. This is always before the
-manifest's join deadline, so no peer has selected a member yet. If in any cluster fewer members than its holding minimum
+manifest's join deadline, so no peer has called a member yet. If in any cluster fewer members than its holding minimum
 have accepted, the deadlines of the manifest stay. A member that gets neither message follows the manifest.
+
+Against a malicious learner, calls begin with the roster. The members of such a roster need no timetable and get none.
 """
 
 from __future__ import annotations
@@ -61,6 +63,9 @@ class EarlyEndings:
         beat = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
         self._retries = Retries(machine, DELIVERY_ALARM, beat=beat, at_once=MAX_PENDING)
         self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
+        self.informed: set[bytes] = set()  # ids of the members that have accepted or refused their roster
+        self._untimed: set[Address] = set()  # members that need no timetable
+        self._earlier: set[Address] = set()  # members under the rule of 0.2.0, who wait to be released
 
     def begin(self, rosters: Iterable[tuple[ClusterRoster | None, list[PeerEntry]]], now: float) -> None:
         """Sends each member its roster, signed at ``now``, and the peer records of its cluster.
@@ -76,7 +81,11 @@ class EarlyEndings:
             if roster is not None:
                 message = RosterReply(roster.envelope, roster.proofs, records=records)
             self._to_deliver.update({member: [message] for member in members})
-            if roster is not None and len(members) >= minimum:  # members of a smaller cluster do not accept its roster
+            if roster is not None and roster.adversary is None:
+                self._earlier.update(members)
+            if roster is not None and roster.adversary == "malicious":
+                self._untimed.update(members)
+            elif roster is not None and len(members) >= minimum:  # members of a smaller cluster refuse its roster
                 self._clusters.append((roster.plan.holding_minimum, members))
         self._unheard = set(self._to_deliver)
         self._machine.set_alarm(TIMETABLE_ALARM, min(now + latest.exchange - latest.join, latest.join))
@@ -102,8 +111,9 @@ class EarlyEndings:
                 if reply == Refusal("not_yet", retry=True) and sent is message:
                     self._have_records.add(member)
                 return
-            if isinstance(message, RosterReply) and reply == Done():
+            if isinstance(message, RosterReply) and reply == Done() and member not in self._untimed:
                 self._accepted[member] = now - self._began
+            self.informed.add(member.peer_id)
             self._confirmed(member, final=reply != Done(), now=now)
 
         return member, sent, on_reply
@@ -146,8 +156,9 @@ class EarlyEndings:
         envelope, ends = signed
         self._signed(envelope, ends, now)
         self._machine.set_alarm(TIMETABLE_ALARM, ends.exchange)
-        for queue in self._to_deliver.values():
-            queue.append(Begin(envelope))
+        for member, queue in self._to_deliver.items():
+            if member not in self._untimed:
+                queue.append(Begin(envelope))
         self._to_deliver.update({member: [Begin(envelope)] for member in self._accepted})
         self._deliver(self._accepted, now)
 
@@ -158,7 +169,10 @@ class EarlyEndings:
         self._machine.clear_alarm(TIMETABLE_ALARM)
 
     def release(self, now: float) -> None:
-        """Tells members to exit, as all reports have arrived. Skipped in a local run, whose launcher ends the peers."""
+        """Tells members under the rule of 0.2.0 to exit, as all reports have arrived.
+
+        Skipped in a local run, whose launcher ends the peers.
+        """
         if not self._opened.manifest.study:
-            for member in self._accepted:
+            for member in filter(self._earlier.__contains__, self._accepted):
                 self._machine.send(member, Done(), lambda *_: None, now, now + SEND_SECONDS)

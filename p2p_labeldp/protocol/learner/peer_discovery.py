@@ -45,7 +45,8 @@ SLOWEST_PULL = 4  # longest pause between requests to a cluster without new reco
 class PeerDiscovery:
     """Requests peer records until the rosters are signed.
 
-    It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early.
+    It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``pool`` says whether
+    the rosters are expected to name an adversary.
     """
 
     def __init__(
@@ -57,6 +58,7 @@ class PeerDiscovery:
         keys: KeyRing,
         rng: random.Random,
         all_there: Callable[[float], None] = lambda _now: None,
+        pool: bool = False,
     ) -> None:
         self._machine = machine
         self._records = census
@@ -73,6 +75,7 @@ class PeerDiscovery:
         self._saved_count = 0
         self._over = False
         self._all_there = all_there
+        self._pool = pool
         self._expected: set[bytes] = set()  # peers that requested the manifest, without a record yet
 
     def note(self, place: Address, now: float) -> None:
@@ -231,5 +234,5 @@ class PeerDiscovery:
             size = len(self._records.members(cluster))
             if self._quiet.get(cluster, 0) and size not in self._planned and size >= self._manifest.minimum_size:
                 self._planned.add(size)
-                roster.plan_for(size, self._manifest)
+                roster.plan_for(size, self._manifest, pool=self._pool)
                 return

@@ -3,7 +3,9 @@
     message of the learner    the peer takes it                                      otherwise
     RosterReply               when two other members have told it whom they know     it fetches its roster at the
                               and it has the record of every member                  join deadline
-    Begin (timetable)         after its roster, before it selects a member           it follows the manifest
+    Begin (timetable)         after its roster, before it calls a member             it follows the manifest
+
+Against a malicious learner there is no timetable: calls begin with the roster, and nothing waits for a deadline.
 
 A timetable can get lost. Therefore a peer that took its roster early asks random members for it at
 growing intervals, whether or not it has been asked for its label. It never takes a timetable from a label request: the
@@ -19,6 +21,7 @@ from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import (
+    MAX_ENVELOPE_BYTES,
     AnyMessage,
     Contradiction,
     Done,
@@ -29,9 +32,7 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
 from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer
 from p2p_labeldp.protocol.peer.timeouts import LEAST_TIMED_SECONDS, exchange_is_shorter
 from p2p_labeldp.protocol.retries import Try
@@ -45,7 +46,10 @@ ALARM, RECORD_ALARM = "timetable", "own record"
 
 
 class EarlyPhases:
-    """Accepts a roster that the learner sends before the join deadline, and then a timetable with earlier deadlines."""
+    """Accepts a roster that the learner sends before the join deadline, and then a timetable with earlier deadlines.
+
+    ``exchanging`` and ``comparing`` are arguments of version 0.2.0. These parts now belong to the peer's rule.
+    """
 
     def __init__(
         self,
@@ -53,14 +57,12 @@ class EarlyPhases:
         peer: Participant,
         gossip: Dissemination,
         joining: JoinPhase,
-        exchanging: ExchangePhase,
-        comparing: RosterComparison,
+        exchanging: object = None,
+        comparing: object = None,
     ) -> None:
         self._peer = peer
         self._gossip = gossip
         self._joining = joining
-        self._exchanging = exchanging
-        self._comparing = comparing
         self._pause = 0.0  # until the next request for the timetable
 
     def send_record(self, now: float) -> None:
@@ -89,9 +91,10 @@ class EarlyPhases:
         peer = self._peer
         if not peer.opened.manifest.quorum:
             return Refusal("not_for_a_peer")
-        if peer.part is not None:
-            if isinstance(message, RosterReply) and message.roster != peer.part.roster.envelope:
-                self._comparing.compare(message.roster, now)
+        if peer.rule is not None:
+            if isinstance(message, RosterReply) and message.roster != peer.my.roster.envelope:
+                if len(message.roster) <= MAX_ENVELOPE_BYTES // 2:  # both must fit into one message
+                    peer.rule.take_proof(Contradiction(peer.my.roster.envelope, message.roster), now)
                 return Refusal("second_roster")
             return Done()
         if peer.state is PeerState.JOINING:
@@ -124,17 +127,22 @@ class EarlyPhases:
             return Refusal("not_yet", retry=True)
         return None
 
+    @property
+    def _awaits_timetable(self) -> bool:
+        peer = self._peer
+        return not peer.timetable and peer.rule is not None and peer.rule.takes_timetable
+
     def took_roster(self, now: float) -> None:
         """Called when the roster is accepted. If the round can end early, schedules a request for the timetable."""
         peer = self._peer
-        if peer.opened.manifest.quorum and not peer.timetable and now < peer.opened.manifest.deadlines.join:
+        if peer.opened.manifest.quorum and self._awaits_timetable and now < peer.opened.manifest.deadlines.join:
             self._pause = max(ASK_SECONDS, peer.period)
             peer.set_alarm(ALARM, now + self._pause)
 
     def on_ask(self, now: float) -> None:
-        """Asks a random member for the timetable, until this peer selects a member for its label request."""
+        """Asks a random member for the timetable, until this peer calls a member."""
         peer = self._peer
-        if peer.timetable or peer.state is not PeerState.EXCHANGING or peer.my.exchange.mate is not None:
+        if not self._awaits_timetable:
             return
         patience = max(ASK_SECONDS, peer.period)
         self._pause = min(2 * self._pause, MAX_ASK_TIMES * patience)
@@ -151,18 +159,18 @@ class EarlyPhases:
     def take_timetable(self, envelope: bytes, now: float) -> Message:
         """Verifies and adopts the learner's timetable, a set of earlier deadlines.
 
-        Refuses it if this peer has already selected a member, or too little of the exchange phase would remain,
+        Refuses it if this peer has already called a member, or too little of the exchange phase would remain,
         or that phase is too short (see ``timeouts``).
         """
         peer = self._peer
-        if peer.timetable:
+        if peer.timetable and peer.rule is not None:
             if envelope == peer.timetable:
                 return Done()
-            self._comparing.take_proof(Contradiction(peer.timetable, envelope), now)
+            peer.rule.take_proof(Contradiction(peer.timetable, envelope), now)
             return Refusal("second_timetable")
         if peer.state in (PeerState.JOINING, PeerState.COMMITTING):
             return Refusal("not_ready", retry=True)
-        if peer.state is not PeerState.EXCHANGING or peer.my.exchange.mate is not None:
+        if peer.rule is None or not peer.rule.takes_timetable:
             return Refusal("too_late")
         try:
             ends = timetable.open_timetable(envelope, keys=peer.keys, opened=peer.opened)
@@ -175,7 +183,7 @@ class EarlyPhases:
             return Refusal("too_short")
         peer.persist(TimedBy(peer=peer.name, at=now, timetable=envelope))
         self.follow(envelope, ends)
-        self._exchanging.begin(now)
+        peer.rule.begin(now)
         return Done()
 
     def resume(self, timed: TimedBy) -> None:
@@ -187,9 +195,15 @@ class EarlyPhases:
         """Sets the deadlines to those of the timetable."""
         peer = self._peer
         peer.timetable, peer.deadlines = envelope, ends
-        peer.my.closing.follow(envelope)
-        peer.my.able_to_answer_all = peer.my.since <= peer.able_until
         peer.clear_alarm(ALARM)
-        peer.set_alarm(Timer.LAST_QUARTER, self._exchanging.last_quarter)
-        peer.set_alarm(Timer.EXCHANGE, ends.exchange)
-        peer.set_alarm(Timer.CLOSING, ends.closing)
+        if peer.rule is not None:
+            peer.rule.follow_timetable()
+
+
+def shown_roster(peer: Participant, message: GetRoster) -> Message:
+    """Returns a peer's reply to a member that asks for its roster and its timetable."""
+    if message.round_id != peer.opened.round_id:
+        return Refusal("another_round")
+    if peer.part is None or message.cluster != peer.cluster:
+        return Refusal("no_roster", retry=True)
+    return RosterReply(peer.part.roster.envelope, timetable=peer.timetable)

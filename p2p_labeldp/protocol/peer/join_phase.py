@@ -4,6 +4,7 @@ A peer accepts a roster under these conditions:
 
 * The roster lists the peer itself, and all members that it knew half a gossip period before the join deadline.
 * The peer has a valid record of every member.
+* A roster against a malicious learner lists the id of the peer's present state file.
 * The guarantee, computed again by the peer, is the one of the manifest.
 * The peer's own limits and its ledger allow it.
 """
@@ -102,6 +103,13 @@ class JoinPhase:
 
         peer.request("roster again", make, now, peer.deadlines.exchange)
 
+    def on_no_roster(self, now: float) -> None:
+        """Ends the round for a peer that has accepted no roster by the exchange deadline."""
+        if self.waits_for_records:
+            self._peer.refuse(Reason.ROSTER_MISMATCH, "roster: the peer record of a member never arrived", now)
+        else:  # no reply with a roster from the learner
+            self._peer.end(Outcome.UNREACHABLE, None, now)
+
     def take_roster(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         """Checks a roster that the learner sent. A peer that is alone in its cluster abstains."""
         peer = self._peer
@@ -133,6 +141,10 @@ class JoinPhase:
         left_out = self._must_list - pending.member_set
         if peer.keys.peer_id not in pending.member_set:
             peer.refuse(Reason.ROSTER_MISMATCH, "roster: this peer is not in it", now)
+            return
+        if pending.roster.states and pending.state_of(peer.keys.peer_id) != peer.state_id:
+            # With its old state file, this peer may have endorsed a pool. It must not endorse a second one.
+            peer.refuse(Reason.ROSTER_MISMATCH, "roster: it was signed for another state file of this peer", now)
             return
         if not all(map(known.has_struck, left_out)):
             peer.refuse(Reason.ROSTER_MISMATCH, "roster: a member that this peer knew in time is not in it", now)
@@ -168,11 +180,16 @@ class JoinPhase:
             flip_probability=flip,
             num_classes=classes,
             again=peer.ledger.elsewhere(label_id, **place),
+            adversary=signed.adversary,
         )
         if about is not None:
             peer.refuse(Reason.POLICY, about, now)
             return
         about = peer.ledger.against_roster(label_id, flip_probability=flip, num_classes=classes, **place)
+        if signed.adversary is not None and peer.ledger.has_roster(pending.digest):
+            # A restart resumes a stored roster without this check. So the log is gone, and with it the endorsed pool.
+            # An endorsement names no label, so it does not matter with which label the peer was in the roster.
+            about = "label spent: this peer has been in the same roster before"
         if about is not None:
             peer.refuse(Reason.LABEL_SPENT, about, now)
             return
@@ -207,5 +224,6 @@ class JoinPhase:
                     releases=spent.releases,
                     total_epsilon=spent.epsilon,
                     total_local_epsilon=spent.local_epsilon,
+                    adversary=signed.adversary,
                 )
             )

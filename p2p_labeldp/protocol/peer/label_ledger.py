@@ -126,6 +126,10 @@ class Ledger:
         place = (round_id.hex(), roster.hex())
         return any((r.round_id, r.roster) == place for r in self._of(label_id))
 
+    def has_roster(self, roster: bytes) -> bool:
+        """Whether any label of this peer was released in the roster with this digest."""
+        return any(release.roster == roster.hex() for releases in self._releases.values() for release in releases)
+
     def elsewhere(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in any other roster."""
         place = (round_id.hex(), roster.hex())

@@ -1,29 +1,32 @@
 """State machine of a peer in one round. It has no I/O: messages and the time come in, effects go out.
 
-``state`` explains the states and their transitions. Each phase has its own module: ``join_phase``, ``exchange_phase``
-and ``report_phase``. This module connects them.
+``state`` explains the states and their transitions. ``join_phase`` finds the cluster and checks the roster. The roster
+names the rule for the rest of the round, which is in ``pool_rule``. This module connects them.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
+from functools import cached_property
 from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
 from p2p_labeldp.events import CALL, Event, Outcome, Reason
+from p2p_labeldp.legacy.earlier_rule import EarlierRule
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import pace
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
-from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Ask,
     Begin,
+    Call,
     Contradiction,
     Digest,
     Done,
@@ -36,16 +39,14 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.peer import early_phases, restart
 from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
-from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.own_record import OwnRecord
 from p2p_labeldp.protocol.peer.policy import Policy, disagreement
-from p2p_labeldp.protocol.peer.report_phase import ReportPhase
+from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
-from p2p_labeldp.protocol.peer.state import Part, Participant, PeerState, Timer, Transition
+from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import Abandoned, CommittedTo
 from p2p_labeldp.randomness import Randomness
@@ -68,6 +69,7 @@ class Peer(Participant):
         ledger: Earlier releases of its labels. Default: none.
         past: Its last round from its log, if there is one.
         enrolment: Enrolment of this peer, for rounds that need one.
+        state_id: The bytes of its state file's id that it has sent to the learner in ``GetManifest``.
 
     Raises:
         ConfigurationError: The label is not in ``label_space``, or the peer restarts in the middle of a round with
@@ -95,6 +97,7 @@ class Peer(Participant):
         ledger: Ledger | None = None,
         past: Past | None = None,
         enrolment: bytes = b"",
+        state_id: bytes = b"",
     ) -> None:
         pinned = (policy or Policy()).pinned(classes=label_space.classes, learner=learner.peer_id)
         self._policy_conflict = disagreement(opened, policy=pinned, dimension=len(example.features), study=study)
@@ -113,9 +116,10 @@ class Peer(Participant):
             name=ordinal if study else address.peer_id.hex(),
             cluster=0 if self._policy_conflict else int(opened.clustering.assign(example.features)[0]),
             study=study,
-            policy=pinned,
+            policy=replace(pinned, trust_learner=True) if study else pinned,
             ledger=Ledger() if ledger is None else ledger,
             enrolment_key=None if self._not_admitted else enrolment_key,
+            state_id=state_id,
         )
         self._past = past
         self._label_space = label_space
@@ -142,32 +146,19 @@ class Peer(Participant):
             slow_until=pace.slow_until(self.opened.manifest),
             rng=self.rng,
             on_news=self._on_news,
-            on_roster=lambda shown, now: self._comparing.compare(shown.roster, now, timetable=shown.timetable),
-            on_proof=lambda proof, now: self._comparing.take_proof(proof, now),  # noqa: PLW0108  created below
+            on_roster=self._on_other_roster,
+            on_proof=self._on_proof,
         )
         self._joining = self.JOINING(peer=self, gossip=self._gossip, accepted=self._commit)
-        self._exchanging = ExchangePhase(peer=self, gossip=self._gossip, joining=self._joining)
-        self._reporting = ReportPhase(self)
-        self._comparing = RosterComparison(peer=self, gossip=self._gossip)
-        self._early = EarlyPhases(
-            peer=self,
-            gossip=self._gossip,
-            joining=self._joining,
-            exchanging=self._exchanging,
-            comparing=self._comparing,
-        )
+        self._early = EarlyPhases(peer=self, gossip=self._gossip, joining=self._joining)
         self._handlers = {
-            Timer.GOSSIP: self._on_gossip,
+            Timer.GOSSIP: self._joining.on_gossip,
             Timer.SNAPSHOT: self._joining.on_snapshot,
             Timer.JOIN: self._joining.on_join_deadline,
             Timer.ROSTER: self._joining.on_fetch_roster,
             early_phases.ALARM: self._early.on_ask,
-            Timer.FIRST_ASK: self._exchanging.on_first_ask,
-            Timer.LAST_QUARTER: self._exchanging.on_last_quarter,
             Timer.EXCHANGE: self._on_exchange_deadline,
-            Timer.CLOSING: self._reporting.on_closing_deadline,
-            Timer.REPORT: self._reporting.on_report,
-            Timer.END: self._reporting.on_end,
+            Timer.END: self.close,
         }
 
     @classmethod
@@ -217,7 +208,6 @@ class Peer(Participant):
         d = self.deadlines
         self.set_alarm(Timer.GOSSIP, now + self.rng.random() * self.period)
         self.set_alarm(Timer.EXCHANGE, d.exchange)
-        self.set_alarm(Timer.CLOSING, d.closing)
         self.set_alarm(Timer.END, d.report + GRACE_SECONDS)
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
@@ -230,10 +220,12 @@ class Peer(Participant):
                 reply = self._gossip.reply_to_digest(message, sender, now)
             case Push():
                 reply = self._gossip.reply_to_push(message, now)
-            case Ask() | Probe():
-                reply = self._exchanging.reply(message, sender, now)
+            case Call() if self.rule is None:
+                reply = Refusal("too_late") if self.over else Refusal("not_ready", retry=True)
+            case Call() | Ask() | Probe():
+                reply = (self.rule or self._earlier_rule).reply(message, sender, now)
             case GetRoster():
-                reply = self._comparing.show(message)
+                reply = early_phases.shown_roster(self, message)
             case RosterReply() | Refusal() if sender == self.learner.peer_id:
                 reply = self._early.take_roster(message, now)
             case Begin() if sender == self.learner.peer_id:
@@ -241,12 +233,13 @@ class Peer(Participant):
             case Done() if sender == self.learner.peer_id:
                 self._released, reply = True, Done()
             case Contradiction():
-                self._comparing.take_proof(message, now)
+                self._on_proof(message, now)
                 reply = Done()
             case _:
                 reply = Refusal("not_for_a_peer")
-        if isinstance(reply, Refusal) and not reply.retry:
-            refused = CALL if isinstance(message, Ask | Probe) else f"{type(message).__name__} of {sender.hex()[:16]}"
+        if isinstance(reply, Refusal) and not reply.retry and not (isinstance(message, Call) and self.hides_calls):
+            is_call = isinstance(message, Call | Ask | Probe)
+            refused = CALL if is_call else f"{type(message).__name__} of {sender.hex()[:16]}"
             self.reject(f"{refused}: {reply.reason}", now)
         return reply
 
@@ -276,26 +269,20 @@ class Peer(Participant):
 
     # -- between the phases ----------------------------------------------------------------------------------------
 
-    def _on_gossip(self, now: float) -> None:
-        if self.part is None:
-            self._joining.on_gossip(now)
-        elif self.state is PeerState.CLOSING:
-            self._gossip.tick_closing(self.my.roster.members, now)
-
     @property
     def needed_until(self) -> float:
-        """Time until which other members may ask this peer for ready records, even after it has its outcome."""
-        return self.deadlines.closing if self.timetable and not self._released else 0.0
+        """Time until which other members need this peer's replies, even after it has its outcome."""
+        return 0.0 if self.rule is None or self._released else self.rule.needed_until
 
     def _on_news(self, now: float) -> None:
         self._joining.on_news(now)
-        self._reporting.end_closing_early(now)
+        if self.rule is not None:
+            self.rule.on_news(now)
         if not self.over:
             self._own.announce(map(address_of, self.directory.mates), now)
 
     def _on_exchange_deadline(self, now: float) -> None:
-        self._exchanging.on_deadline(now)
-        self._reporting.end_closing_early(now)  # the others' clocks may be ahead
+        self._joining.on_no_roster(now)  # a rule replaces this handler
 
     def _commit(self, accepted: OpenedRoster, now: float) -> None:
         self.go(Transition.ROSTER_ACCEPTED)
@@ -314,7 +301,8 @@ class Peer(Participant):
         self._begin(now)
 
     def _begin(self, now: float) -> None:
-        self._exchanging.begin(now)
+        assert self.rule is not None
+        self.rule.begin(now)
         self._early.took_roster(now)
 
     def _take_part(self, accepted: OpenedRoster, since: float) -> None:
@@ -327,15 +315,21 @@ class Peer(Participant):
             round_key=self.opened.manifest.round_key,
             flipped=self.ledger.flipped(self.example.label_id),
         )
-        self.part = Part(
-            roster=accepted,
-            exchange=exchange,
-            closing=ReadyRecords(roster=accepted, keys=self.keys),
-            since=since,
-            able=since <= self.able_until,
-        )
-        self.set_alarm(Timer.LAST_QUARTER, self._exchanging.last_quarter)
-        self._gossip.closing = self.part.closing
+        self.rule = self._earlier_rule if accepted.roster.adversary is None else PoolRule(self)
+        self.part = self.rule.take_part(accepted, exchange, since)
+
+    # -- beside parties of version 0.2.0 ---------------------------------------------------------------------------
+
+    @cached_property
+    def _earlier_rule(self) -> EarlierRule:
+        """The rule of a roster without ``adversary``. It also replies to older members before there is a roster."""
+        return EarlierRule(peer=self, gossip=self._gossip, joining=self._joining)
+
+    def _on_proof(self, proof: Contradiction, now: float) -> None:
+        (self.rule or self._earlier_rule).take_proof(proof, now)
+
+    def _on_other_roster(self, shown: RosterReply, now: float) -> None:
+        self._earlier_rule.comparing.compare(shown.roster, now, timetable=shown.timetable)
 
     # -- after a restart -------------------------------------------------------------------------------------------
 
@@ -384,23 +378,8 @@ class Peer(Participant):
     def _resume_part(self, past: Past, now: float) -> None:
         if past.timed is not None:
             self._early.resume(past.timed)
-        self.my.exchange.resume(
-            mate=None if past.asked is None else past.asked.mate_id,
-            box=None if past.held is None else past.held.box,
-            given={sealed.asker_id: (b"", sealed.box) for sealed in past.sealed}
-            | {answer.asker_id: (answer.ask_id, answer.box) for answer in past.answers},
-        )
         self._own.announce(map(address_of, self.directory.mates), now)
-        if past.ready is None and now <= self._exchanging.last_return:
-            self._begin(now)  # it repeats all calls, because the replies were not stored
-        elif past.silent is None and past.reported is None:  # not ready, or its older version sent no probes
-            self.spend(now)
-            self.end(Outcome.ABSTAINED, Reason.CRASHED, now)
-        else:
-            assert past.ready is not None
-            self.my.silent = list(past.silent or ())
-            self._exchanging.resume_closing(holding=past.ready.holding, now=now)
-            if past.cleared is not None:
-                self._reporting.resume(past.cleared, past.reported, now)
-            elif now >= self.deadlines.closing:  # the ready records of others were not stored
-                self.end(Outcome.ABSTAINED, Reason.CRASHED, now)
+        assert self.rule is not None
+        self.rule.resume(past, now)
+        if self.state is PeerState.EXCHANGING:
+            self._early.took_roster(now)

@@ -5,6 +5,9 @@ minimum and the flip probability of a roster: against the learner alone, against
 (``accounting.planning``), and against an adversary that knows which flipped label is the peer's
 (``mechanisms.randomized_response``). The results are cached for all peers of a process.
 
+Only a roster against a malicious learner has its epsilon whatever the learner does, and the learner chooses the roster.
+So for any other roster, a peer compares its limits with the local epsilon, unless it trusts the learner.
+
 No function here gets a label, so a refusal cannot depend on it. The label space is compared with the one in the peer's
 configuration. So a manifest that leaves out a class does not reveal which peers have it.
 """
@@ -17,6 +20,7 @@ from functools import lru_cache
 
 from p2p_labeldp.accounting import masked_sums, planning
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.protocol.manifest import OpenedManifest
@@ -43,6 +47,8 @@ class Policy:
         enrolment_key: Id of the enrolment key with which the round must admit peers, 32 bytes. None: the round must be
             open to all.
         least_exchange_seconds: Shortest accepted exchange phase of a deployed round of resampling; see ``timeouts``.
+        trust_learner: Whether the learner is trusted to follow the protocol and not to watch the network. The peers of
+            a local run always trust their learner.
     """
 
     epsilon: float | None = None
@@ -54,6 +60,7 @@ class Policy:
     learner: bytes | None = None
     enrolment_key: bytes | None = None
     least_exchange_seconds: float = LEAST_EXCHANGE_SECONDS
+    trust_learner: bool = False
 
     def __post_init__(self) -> None:
         for name in ("epsilon", "local_epsilon", "colluder_epsilon"):
@@ -71,6 +78,16 @@ class Policy:
             raise ConfigurationError("has no effect without colluder_epsilon; set both", field="colluders")
         if isinstance(self.minimum_size, bool) or self.minimum_size < LEAST_SIZE:
             raise ConfigurationError(f"{self.minimum_size} given; {LEAST_SIZE} or more is needed", field="minimum_size")
+
+    @property
+    def insists(self) -> bool:
+        """Whether a limit needs a roster against a malicious learner, unless the local epsilon meets it."""
+        return not self.trust_learner and (self.epsilon is not None or self.colluder_epsilon is not None)
+
+    @property
+    def trusts_in_vain(self) -> bool:
+        """Whether ``trust_learner`` is set without any limit on which it has an effect."""
+        return self.trust_learner and self.epsilon is None and self.colluder_epsilon is None
 
     def pinned(self, *, classes: tuple[str, ...], learner: bytes) -> Policy:
         """Returns a copy of this policy, with ``classes`` and ``learner`` filled in where the policy has None."""
@@ -97,19 +114,27 @@ class Policy:
         return None
 
     def against_roster(
-        self, *, size: int, holding_minimum: int, flip_probability: float, num_classes: int, again: bool = False
+        self,
+        *,
+        size: int,
+        holding_minimum: int,
+        flip_probability: float,
+        num_classes: int,
+        again: bool = False,
+        adversary: Adversary | None = None,
     ) -> str | None:
         """Returns why the peer does not accept a roster, or None if it does.
 
         Args:
             size: s, the number of members.
-            holding_minimum: h, the number of members that must hold an answer before any member reports.
+            holding_minimum: h, the smallest pool from which members report.
             flip_probability: f, the probability that a member flips its label.
             num_classes: K, the number of classes.
             again: Whether the same flipped label was released in another roster before. Then only the local epsilon
                 bounds both releases together, and every limit is compared with it.
+            adversary: The adversary that the roster names.
         """
-        return _against_roster(self, size, holding_minimum, flip_probability, num_classes, again)
+        return _against_roster(self, size, holding_minimum, flip_probability, num_classes, again, adversary)
 
     def against_all_releases(self, local_epsilon: float) -> str | None:
         """Returns why the peer refuses a release that would bring its label's total to ``local_epsilon``, or None."""
@@ -161,7 +186,13 @@ def _difference(theirs: tuple[str, ...], ours: tuple[str, ...]) -> str:
 
 @lru_cache(maxsize=4096)
 def _against_roster(
-    policy: Policy, size: int, holding_minimum: int, flip_probability: float, num_classes: int, again: bool
+    policy: Policy,
+    size: int,
+    holding_minimum: int,
+    flip_probability: float,
+    num_classes: int,
+    again: bool,
+    adversary: Adversary | None,
 ) -> str | None:
     if size < policy.minimum_size:
         return f"policy: {size} members, below {policy.minimum_size}"
@@ -176,11 +207,16 @@ def _against_roster(
             continue
         if again:
             return f"policy: {name} {local:.6g} above {limit:g}, because the label was released in another roster"
+        if adversary != "malicious" and not policy.trust_learner:
+            return (
+                f"policy: {name} {local:.6g} above {limit:g}, because this roster has only its local epsilon if the"
+                " learner breaks the protocol; ask for exchange.adversary=malicious, or give --trust-learner"
+            )
         if colluding >= size:
             return f"policy: {name} above {limit:g}, because the roster has only {size} members"
         delta = planning.roster_delta(size)
-        if not planning.roster_fits(
-            size, holding_minimum, flip_probability, limit, delta, colluders=colluding, num_classes=num_classes
-        ):
+        roster = size, holding_minimum, flip_probability
+        rule = {"pool": adversary is not None, "calls_all": adversary == "malicious"}
+        if not planning.roster_fits(*roster, limit, delta, colluders=colluding, num_classes=num_classes, **rule):
             return f"policy: {name} above {limit:g} at delta {delta:.6g}"
     return None

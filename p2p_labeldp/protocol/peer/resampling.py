@@ -1,13 +1,13 @@
 """Label resampling at one peer (Algorithm 2): it flips its label once, answers requests and requests one label itself.
 
-*Answering.* The peer flips its label once and gives every member the same flipped label. The answer is
-sealed for the learner and bound to the requesting member, so no other member can use it. The learner cannot tell whose
-label it opens: all answers have the same length and a new ephemeral key, and do not contain the answering peer. A
-repeated request gets the same bytes. A second request of the same member with another id is refused. An answer is
-also prepared for a member that only probes this peer.
+*Answering.* The peer flips its label once and gives every member the same flipped label. The answer, a *box*, is sealed
+for the learner and bound to the requesting member, so no other member can use it. The learner cannot tell whose label
+it opens: all boxes have the same length and a new ephemeral key, and do not contain the answering peer.
 
-*Requesting.* The peer selects one member uniformly from the roster, possibly itself. It repeats the request until the
-member answers or the exchange ends. It never selects a second member: after a failure, the choice would not be uniform.
+*Requesting.* The peer selects one member uniformly from the roster, possibly itself. It never selects a second member:
+after a failure, the choice would not be uniform. ``calls`` sends the request.
+
+The methods for ``Ask`` and ``Answer`` serve the rule of 0.2.0, which keeps each box and repeats the same bytes.
 
 Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering", arXiv 2110.02159,
 Algorithm 2.
@@ -124,6 +124,12 @@ class Exchange:
             return Refusal("roster_mismatch")
         return None
 
+    def seal(self, asker: bytes, *, wanted: bool) -> bytes:
+        """Returns a new box for a member: of the flipped label if it is ``wanted``, otherwise of 0. Both take the same
+        work. The caller must persist the flip before it sends the box."""
+        info = answer_info(self._roster.roster.round_id, self._roster.digest, asker)
+        return self._keys.seal(self._round_key, bytes([self.flip() * wanted]), info=info)
+
     def answer(self, asker: bytes, ask: Ask) -> Answer | Refusal:
         """Answers a label request. The caller must persist the flip before it sends the answer."""
         refusal = self.refusal(asker, ask.roster)
@@ -140,8 +146,7 @@ class Exchange:
         """Seals the flipped label for a member and returns it. Returns None if it was sealed before."""
         if asker in self._given:
             return None
-        info = answer_info(self._roster.roster.round_id, self._roster.digest, asker)
-        sealed = self._keys.seal(self._round_key, bytes([self.flip()]), info=info)
+        sealed = self.seal(asker, wanted=True)
         self._given[asker] = (b"", sealed)
         return sealed
 

@@ -4,12 +4,12 @@
     up to half a gossip period before       It joins again with the same record. It abstains if there is too little time
     the join deadline                       left to find its cluster.
     later, without an accepted roster       It requests the roster again, which must list all members that it knew.
-    in the exchange phase                   It probes the same members again, repeats its label request with the same
-                                            id, and sends every member the same answer as before. It abstains unless
-                                            every member had time to repeat its request.
-    in the closing phase                    It signs the same ready record again and gossips.
-    after it was cleared to report          It reports at the chosen time. A report that was sent before is sent again
-                                            unchanged.
+    with a roster, without a pool           It repeats all calls with the same selection. Against a curious learner, it
+                                            is ready only if it is back in time to answer the calls of the others.
+    with a pool                             It asks the learner for the certificate of the same pool.
+    after its report was sent               It sends the same report again.
+
+``legacy.earlier_rule`` has the steps after the roster under the rule of 0.2.0.
 
 If the round is over, the outcome is ``failed`` (``crashed``). If the learner cannot be reached, it is ``unreachable``,
 or ``failed`` (``no_receipt``) if the report had been sent. In both cases the label is spent if the peer had accepted a
@@ -44,6 +44,7 @@ from p2p_labeldp.protocol.stored_events import (
     SealedFor,
     TimedBy,
     TookList,
+    TookPool,
 )
 from p2p_labeldp.randomness import Randomness
 
@@ -65,6 +66,7 @@ class Past:
     ended: EndedIn | Abandoned | None = None
     lists: list[TookList] = field(default_factory=list)
     sealed: list[SealedFor] = field(default_factory=list)
+    took: TookPool | None = None
 
     @property
     def silent(self) -> tuple[bytes, ...] | None:
@@ -134,6 +136,8 @@ def _add(past: Past, event: Event) -> None:
             past.ready = event
         case TookList():
             past.lists.append(event)
+        case TookPool():
+            past.took = event
         case Cleared():
             past.cleared = event
         case ReportedAs():

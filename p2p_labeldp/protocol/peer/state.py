@@ -2,20 +2,24 @@
 
 A round has four phases, and the manifest contains their deadlines. ``early_phases`` explains how they can end sooner.
 
-    state       until      what the peer does
-    JOINING     join       gossips records of its cluster
-    COMMITTING  (roster)   fetches the learner's roster and checks it; pulls records it lacks
-    EXCHANGING  exchange   answers label requests with its flipped label, and requests the label of one member
-    CLOSING     closing    gossips which members are ready and hold an answer
-    REPORTING   report     sends its report at a uniformly random time, so that the time reveals nothing
-    ENDED                  has its outcome; everything about the exchange is erased
+    state       until             what the peer does
+    JOINING     join deadline     gossips records of its cluster
+    COMMITTING  it has a roster   fetches the learner's roster and checks it; pulls records it lacks
+    EXCHANGING  it has a pool     answers calls with its flipped label, calls members, and asks the learner for the pool
+    CLOSING     it is cleared     endorses the pool, and waits for the endorsements of a majority
+    REPORTING   it has a reply    sends its report, or says that it abstains
+    ENDED                         has its outcome; everything about the exchange is erased
+
+Under the rule of 0.2.0 (``legacy``), the states after COMMITTING end at the deadlines of the same name.
 
 The label affects only the content of sealed answers. It does not affect whether or when a message is sent, or its
 length.
 """
 
-from dataclasses import dataclass, field
+from __future__ import annotations
+
 from enum import Enum, StrEnum, auto
+from typing import Protocol
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example
@@ -24,17 +28,17 @@ from p2p_labeldp.events import Ended, Name, Outcome, Reason
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import pace
 from p2p_labeldp.protocol.gossip.directory import Directory
-from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.machine import after
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.messages import Report
+from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Report
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.timeouts import RetryingMachine
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import EndedIn
-from p2p_labeldp.randomness import Randomness
+from p2p_labeldp.randomness import Randomness, Replay
 
 
 class PeerState(Enum):
@@ -54,6 +58,7 @@ class Transition(StrEnum):
     JOIN_DEADLINE = "join deadline"
     ROSTER_ACCEPTED = "roster accepted"
     EXCHANGE_DEADLINE = "exchange deadline"
+    POOL_TAKEN = "pool taken"
     MAY_REPORT = "may report"
     OUTCOME = "outcome"
 
@@ -77,33 +82,55 @@ TRANSITIONS: dict[tuple[PeerState, str], PeerState] = {
     (PeerState.JOINING, Transition.JOIN_DEADLINE): PeerState.COMMITTING,
     (PeerState.COMMITTING, Transition.ROSTER_ACCEPTED): PeerState.EXCHANGING,
     (PeerState.EXCHANGING, Transition.EXCHANGE_DEADLINE): PeerState.CLOSING,
+    (PeerState.EXCHANGING, Transition.POOL_TAKEN): PeerState.CLOSING,
     (PeerState.CLOSING, Transition.MAY_REPORT): PeerState.REPORTING,
     **{(state, Transition.OUTCOME): PeerState.ENDED for state in PeerState if state is not PeerState.ENDED},
 }
 
 
-@dataclass(slots=True)
-class Part:
+class Membership:
     """Data of a peer that has accepted a roster."""
 
-    roster: OpenedRoster
-    exchange: Exchange
-    closing: ReadyRecords
-    able: bool  # the released name of ``able_to_answer_all``
-    report: Report | None = None
-    last_failure: Reason = Reason.MATE_TIMEOUT
-    silent: list[bytes] = field(default_factory=list)  # called members that have not confirmed their call
-    since: float = 0.0  # when the roster was accepted
-    probed: list[bytes] | None = None  # without the stand-in; None before the first calls
+    def __init__(self, roster: OpenedRoster, exchange: Exchange) -> None:
+        self.roster = roster
+        self.exchange = exchange
+        self.report: Report | None = None  # from the moment when it is sent
+
+
+class Rule(Protocol):
+    """What a peer does from the acceptance of its roster to its outcome. The roster says which rule applies."""
 
     @property
-    def able_to_answer_all(self) -> bool:
-        """Whether the peer could answer all label requests: it had its roster in time and was not suspended."""
-        return self.able
+    def takes_timetable(self) -> bool:
+        """Whether the peer can still follow earlier deadlines than those of the manifest."""
 
-    @able_to_answer_all.setter
-    def able_to_answer_all(self, able: bool) -> None:
-        self.able = able
+    @property
+    def needed_until(self) -> float:
+        """Time until which other members need this peer's replies, even after it has its outcome."""
+
+    def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> Membership:
+        """Prepares for a roster that was accepted at the time ``since``, perhaps before a restart."""
+
+    def follow_timetable(self) -> None:
+        """Adapts to the peer's new deadlines."""
+
+    def begin(self, now: float) -> None:
+        """Schedules the calls. It is called when the roster is stored, and again when a timetable is."""
+
+    def resume(self, past: Past, now: float) -> None:
+        """Continues after a restart, in place of ``begin``."""
+
+    def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
+        """Replies to the call of a member."""
+
+    def on_news(self, now: float) -> None:
+        """Called when gossip has brought new records."""
+
+    def take_proof(self, proof: Contradiction, now: float) -> None:
+        """Called with an unverified proof that the learner signed two rosters or timetables."""
+
+    def erase(self) -> None:
+        """Forgets what it knows about the exchange, because the peer has its outcome."""
 
 
 class Participant(RetryingMachine):
@@ -126,11 +153,14 @@ class Participant(RetryingMachine):
         policy: Policy,
         ledger: Ledger,
         enrolment_key: bytes | None = None,
+        state_id: bytes = b"",
     ) -> None:
         super().__init__()
         self.state = PeerState.JOINING
         self.outcome: Ended | None = None
-        self.part: Part | None = None
+        self.part: Membership | None = None
+        self.rule: Rule | None = None
+        self.state_id = state_id
         self.opened = opened
         self.deadlines = opened.manifest.deadlines  # or those of the timetable
         self.timetable = b""  # the learner's, if this peer follows one
@@ -141,6 +171,7 @@ class Participant(RetryingMachine):
         self.randomness = randomness
         self.rng = randomness.gossip()
         self.learner = learner
+        self.learner_seconds = 0.0  # time that its last reply took, which shows how long its queue is
         self.name = name
         self.cluster = cluster
         self.study = study
@@ -161,10 +192,23 @@ class Participant(RetryingMachine):
         return self.outcome is not None
 
     @property
-    def my(self) -> Part:
-        """This peer's roster, label exchange and ready records. Available once it has accepted a roster."""
+    def my(self) -> Membership:
+        """This peer's roster and its exchange of labels. Available once it has accepted a roster."""
         assert self.part is not None
         return self.part
+
+    @property
+    def seeded(self) -> bool:
+        """Whether the peer belongs to a seeded run. Its seed shows all selections, so its events may show them too."""
+        return isinstance(self.randomness, Replay)
+
+    @property
+    def hides_calls(self) -> bool:
+        return not self.seeded and (self.part is None or self.part.roster.roster.adversary != "malicious")
+
+    def _note_reply_time(self, sender: Address, seconds: float) -> None:
+        if sender == self.learner:
+            self.learner_seconds = seconds
 
     def go(self, event: Transition) -> None:
         """Moves to the next state in ``TRANSITIONS``. Raises ``LocalProtocolError`` if there is none."""
@@ -181,6 +225,8 @@ class Participant(RetryingMachine):
         if self.part is not None:
             self.part.exchange.erase()
             self.part.report = None
+        if self.rule is not None:
+            self.rule.erase()
 
     def refuse(self, reason: Reason, about: str, now: float) -> None:
         """Refuses the round. ``about`` says why."""
@@ -208,7 +254,7 @@ class Participant(RetryingMachine):
     def spend(self, now: float) -> None:
         """Records in the ledger that the label is released in this roster, unless that is recorded already.
 
-        Called before the first answer, or at the end of the exchange.
+        Called before the first answer leaves, and in any case before the peer has its outcome.
         """
         accepted = self.my.roster
         if self.ledger.holds(self.example.label_id, **self.place_of(accepted)):

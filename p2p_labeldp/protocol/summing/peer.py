@@ -20,6 +20,7 @@ from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Ask,
     Begin,
+    Call,
     Confirmations,
     Dealers,
     Done,
@@ -36,7 +37,6 @@ from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Spent, total
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.peer.state import Timer
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import ReportedAs, Summed, TookList
 from p2p_labeldp.protocol.summing import counts
@@ -95,7 +95,7 @@ class SummingPeer(Peer):
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
-        if isinstance(message, Ask | Probe | Begin):
+        if isinstance(message, Call | Ask | Probe | Begin):
             return Refusal("not_in_a_sum")
         if not isinstance(message, Request) or sender != self.learner.peer_id:
             return super().receive(message, sender, now)
@@ -186,11 +186,6 @@ class SummingPeer(Peer):
 
     def _choices(self) -> randomness.Randomness:
         return randomness.within_round(self.randomness, self.round_secret)
-
-    def _start_timers(self, now: float) -> None:
-        super()._start_timers(now)
-        self.clear_alarm(Timer.CLOSING)
-        self._handlers[Timer.END] = self.close
 
     def _on_exchange_deadline(self, now: float) -> None:
         if self._member is None:

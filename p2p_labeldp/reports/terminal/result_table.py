@@ -103,7 +103,7 @@ def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
 
 
 def _round(result: Result, title: str) -> list[str]:
-    outcomes = ", ".join(f"{count:,} {name}" for name, count in result.outcomes.items())
+    outcomes = ", ".join(f"{count:,} {name}" for name, count in (result.turnout or result).outcomes.items())
     parts = [f"{title}: {result.peers:,} peers" + (f", {outcomes}" if outcomes else "")]
     if result.messages is not None:
         size = "" if result.bytes is None else f", {result.bytes / 1e6:,.1f} MB"

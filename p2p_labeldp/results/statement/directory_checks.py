@@ -191,8 +191,8 @@ def _outcomes(statement: Statement, summary: Happened) -> Check:
     name, stated = "outcomes", statement.outcomes
     if statement.engine is Engine.DEPLOYMENT:
         expected = Counter(turnout.of_events(summary.turnout, complete=statement.complete).outcomes)
-        if not statement.rule and Outcome.UNREACHABLE.value in stated:  # earlier versions called these peers so
-            expected[Outcome.UNREACHABLE.value] = expected.pop(turnout.UNKNOWN, 0)
+        if Outcome.UNREACHABLE.value in stated:
+            expected = Counter(turnout.with_earlier_key(expected))
     else:
         expected = summary.outcomes.copy()
         expected[Outcome.FAILED.value] += statement.peers - sum(summary.outcomes.values())

@@ -9,8 +9,9 @@ from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, cause
 from p2p_labeldp.events import Ended, Event, Exchanged, Listening, Outcome, Reason, Rejected, Traffic
-from p2p_labeldp.network.host import Host, Sink, fetch_manifest
+from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http import HttpClient
+from p2p_labeldp.network.manifest_request import fetch_manifest
 from p2p_labeldp.network.peers import PATIENCE_SECONDS, Scout
 from p2p_labeldp.network.shared_clock import NEVER_SECONDS, SharedClock
 from p2p_labeldp.network.stop_signals import first_of

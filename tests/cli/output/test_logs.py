@@ -12,7 +12,7 @@ from p2p_labeldp.cli.output.logs import JsonLines, fields_of
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Flipped, Outcome, Reason
 from p2p_labeldp.protocol import stored_events
 
-STEPS = ["listening", "joined", "gathered", "committed", "asked", "held", "ready", "reported", "ended"]
+STEPS = ["listening", "joined", "gathered", "committed", "asked", "took", "reported", "ended"]
 
 
 async def lines_of_a_round(tmp_path, capsys, label):

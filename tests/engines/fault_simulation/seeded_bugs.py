@@ -5,16 +5,16 @@ import random
 import msgspec
 
 from p2p_labeldp.events import Reason
+from p2p_labeldp.legacy.exchange_phase import ExchangePhase
+from p2p_labeldp.legacy.probes import Calls
+from p2p_labeldp.legacy.ready_records import ReadyRecords
+from p2p_labeldp.legacy.report_phase import ReportPhase
 from p2p_labeldp.protocol import report, roster
 from p2p_labeldp.protocol.gossip.directory import address_of
-from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.probes import Calls
-from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.state import PeerState
 from p2p_labeldp.protocol.stored_events import AcceptedFrom

@@ -9,7 +9,7 @@ from engines.processes.test_launcher import EARLY, SIZES, held_still, processes_
 
 from p2p_labeldp.engines.processes import capacity, launcher
 from p2p_labeldp.engines.processes.machine_limits import MachineLimits
-from p2p_labeldp.events import Ready
+from p2p_labeldp.events import Held
 
 PLENTY = {
     "memory": 10**12,
@@ -64,11 +64,11 @@ def test_a_real_round_needs_the_resources_that_were_estimated(round_of):
     """Memory of every process late in a round, its descriptors and threads. The number of peers that fit is too low by
     less than half, and never too high."""
     local = simulated(round_of(seed=1, sizes=SIZES, **EARLY))
-    ready, seen = [], {}
+    holding, seen = [], {}
 
     def look(event):
-        ready.append(isinstance(event, Ready))
-        if sum(ready) == len(local) and not seen:
+        holding.append(isinstance(event, Held))  # later, the peers of the first cluster with a pool have exited
+        if sum(holding) == len(local) and not seen:
             pids = processes_of(os.getpid())
             with held_still(pids):
                 seen.update({pid: taken(pid) for pid in pids})

@@ -1,6 +1,7 @@
 """The rosters of a local run are planned and checked before its peers start."""
 
 import msgspec
+import pytest
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters, expected_rosters
@@ -22,9 +23,10 @@ def test_a_given_flip_probability_needs_no_plan(round_of):
     assert expected_rosters(round_of(sizes=(5, 8))) is None
 
 
-def test_another_process_takes_over_plans_and_checks_instead_of_computing_them(round_of, monkeypatch):
-    parameters = round_of(sizes=(5, 8), target_epsilon=1.0).terms
-    sent = msgspec.msgpack.encode(expected_rosters(round_of(sizes=(5, 8), target_epsilon=1.0)))
+@pytest.mark.parametrize("adversary", ["curious", None])
+def test_another_process_takes_over_plans_and_checks_instead_of_computing_them(round_of, monkeypatch, adversary):
+    local = round_of(sizes=(5, 8), target_epsilon=1.0, adversary=adversary)
+    parameters, sent = local.terms, msgspec.msgpack.encode(expected_rosters(local))
     forget()
     expected = msgspec.msgpack.decode(sent, type=ExpectedRosters)
     expected.take_over()
@@ -32,6 +34,6 @@ def test_another_process_takes_over_plans_and_checks_instead_of_computing_them(r
     monkeypatch.setattr(planning, "_by_case", None)  # computing anything would fail
     for plan in expected.plans:
         assert roster.plan_for(plan.size, parameters) == plan
-        assert roster.fits(plan.size, plan.holding_minimum, plan.flip_probability, 1.0, plan.num_classes)
+        assert roster.fits(plan.size, plan.holding_minimum, plan.flip_probability, 1.0, plan.num_classes, plan.pool)
     monkeypatch.undo()
     forget()

@@ -42,6 +42,7 @@ EARLY = {
     "quorum": sum(SIZES),
 }
 ROUNDS = [(2, 1), (2, 1), (3, 1), (3, 6), (10, 6), (10, 5)]  # classes, and clusters of each size; 520 peers in all
+MALICIOUS = 1, 2, 5  # seeds of the rounds against a malicious learner; the others are against a curious one
 AT_ONCE = 3  # simultaneous rounds, which also tests that runs can share a computer
 
 
@@ -57,6 +58,7 @@ def rounds(round_of):
         classes, repeats = ROUNDS[seed]
         parameters = {"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}
         parameters |= EARLY | {"classes": tuple(map(str, range(classes))), "quorum": repeats * sum(SIZES)}
+        parameters["adversary"] = "malicious" if seed in MALICIOUS else "curious"
         packed = 1 if repeats == 1 else sum(SIZES)
         local = simulated(round_of(seed=seed, sizes=SIZES * repeats, **parameters), peers_per_process=packed)
         return seed, (local, launcher.play(local))

@@ -87,7 +87,7 @@ def test_a_round_of_days_takes_no_longer_and_equals_the_arrays(round_of, packed)
     local = round_of(sizes=(PEERS,), deadlines=days, gossip_period=1e4)
     played = launcher.play(dataclasses.replace(local, simulated_clock=True, peers_per_process=packed))
     assert events.transcript(played.facts) == on_arrays(local)[0]
-    assert min(event.at for event in played.facts if isinstance(event, Ended)) >= days.closing
+    assert min(event.at for event in played.facts if isinstance(event, Ended)) >= days.exchange
     assert sum(played.seconds.values()) < days.join
 
 

@@ -17,8 +17,8 @@ from protocol.little_round import (
 )
 
 from p2p_labeldp.events import Outcome, Ready, Reason
+from p2p_labeldp.legacy.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol import timetable
-from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import (
     Ask,

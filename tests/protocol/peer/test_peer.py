@@ -5,6 +5,7 @@ The faults happen on the virtual network. The same round without faults shows th
 
 import collections
 import dataclasses
+import math
 
 import pytest
 from protocol.little_round import (
@@ -20,30 +21,21 @@ from protocol.little_round import (
     record,
     roster,
 )
-from protocol.scenes import Scene
+from protocol.scenes import ADVERSARIES, RULES, Scene
 from protocol.test_report import reporting
 
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.events import Accepted, Answered, Committed, Ended, Flipped, Gathered, Held, Outcome, Reason, Rejected
-from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
-from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Done, GetManifest, Refusal, RosterReply
+from p2p_labeldp.events import Accepted, Committed, Ended, Flipped, Gathered, Outcome, Reason, Rejected
+from p2p_labeldp.protocol.manifest import GRACE_SECONDS
+from p2p_labeldp.protocol.messages import Ask, Call, Digest, Done, GetManifest, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.peer import PeerState
 
-REPORTED = (Outcome.REPORTED, None)
-EARLY, AFTER_ASKS = 17.0, 23.9  # in the exchange phase, 16 to 24 s: before and after all label requests
+REPORTED, NOT_IN_POOL = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
+BEFORE_ROSTERS = 15.99  # the learner has all records, and signs the rosters at 16 s
 
 
 def askers_of(scene, mate):
     return {peer for peer, asked in scene.mates().items() if asked == mate}
-
-
-def asked(scene):
-    """Maps each peer to all members to which it sent a label request, even if it was lost."""
-    found = collections.defaultdict(set)
-    for sender, send in scene.sends:
-        if isinstance(send.message, Ask):
-            found[scene.ids.index(sender)].add(scene.ids.index(send.to.peer_id))
-    return found
 
 
 def popular(study):
@@ -54,123 +46,46 @@ def popular(study):
     return scene, member, askers_of(scene, member)
 
 
-@pytest.fixture(scope="module")
-def tolerant(round_of):
-    """One cluster of twenty that reports while at least twelve hold an answer."""
-    return round_of(seed=1, sizes=(20,), tolerated_loss=0.4)
-
-
-def test_without_faults_all_peers_report_and_each_asks_one_member(round_of):
-    scene = Scene(round_of()).play()
-    assert scene.ends() == dict.fromkeys(range(80), REPORTED)
-    assert asked(scene) == {peer: {member} for peer, member in scene.mates().items() if member != peer}
-    assert len(scene.facts(Answered)) == len(scene.facts(Accepted)) == 80
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_without_faults_all_peers_report_after_calls_to_the_members_that_the_rule_names(round_of, adversary):
+    scene = Scene(round_of(sizes=(5, 20), adversary=adversary)).play()
+    assert scene.ends() == dict.fromkeys(range(25), REPORTED)
+    assert len(scene.facts(Accepted)) == 25
     assert scene.facts(Flipped) == []  # kept by its peer
+    for i, selected in scene.mates().items():
+        called = {
+            scene.ids.index(send.to.peer_id)
+            for sender, send in scene.sends
+            if sender == scene.ids[i] and isinstance(send.message, Call)
+        }
+        others = {j for j, other in scene.peers.items() if other.cluster == scene.peers[i].cluster} - {i}
+        if adversary == "malicious":
+            assert called == others
+        elif selected == i:
+            assert called <= others
+            assert len(called) == math.ceil(math.log2(len(others) + 1))
+        else:
+            assert called == {selected}
 
 
-@pytest.fixture(scope="module")
-def undisturbed(tolerant):
-    return popular(tolerant)
-
-
-def test_only_peers_that_selected_a_crashed_member_abstain(tolerant, undisturbed):
-    _, member, askers = undisturbed
-    scene = Scene(tolerant)
-    scene.lose(member, EARLY)
-    ends = scene.play().ends()
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_only_peers_that_selected_a_crashed_member_abstain(round_of, adversary):
+    study = round_of(seed=1, sizes=(20,), tolerated_loss=0.4, adversary=adversary)
+    usual, member, askers = popular(study)
     assert len(askers - {member}) >= 2
-    assert {ends[i] for i in askers - {member}} == {(Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)}
-    assert {ends[i] for i in range(20) if i not in askers | {member}} == {REPORTED}
-    assert set(ends) == set(range(20)) - {member}
-    assert askers - {member} <= askers_of(scene, member)
-    assert all(len(whom) == 1 for whom in asked(scene).values())
-
-
-def test_peers_whose_selected_member_crashes_before_the_closing_phase_abstain(tolerant, undisturbed):
-    _, member, askers = undisturbed
-    scene = Scene(tolerant)
-    scene.lose(member, AFTER_ASKS)
-    ends = scene.play().ends()
-    assert {ends[i] for i in askers - {member}} == {(Outcome.ABSTAINED, Reason.MATE_NOT_READY)}
-    assert {ends[i] for i in range(20) if i not in askers | {member}} == {REPORTED}
-
-
-@pytest.mark.parametrize("until", [float("inf"), 24.0])
-def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(tolerant, undisturbed, until):
-    usual, member, askers = undisturbed
-    scene = Scene(tolerant, deaf={member: lambda now: now < until}).play()
-    assert scene.unheard >= len(askers)
-    ends = scene.ends()
-    assert {ends[i] for i in askers} == {(Outcome.ABSTAINED, Reason.MATE_TIMEOUT)}
-    assert {ends[i] for i in range(20) if i not in askers} == {REPORTED}
-    assert set(ends) == set(range(20))
-    assert scene.mates() == usual.mates()
-    assert all(len(whom) == 1 for whom in asked(scene).values())
-
-
-def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(round_of):
-    """A request without a reply is repeated after its timeout."""
-    study = round_of(seed=1, sizes=(20,), deadlines=Deadlines(join=16.0, exchange=56.0, closing=64.0, report=70.0))
-    members = Scene(study).play().mates()
-    scene = Scene(study, deaf={i: lambda now: now < 42.0 for i in range(20)}).play()
-    assert scene.unheard
-    assert scene.ends() == dict.fromkeys(range(20), REPORTED)
-    assert scene.mates() == members
-
-
-def test_if_only_one_member_answers_no_peer_reports(round_of):
-    study = round_of(seed=1, sizes=(20,))
-    _, hearing, _ = popular(study)
-    deaf = {i: lambda _: True for i in range(20) if i != hearing}
-    scene = Scene(study, deaf=deaf).play()
-    assert set(scene.ends()) == set(range(20))
-    reasons = collections.Counter(reason for _, reason in scene.ends().values())
-    holding = sum(member in (peer, hearing) for peer, member in scene.mates().items())
-    assert reasons == {Reason.MATE_TIMEOUT: 20 - holding, Reason.TOO_FEW_HOLDING: holding}
-    assert scene.facts(Accepted) == []
-    assert holding > 1  # a peer that selected the answering member held an answer, but did not report it
-
-
-def test_peers_report_if_the_losses_are_within_the_tolerated_share(round_of):
-    study = round_of(seed=2, sizes=(40,), tolerated_loss=0.15)
     scene = Scene(study)
+    scene.lose(member, BEFORE_ROSTERS)
+    ends = scene.play().ends()
+    assert ends == {i: NOT_IN_POOL if i in askers else REPORTED for i in range(20) if i != member}
+    assert scene.mates().items() <= usual.mates().items()
+
+
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_all_peers_abstain_below_the_holding_minimum(round_of, adversary):
+    scene = Scene(round_of(seed=2, sizes=(20,), tolerated_loss=0.05, adversary=adversary))
     for i in (3, 17):
-        scene.lose(i, AFTER_ASKS)
-    ends = scene.play().ends()
-    outcomes = collections.Counter(ends.values())
-    lost = sum(member in (3, 17) for peer, member in scene.mates().items() if peer not in (3, 17))
-    assert outcomes == {REPORTED: 38 - lost, (Outcome.ABSTAINED, Reason.MATE_NOT_READY): lost}
-    assert len(scene.facts(Accepted)) == 38 - lost
-
-
-def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(round_of):
-    """Peers that selected a crashed member lose its answer too, so about one in ten does not report."""
-    study = round_of(seed=1, sizes=(60,), tolerated_loss=0.15, target_epsilon=1.0)
-    usual = Scene(study).play()
-    scene = Scene(study)
-    for stopped in range(3):
-        scene.lose(stopped, AFTER_ASKS)
-    ends = scene.play().ends()
-    (roster_,) = scene.collector.rosters.values()
-    assert roster_.plan == usual.collector.rosters[0].plan  # the guarantee is the roster's
-    abstained = {i for i, end in ends.items() if end == (Outcome.ABSTAINED, Reason.MATE_NOT_READY)}
-    assert abstained == {i for i, member in scene.mates().items() if member < 3 and i >= 3}
-    assert {ends[i] for i in range(3, 60) if i not in abstained} == {REPORTED}
-    assert len(abstained) >= 2
-    assert asked(scene) == {
-        peer: {member} for peer, member in usual.mates().items() if member != peer
-    }  # no second member
-
-
-def test_all_peers_abstain_below_the_holding_minimum(round_of):
-    study = round_of(seed=2, sizes=(40,), tolerated_loss=0.05)
-    scene = Scene(study)
-    for i in (3, 17, 25, 31):
-        scene.lose(i, AFTER_ASKS)
-    ends = scene.play().ends()
-    assert {outcome for outcome, _ in ends.values()} == {Outcome.ABSTAINED}
-    assert {reason for _, reason in ends.values()} == {Reason.TOO_FEW_HOLDING, Reason.MATE_NOT_READY}
-    assert len(ends) == 36
+        scene.lose(i, BEFORE_ROSTERS)
+    assert collections.Counter(scene.play().ends().values()) == {(Outcome.ABSTAINED, Reason.NO_POOL): 18}
     assert scene.facts(Accepted) == []
 
 
@@ -185,27 +100,31 @@ def test_directories_converge_without_the_learner(round_of):
         assert {f.peer: f.records for f in scene.facts(Gathered)} == {i: sizes[clusters[i]] for i in range(80)}
         assert scene.ends() == dict.fromkeys(range(80), (Outcome.UNREACHABLE, None))
         assert scene.facts(Committed) == []
-        assert not any(isinstance(message, Ask) for *_, message, _ in scene.traffic)
+        assert not any(isinstance(message, Call) for *_, message, _ in scene.traffic)
 
 
 def test_the_learner_never_sends_a_peer_record(round_of):
     scene = Scene(round_of(seed=4)).play()
     said = [reply for *_, receiver, _, reply in scene.traffic if receiver == scene.learner]
-    assert {type(reply).__name__ for reply in said} == {"RosterReply", "Receipt"}
+    assert {type(reply).__name__ for reply in said} == {"RosterReply", "PoolReply", "Receipt"}
     sent = [message for _, sender, *_, message, _ in scene.traffic if sender == scene.learner]
     assert sent
     assert all(message.records == () for message in sent)
 
 
-def test_a_late_peer_ends_as_late_and_the_others_report(round_of):
-    scene = Scene(round_of(seed=1), joins={11: DEADLINES.join + 0.5, 12: DEADLINES.exchange + 1}).play()
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_late_peer_ends_as_late_and_the_others_report(round_of, adversary):
+    scene = Scene(
+        round_of(seed=1, adversary=adversary), joins={11: DEADLINES.join + 0.5, 12: DEADLINES.exchange + 1}
+    ).play()
     ends = scene.ends()
     assert {i for i, end in ends.items() if end == (Outcome.LATE, None)} == {11, 12}
     assert {ends[i] for i in range(80) if i not in (11, 12)} == {REPORTED}
 
 
-def test_a_cluster_below_the_minimum_abstains_and_the_others_report(round_of):
-    study = round_of(seed=1, minimum_size=6)
+@pytest.mark.parametrize("adversary", RULES)
+def test_a_cluster_below_the_minimum_abstains_and_the_others_report(round_of, adversary):
+    study = round_of(seed=1, minimum_size=6, adversary=adversary)
     scene = Scene(study).play()
     clusters = Clustering.from_payload(study.terms.clustering).assign(study.features)
     for i, end in scene.ends().items():
@@ -225,18 +144,24 @@ def victim_and_its_member(round_of):
 
 
 @pytest.mark.parametrize("fault", ["none", "gone", "deaf", "small", "learner gone"])
-def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member, fault):
+@pytest.mark.parametrize("adversary", RULES)
+def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member, fault, adversary):
     def play(label):
         labels = [0, 1] * 10
         labels[victim] = label
         study = round_of(
-            seed=5, sizes=(20,), labels=labels, tolerated_loss=0.4, minimum_size=21 if fault == "small" else 20
+            seed=5,
+            sizes=(20,),
+            labels=labels,
+            tolerated_loss=0.4,
+            minimum_size=21 if fault == "small" else 20,
+            adversary=adversary,
         )
         scene = Scene(study, deaf={member: lambda _: True} if fault == "deaf" else {})
         if fault == "gone":
-            scene.lose(member, EARLY)
+            scene.lose(member, BEFORE_ROSTERS)
         if fault == "learner gone":
-            scene.lose_learner(EARLY)
+            scene.lose_learner(DEADLINES.join + 1)
         return scene.play()
 
     victim, member = victim_and_its_member
@@ -305,6 +230,14 @@ def test_a_peer_without_any_further_message_ends_by_itself(state):
     assert hand.machine.over
 
 
+@pytest.mark.parametrize("adversary", ADVERSARIES)
+def test_a_peer_that_gets_no_pool_ends_by_itself(adversary):
+    hand = committed(adversary=adversary)
+    hand.run(DEADLINES.report + GRACE_SECONDS)
+    assert hand.end == (Outcome.ABSTAINED, Reason.NO_POOL)
+    assert hand.machine.wake_at() is None
+
+
 @pytest.mark.parametrize("now", [DEADLINES.join, DEADLINES.exchange, DEADLINES.closing, DEADLINES.report + 100])
 def test_after_a_delay_all_due_timers_are_handled_in_order(now):
     hand = joining()
@@ -334,30 +267,6 @@ def test_messages_for_a_learner_are_refused_and_logged(message):
 def test_a_deployed_peer_is_named_by_its_id():
     hand = gathered(opened=open_round(study=False), study=False)
     assert {event.peer for event in hand.facts(Gathered)} == {keys(1).peer_id.hex()}
-
-
-@pytest.mark.parametrize("ringing", [True, False])
-def test_a_peer_that_was_suspended_past_the_exchange_deadline_answers_no_request(ringing, monkeypatch):
-    """Messages can be handled before timers that are due."""
-    hand = committed()
-    if not ringing:  # the control
-        monkeypatch.setattr(hand.machine, "wake", lambda now: None)
-    accepted = hand.machine.my.roster
-    ask = Ask(accepted.roster.round_id, accepted.digest, bytes(16))
-    reply = hand.receive(ask, accepted.members[0], DEADLINES.exchange + 0.5)
-    assert (reply == Refusal("too_late")) == ringing
-    assert (hand.facts(Answered) == []) == ringing
-
-
-@pytest.mark.parametrize("ringing", [True, False])
-def test_a_peer_that_was_suspended_past_the_exchange_deadline_accepts_no_answer(ringing, monkeypatch):
-    hand = committed()
-    hand.run(DEADLINES.exchange - 0.1)
-    (sent, *_) = hand.sent(Ask)
-    if not ringing:  # the control
-        monkeypatch.setattr(hand.machine, "wake", lambda now: None)
-    hand.answer(sent, Answer(b"box"), DEADLINES.exchange + 0.5)
-    assert (hand.facts(Held) == []) == ringing
 
 
 @pytest.mark.parametrize("retry", [True, False])

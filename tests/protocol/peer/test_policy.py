@@ -2,9 +2,11 @@
 same roster is accepted."""
 
 import math
+from functools import partial
 
 import pytest
 from protocol.little_round import DEADLINES, gathered, given, open_round, roster
+from protocol.scenes import RULES
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.engines import virtual
@@ -100,21 +102,23 @@ def test_a_roster_below_the_peers_own_minimum_is_refused():
 
 def test_for_a_label_that_was_released_before_limits_apply_to_the_local_epsilon():
     judged = {"size": 5, "holding_minimum": 5, "flip_probability": FLIP, "num_classes": 2}
-    policy = Policy(epsilon=1.0)
+    policy = Policy(epsilon=1.0, trust_learner=True)
     assert policy.against_roster(**judged) is None
     assert "because the label was released in another roster" in policy.against_roster(**judged, again=True)
     assert Policy(epsilon=LOCAL).against_roster(**judged, again=True) is None
 
 
-def test_limits_for_more_classes_use_the_certified_bound():
-    judged = {"size": 5, "holding_minimum": 5, "flip_probability": 0.3}
-    bound = planning.roster_epsilon(5, 5, 0.3, 1 / 25, num_classes=3)
-    assert planning.roster_epsilon(5, 5, 0.3, 1 / 25) < bound < local_epsilon(0.3, 3)
-    assert Policy(epsilon=bound).against_roster(**judged, num_classes=3) is None
-    assert Policy(epsilon=0.99 * bound).against_roster(**judged, num_classes=2) is None
-    text = Policy(epsilon=0.99 * bound).against_roster(**judged, num_classes=3)
+@pytest.mark.parametrize("adversary", RULES)
+def test_limits_for_more_classes_use_the_certified_bound(adversary):
+    limited = partial(Policy, trust_learner=adversary != "malicious")
+    judged = {"size": 5, "holding_minimum": 5, "flip_probability": 0.3, "adversary": adversary}
+    bound = planning.roster_epsilon(5, 5, 0.3, 1 / 25, num_classes=3, pool=adversary is not None)
+    assert planning.roster_epsilon(5, 5, 0.3, 1 / 25, pool=adversary is not None) < bound < local_epsilon(0.3, 3)
+    assert limited(epsilon=bound).against_roster(**judged, num_classes=3) is None
+    assert limited(epsilon=0.99 * bound).against_roster(**judged, num_classes=2) is None
+    text = limited(epsilon=0.99 * bound).against_roster(**judged, num_classes=3)
     assert text == f"policy: epsilon above {0.99 * bound:g} at delta 0.04"
-    assert "with 1 colluding member above" in Policy(colluders=1, colluder_epsilon=bound).against_roster(
+    assert "with 1 colluding member above" in limited(colluders=1, colluder_epsilon=bound).against_roster(
         **judged, num_classes=3
     )
     assert Policy(epsilon=local_epsilon(0.3, 3)).against_roster(**judged, num_classes=3) is None
@@ -130,7 +134,7 @@ def test_a_roster_is_checked_once_for_all_peers_of_a_process(monkeypatch):
         return True
 
     monkeypatch.setattr(policies.planning, "roster_fits", counted)
-    judged = {"size": 5, "holding_minimum": 5, "flip_probability": 0.123, "num_classes": 2}
+    judged = {"size": 5, "holding_minimum": 5, "flip_probability": 0.123, "num_classes": 2, "adversary": "malicious"}
     for _ in range(10):
         assert Policy(epsilon=0.5, classes=("a", "b"), learner=bytes(32)).against_roster(**judged) is None
     assert asked == [(5, 5, 0.123, 0.5, 1 / 25)]

@@ -12,9 +12,22 @@ import pytest
 from protocol.any_input import snapshot
 from protocol.little_round import DEADLINES, Hand, back, committed, example, keys, open_round, peer, roster
 from protocol.lives import LEARNER, Lives
+from protocol.scenes import RULES
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import SHORT_ID, Accepted, Ended, Flipped, Listed, Opened, Outcome, Reason, Signed
+from p2p_labeldp.events import (
+    SHORT_ID,
+    Accepted,
+    Ended,
+    Flipped,
+    Listed,
+    Opened,
+    Outcome,
+    Pooled,
+    Reason,
+    Settled,
+    Signed,
+)
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Ask, Refusal
 from p2p_labeldp.protocol.stored_events import (
@@ -22,6 +35,7 @@ from p2p_labeldp.protocol.stored_events import (
     AcceptedFrom,
     AnsweredWith,
     AskedFor,
+    Certified,
     Cleared,
     Closed,
     CommittedTo,
@@ -29,11 +43,13 @@ from p2p_labeldp.protocol.stored_events import (
     GatheredThese,
     Heard,
     HeldBox,
+    Introduced,
     JoinedAs,
     ReadyWith,
     ReportedAs,
     Rostered,
     SealedFor,
+    TookPool,
 )
 
 REPORTED, CRASHED = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.CRASHED)
@@ -41,12 +57,11 @@ PEERS = 8
 IN_TIME, SLOW, NEXT_PHASE = 0.3, 2.5, 9.0  # seconds until the restart; phases take eight, the exchange sixteen
 
 
-@pytest.fixture(scope="module")
-def study(round_of):
-    """One cluster of eight that reports while at least six hold an answer. The exchange is long enough for a
-    restart."""
+@pytest.fixture(scope="module", params=RULES)
+def study(round_of, request):
+    """One cluster of eight that needs six members, under each rule. The exchange is long enough for a restart."""
     deadlines = Deadlines(join=16.0, exchange=32.0, closing=40.0, report=48.0)
-    return round_of(seed=5, sizes=(PEERS,), tolerated_loss=0.3, deadlines=deadlines)
+    return round_of(seed=5, sizes=(PEERS,), tolerated_loss=0.3, deadlines=deadlines, adversary=request.param)
 
 
 @pytest.fixture(scope="module")
@@ -81,7 +96,7 @@ def deaths(study, undisturbed):
     return rounds
 
 
-DRAW = (AskedFor, HeldBox, Cleared, ReportedAs)  # the draw and all that rests on it
+DRAW = (AskedFor, HeldBox, Cleared, TookPool, ReportedAs)  # the draw and all that rests on it
 FROM_EXCHANGE = (*DRAW, Flipped, SealedFor, AnsweredWith, ReadyWith, EndedIn)  # earlier crashes lose no draw or flip
 OF_PEERS = (JoinedAs, GatheredThese, CommittedTo, *FROM_EXCHANGE)
 ALL_WAYS = [(before, away) for before in (True, False) for away in (IN_TIME, SLOW, NEXT_PHASE)]
@@ -109,12 +124,12 @@ def test_the_randomness_alone_repeats_a_flip_and_a_selection_that_were_not_store
 @pytest.mark.parametrize(
     ("loses", "found"),
     [
-        (DRAW, "an ask left for a second member"),
+        (DRAW, "a second member"),
         ((Flipped,), "flipped its label a second time"),
         ((AcceptedFrom,), "is lost"),
     ],
 )
-def test_lost_events_and_new_randomness_are_detected(deaths, loses, found):
+def test_lost_events_and_new_randomness_are_detected(study, deaths, loses, found):
     """Control: without stored events and with new randomness, a restarted peer repeats actions with other results."""
     seen = [
         line
@@ -122,9 +137,11 @@ def test_lost_events_and_new_randomness_are_detected(deaths, loses, found):
         for line in lives.violations()
     ]
     assert any(found in line for line in seen)
+    if loses is DRAW and study.terms.adversary is None:
+        assert "an ask left for a second member" in seen
 
 
-def test_a_party_that_restarts_at_once_resumes_the_round(deaths):
+def test_a_party_that_restarts_at_once_resumes_the_round(study, deaths):
     """All peers whose selected member restarts in time report."""
     took_part = collections.defaultdict(collections.Counter)
     for lives in deaths(False, IN_TIME):
@@ -134,6 +151,10 @@ def test_a_party_that_restarts_at_once_resumes_the_round(deaths):
         else:
             took_part[type(lives.fatal)][ends[lives.victim]] += 1
     whole = {REPORTED: PEERS}
+    if study.terms.adversary is not None:
+        kinds = JoinedAs, GatheredThese, CommittedTo, Flipped, AskedFor, TookPool, ReportedAs, EndedIn
+        assert took_part == dict.fromkeys(kinds, whole)
+        return
     for kind in (JoinedAs, GatheredThese, CommittedTo, Cleared, ReportedAs, EndedIn):
         assert took_part[kind] == whole, kind
     for kind in (AskedFor, AnsweredWith, HeldBox):  # not all: some restarted too late for repeated requests
@@ -141,12 +162,12 @@ def test_a_party_that_restarts_at_once_resumes_the_round(deaths):
         assert set(took_part[kind]) <= {REPORTED, CRASHED}
 
 
-@pytest.mark.parametrize("kind", [Heard, Rostered, AcceptedFrom, Closed])
-def test_a_restarted_learner_completes_its_round(deaths, kind):
-    killed = [lives for lives in deaths(False, SLOW) if isinstance(lives.fatal, kind)]
-    assert killed
+def test_a_restarted_learner_completes_its_round(study, deaths):
+    killed = [lives for lives in deaths(False, SLOW) if lives.victim == LEARNER]
+    of_the_pool = {Introduced, Pooled, Settled}
+    of_the_rule = {None: set(), "curious": of_the_pool, "malicious": of_the_pool | {Certified}}[study.terms.adversary]
+    assert {type(lives.fatal) for lives in killed} == {Heard, Rostered, AcceptedFrom, Closed, *of_the_rule}
     for lives in killed:
-        assert lives.victim == LEARNER
         assert set(lives.ends().values()) == {REPORTED}
         assert len(lives.collected.reports) == PEERS
 

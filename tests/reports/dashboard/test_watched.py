@@ -96,7 +96,8 @@ async def test_a_seeded_run_is_shown_to_its_end_with_the_graph_of_label_requests
             await asyncio.to_thread(run.output)
         assert run.process.exitcode == 0, run.said()
         assert [phase for phase in PHASES if phase in spoken] == spoken
-        assert {"Join", "Exchange", "Closing", "Report", "The round is over"} <= set(spoken)
+        # Closing ends as soon as the pool is fixed, so it can pass between two updates of the page.
+        assert {"Join", "Exchange", "Report", "The round is over"} <= set(spoken)
         cells, _ = await watching
         asked = {name: node for name, node in cells.items() if name.startswith("peer/") and node[2] is not None}
         assert len(asked) == cells["steps"]["asked"] > 0

@@ -26,7 +26,7 @@ CONFIG = config.from_mapping({"data": {"name": "digits"}, "mechanism": {"flip_pr
 def play(round_of, *, engine=Engine.PROCESSES, nonce=bytes(16), lost=(), sizes=(5, 8)):
     """Runs 13 peers in two clusters without a seed. The peers in ``lost`` stop after 20 s."""
     deployed = engine is Engine.DEPLOYMENT
-    local = round_of(seed=3, sizes=sizes, study=not deployed, minimum_size=3)
+    local = round_of(seed=3, sizes=sizes, study=not deployed, minimum_size=3, adversary=None)
 
     def own(_ordinal, party):
         return dataclasses.replace(party, ordinal=0, study=False) if deployed else party

@@ -2,10 +2,10 @@
 
 import pytest
 
+from legacy import schedules
+from p2p_labeldp.legacy import probes
+from p2p_labeldp.legacy.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.messages import Probe
-from p2p_labeldp.protocol.peer import probes
-from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
-from protocol import schedules
 
 SEEDS = range(6)
 

@@ -4,7 +4,8 @@ from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol import timetable as timetables
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
-from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contradiction, GetRoster, Message, Refusal, RosterReply
+from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contradiction, GetRoster, Message
+from p2p_labeldp.protocol.peer.early_phases import shown_roster
 from p2p_labeldp.protocol.peer.state import Participant
 
 
@@ -18,12 +19,7 @@ class RosterComparison:
 
     def show(self, message: GetRoster) -> Message:
         """Replies with this peer's roster, so that another member can compare it."""
-        peer = self._peer
-        if message.round_id != peer.opened.round_id:
-            return Refusal("another_round")
-        if peer.part is None or message.cluster != peer.cluster:
-            return Refusal("no_roster", retry=True)
-        return RosterReply(peer.part.roster.envelope, timetable=peer.timetable)
+        return shown_roster(self._peer, message)
 
     def compare(self, envelope: bytes, now: float, *, timetable: bytes = b"") -> None:
         """Compares the roster and timetable of another member with this peer's."""

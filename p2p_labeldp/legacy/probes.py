@@ -2,7 +2,7 @@
 
 A learner can set a peer's round clock wrong or send rosters late, so that other members do not answer that peer. If the
 peer still reported, the report would hold its own flipped label. A peer therefore reports only if it could also reach a
-few random members, which it probes. ``accounting.probes`` has their number, k, and what a learner can still gain.
+few random members, which it probes. ``legacy.cut_off`` has their number, k, and what a learner can still gain.
 
 Whom a peer calls, and when, must not depend on its selection:
 
@@ -20,8 +20,9 @@ Whom a peer calls, and when, must not depend on its selection:
 
 from functools import partial
 
-from p2p_labeldp.accounting.probes import number_of_probes, tolerated_silence
 from p2p_labeldp.events import Answered, Reason
+from p2p_labeldp.legacy.cut_off import number_of_probes, tolerated_silence
+from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Probe
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
@@ -73,10 +74,10 @@ class Calls:
         own = exchange.answer(me, exchange.ask())  # every peer seals it, so that a peer that needs it is no slower
         if exchange.mate == me and isinstance(own, Answer):
             self._answer = own
-        peer.my.silent = sorted(self.draw())
-        peer.randomness.gossip().shuffle(peer.my.silent)  # not `peer.rng`: seeded runs keep their gossip
+        part_of(peer).silent = sorted(self.draw())
+        peer.randomness.gossip().shuffle(part_of(peer).silent)  # not `peer.rng`: seeded runs keep their gossip
         probe = Probe(roster.roster.round_id, roster.digest)
-        self._open = {member: exchange.ask() if member == exchange.mate else probe for member in peer.my.silent}
+        self._open = {member: exchange.ask() if member == exchange.mate else probe for member in part_of(peer).silent}
         self._send(now)
 
     def _send(self, now: float) -> None:
@@ -88,7 +89,7 @@ class Calls:
 
     def draw(self) -> list[bytes]:
         """Returns the members to call, and notes which of them count as probed."""
-        peer, part = self._peer, self._peer.my
+        peer, part = self._peer, part_of(self._peer)
         called = draw(part.roster, me=peer.keys.peer_id, randomness=peer.randomness, selected=part.exchange.mate)
         part.probed = called[1:]
         return called
@@ -114,14 +115,14 @@ class Calls:
             return
         confirmation = Answer if isinstance(self._open.pop(member), Ask) else Done
         if isinstance(reply, confirmation):
-            peer.my.silent.remove(member)
+            part_of(peer).silent.remove(member)
             if isinstance(reply, Answer):
                 self._answer = reply
         if not self._open:
             self.end(now)
 
     def _failed(self, member: bytes, reason: str) -> None:
-        part = self._peer.my
+        part = part_of(self._peer)
         if member == part.exchange.mate:
             part.last_failure = Reason.MATE_UNREACHABLE if reason == "unreachable" else Reason.MATE_TIMEOUT
 
@@ -145,5 +146,5 @@ class Calls:
     @property
     def passed(self) -> bool:
         """Whether enough probed members have replied for this peer to sign its ready record."""
-        part = self._peer.my
+        part = part_of(self._peer)
         return part.probed is not None and few_enough(part.roster, sum(one in part.silent for one in part.probed))

@@ -1,10 +1,10 @@
-"""Exchange phase of a peer: it answers label requests, requests one label, and at the end signs a ready record."""
+"""Exchange phase under the rule of 0.2.0: a peer answers label requests, requests one, and signs a ready record."""
 
-from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.legacy.part import part_of
+from p2p_labeldp.legacy.probes import Calls
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.probes import Calls
 from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
 from p2p_labeldp.protocol.peer.timeouts import SLOWEST_AGAIN
 from p2p_labeldp.protocol.stored_events import AnsweredWith, ReadyWith, SealedFor
@@ -102,16 +102,13 @@ class ExchangePhase:
         delay that ends before the deadline does no harm: waiting requests are answered now, and others are repeated.
         """
         if now > self._peer.deadlines.exchange:
-            self._peer.my.able_to_answer_all = False
+            part_of(self._peer).able_to_answer_all = False
 
     def on_deadline(self, now: float) -> None:
         """Ends the exchange. If the peer could answer all requests, it signs a ready record."""
         peer = self._peer
         if peer.state is PeerState.COMMITTING:
-            if self._joining.waits_for_records:
-                peer.refuse(Reason.ROSTER_MISMATCH, "roster: the peer record of a member never arrived", now)
-            else:  # no reply with a roster from the learner
-                peer.end(Outcome.UNREACHABLE, None, now)
+            self._joining.on_no_roster(now)
             return
         peer.go(Transition.EXCHANGE_DEADLINE)
         peer.clear_alarm(Timer.FIRST_ASK)
@@ -120,10 +117,10 @@ class ExchangePhase:
         exchange.deadline()
         # Spend the label even if no member requested it. Otherwise, joining the next round would reveal that.
         peer.spend(now)
-        if peer.my.able_to_answer_all and self._calls.passed:
-            silent = tuple(peer.my.silent)
+        if part_of(peer).able_to_answer_all and self._calls.passed:
+            silent = tuple(part_of(peer).silent)
             peer.persist(ReadyWith(peer=peer.name, at=now, holding=exchange.holding, silent=silent))
-            peer.my.closing.declare(holding=exchange.holding)
+            part_of(peer).closing.declare(holding=exchange.holding)
         self._spread_ready_records(now)
 
     def _spread_ready_records(self, now: float) -> None:
@@ -140,5 +137,5 @@ class ExchangePhase:
         peer.clear_alarm(Timer.EXCHANGE)
         self._calls.draw()
         peer.my.exchange.deadline()
-        peer.my.closing.declare(holding=holding)
+        part_of(peer).closing.declare(holding=holding)
         self._spread_ready_records(now)

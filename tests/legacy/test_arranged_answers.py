@@ -6,15 +6,15 @@ reports.
 """
 
 import pytest
+from protocol.scenes import Scene, only_the_label_request
 
 from p2p_labeldp import randomness
 from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.engines.virtual import VirtualNetwork, play
 from p2p_labeldp.events import Outcome
+from p2p_labeldp.legacy import probes
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.protocol.messages import Ask, GetRoster, Probe, Refusal
-from p2p_labeldp.protocol.peer import probes
-from protocol.scenes import Scene, only_the_label_request
 
 SIZE = 12
 PEER = 0

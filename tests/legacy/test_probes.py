@@ -20,9 +20,9 @@ from protocol.little_round import (
 
 from p2p_labeldp import randomness
 from p2p_labeldp.events import Answered, Ended, Held, Outcome, Ready, Reason, Rejected
-from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord
+from p2p_labeldp.legacy import probes
+from p2p_labeldp.legacy.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Done, Offer, Probe, Push, Refusal, Topic
-from p2p_labeldp.protocol.peer import probes
 from p2p_labeldp.protocol.peer.timeouts import BEATS
 from p2p_labeldp.protocol.stored_events import ReadyWith, SealedFor, exported
 

@@ -1,6 +1,6 @@
 """Searches for a schedule in which a peer's report depends on which of its calls is the label request.
 
-    PYTHONPATH=tests python -m protocol.schedules --schedules 50 --kind manifest
+    PYTHONPATH=tests python -m legacy.schedules --schedules 50 --kind manifest
 
 A seed draws what a learner can arrange or find out: the length of the exchange phase, the delays of links, disks and
 send queues, and a clock and a roster time for the target, one partner and the rest. The search moves one of these until
@@ -224,7 +224,7 @@ def _as_before(peer, receive, message, sender, now):
     if not isinstance(message, Probe):
         return receive(message, sender, now)
     peer.wake(now)
-    return peer._exchanging.reply_to_probe(message, sender)
+    return peer._earlier_rule.exchanging.reply_to_probe(message, sender)
 
 
 def limit(seed: int, kind: str) -> tuple[Schedule, Schedule] | None:

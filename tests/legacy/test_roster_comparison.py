@@ -4,17 +4,17 @@ import collections
 
 import msgspec
 import pytest
-
-from p2p_labeldp.engines.virtual import transparent_keys
-from p2p_labeldp.events import Outcome, Reason, Rejected, Reported
-from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.gossip import ready_records
-from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.peer import PeerState
 from protocol.little_round import DEADLINES, OPENED, committed, keys, open_round
 from protocol.little_round import roster as signed
 from protocol.peer.test_peer import STAGES
 from protocol.scenes import Scene
+
+from p2p_labeldp.engines.virtual import transparent_keys
+from p2p_labeldp.events import Outcome, Reason, Rejected, Reported
+from p2p_labeldp.legacy import ready_records
+from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Refusal, RosterReply
+from p2p_labeldp.protocol.peer.peer import PeerState
 
 MISMATCH = (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
 FIRST = signed()

@@ -23,8 +23,8 @@ from protocol.little_round import (
 )
 
 from p2p_labeldp.events import Outcome, Ready, Reason, Rejected, Reported
+from p2p_labeldp.legacy.ready_records import KIND, ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.gossip.dissemination import HUB_VISITS
-from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Offer, Push, Refusal, Topic
 from p2p_labeldp.protocol.peer.peer import PeerState
 

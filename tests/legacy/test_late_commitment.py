@@ -9,15 +9,15 @@ import dataclasses
 
 import msgspec
 import pytest
+from protocol.little_round import DEADLINES, MEMBERS, OPENED, address, back, committed, gathered, given, keys, roster
+from protocol.scenes import Scene, only_the_label_request
 
 from p2p_labeldp.engines.fault_simulation import scenario, scenario_run
 from p2p_labeldp.engines.faults import Stop
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Ready, Reason
+from p2p_labeldp.legacy import probes
+from p2p_labeldp.legacy.part import Part
 from p2p_labeldp.protocol.messages import Ask, GetRoster, Refusal
-from p2p_labeldp.protocol.peer import peer as peers
-from p2p_labeldp.protocol.peer import probes
-from protocol.little_round import DEADLINES, MEMBERS, OPENED, address, back, committed, gathered, given, keys, roster
-from protocol.scenes import Scene, only_the_label_request
 
 REPORTED = (Outcome.REPORTED, None)
 LAST = DEADLINES.exchange - 1.5  # calls are repeated each second, and none starts in the last half second
@@ -60,7 +60,7 @@ def test_a_peer_that_accepts_its_roster_too_late_is_not_ready_and_peers_that_sel
 
 def test_without_this_rule_some_of_the_peers_that_selected_it_report(study, monkeypatch):
     """Control."""
-    monkeypatch.setattr(peers.Part, "able", property(lambda _: True, lambda *_: None), raising=False)
+    monkeypatch.setattr(Part, "able", property(lambda _: True, lambda *_: None), raising=False)
     scene, late, askers = kept_waiting(study, LAST + 0.2)
     assert late in {event.peer for event in scene.facts(Ready)}
     assert REPORTED in {scene.ends()[i] for i in askers}
@@ -128,7 +128,7 @@ def test_neither_a_suspended_member_nor_the_peers_that_it_answered_report():
 
 def test_without_this_rule_some_peers_that_selected_a_suspended_member_report(monkeypatch):
     """Control. Probes are off too, because they also detect a suspension."""
-    monkeypatch.setattr(peers.Part, "able", property(lambda _: True, lambda *_: None), raising=False)
+    monkeypatch.setattr(Part, "able", property(lambda _: True, lambda *_: None), raising=False)
     monkeypatch.setattr(probes, "draw", only_the_label_request)
     member, askers = reported_askers()
     assert member == 1

@@ -1,0 +1,64 @@
+"""Prepares the round of a deployed learner, which an earlier version may already have signed.
+
+A learner refuses a manifest or a state file that differs from its configuration. But defaults have changed since
+version 0.2.0: real parties tolerate a larger loss, and some phases are longer. The same command must still finish the
+round that it began before the update, so the learner keeps what was signed wherever that is the earlier default.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+import msgspec
+
+from p2p_labeldp.config import Config, tolerated_loss
+from p2p_labeldp.experiment import preparation
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.protocol.manifest import Manifest
+
+
+def prepared(source: Config | PublicRound, *, seed: int | None = None) -> PreparedRun:
+    """Prepares a new round of real parties. ``seed`` is for the split of a configuration's data."""
+    if isinstance(source, PublicRound):
+        return source.prepared()
+    return preparation.prepare(preparation.for_real_parties(source), engine="processes", seed=seed)
+
+
+def with_earlier_defaults(
+    planned: PreparedRun,
+    source: Config | PublicRound,
+    signed: Manifest | None,
+    *,
+    loss_is_given: bool,
+    say: Callable[[str], None],
+    seed: int | None = None,
+) -> PreparedRun:
+    """Returns ``planned`` with the tolerated loss and the deadlines of ``signed``, if they are earlier defaults.
+
+    ``planned`` is ``prepared(source, seed=seed)``. Any other difference remains, so that the learner refuses the round.
+    """
+    if signed is None or not planned.config.resamples:
+        return planned
+    config, terms, pace, kept = planned.config, planned.study.terms, planned.pace, []
+    change = tolerated_loss.IF_ALL_STAY, tolerated_loss.IF_PEERS_LEAVE
+    if not loss_is_given and (signed.tolerated_loss, terms.tolerated_loss) == change:
+        mechanism = msgspec.structs.replace(config.mechanism, tolerated_loss=signed.tolerated_loss)
+        config = msgspec.structs.replace(config, mechanism=mechanism)
+        terms = msgspec.structs.replace(terms, tolerated_loss=signed.tolerated_loss)
+        kept.append(f"tolerated loss of {signed.tolerated_loss:g}")
+    if signed.deadlines != terms.deadlines:
+        earlier = prepared(_curious(source), seed=seed).pace  # its phases are as long as all were in 0.2.0
+        if signed.deadlines == earlier.deadlines():
+            terms, pace = msgspec.structs.replace(terms, deadlines=signed.deadlines), earlier
+            kept.append("shorter phases")
+    if kept:
+        say(f"note: this round was signed with the defaults of version 0.2.0, so it keeps its {' and its '.join(kept)}")
+    return replace(planned, config=config, pace=pace, study=replace(planned.study, terms=terms))
+
+
+def _curious(source: Config | PublicRound) -> Config | PublicRound:
+    config = source.config if isinstance(source, PublicRound) else source
+    config = msgspec.structs.replace(config, exchange=msgspec.structs.replace(config.exchange, adversary="curious"))
+    return msgspec.structs.replace(source, config=config) if isinstance(source, PublicRound) else config

@@ -1,0 +1,110 @@
+"""Connects the phases of the rule of 0.2.0 to a peer whose roster has no ``adversary``."""
+
+from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.legacy.exchange_phase import ExchangePhase
+from p2p_labeldp.legacy.part import Part, part_of
+from p2p_labeldp.legacy.ready_records import ReadyRecords
+from p2p_labeldp.legacy.report_phase import ReportPhase
+from p2p_labeldp.legacy.roster_comparison import RosterComparison
+from p2p_labeldp.protocol.gossip.dissemination import Dissemination
+from p2p_labeldp.protocol.manifest import GRACE_SECONDS
+from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Refusal
+from p2p_labeldp.protocol.peer.join_phase import JoinPhase
+from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer
+from p2p_labeldp.protocol.roster import OpenedRoster
+
+
+class EarlierRule:
+    """The rule of 0.2.0 at one peer. ``protocol.peer.state.Rule`` explains the methods."""
+
+    def __init__(self, *, peer: Participant, gossip: Dissemination, joining: JoinPhase) -> None:
+        self._peer = peer
+        self._gossip = gossip
+        self.exchanging = ExchangePhase(peer=peer, gossip=gossip, joining=joining)
+        self.comparing = RosterComparison(peer=peer, gossip=gossip)
+        self._reporting = ReportPhase(peer)
+
+    @property
+    def takes_timetable(self) -> bool:
+        return self._peer.state is PeerState.EXCHANGING and self._peer.my.exchange.mate is None
+
+    @property
+    def needed_until(self) -> float:
+        return self._peer.deadlines.closing if self._peer.timetable else 0.0  # they ask for ready records
+
+    def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> Part:
+        peer = self._peer
+        self._gossip.closing = closing = ReadyRecords(roster=accepted, keys=peer.keys)
+        peer.on_alarm(Timer.GOSSIP, self._on_gossip)
+        peer.on_alarm(Timer.FIRST_ASK, self.exchanging.on_first_ask)
+        peer.on_alarm(Timer.REPORT, self._reporting.on_report)
+        peer.set_alarm(Timer.END, peer.deadlines.report + GRACE_SECONDS, self._reporting.on_end)
+        self._set_deadlines()
+        return Part(roster=accepted, exchange=exchange, closing=closing, since=since, able=since <= peer.able_until)
+
+    def follow_timetable(self) -> None:
+        peer, part = self._peer, part_of(self._peer)
+        part.closing.follow(peer.timetable)
+        part.able_to_answer_all = part.since <= peer.able_until
+        self._set_deadlines()
+
+    def _set_deadlines(self) -> None:
+        peer = self._peer
+        peer.set_alarm(Timer.LAST_QUARTER, self.exchanging.last_quarter, self.exchanging.on_last_quarter)
+        peer.set_alarm(Timer.EXCHANGE, peer.deadlines.exchange, self._on_exchange_deadline)
+        peer.set_alarm(Timer.CLOSING, peer.deadlines.closing, self._reporting.on_closing_deadline)
+
+    def begin(self, now: float) -> None:
+        self.exchanging.begin(now)
+
+    def resume(self, past: Past, now: float) -> None:
+        """Continues in the phase that the stored events show.
+
+        In the exchange phase, the peer probes the same members again, repeats its label request with the same id, and
+        sends every member the same answer as before. It abstains unless every member had time to repeat its request. In
+        the closing phase, it signs the same ready record again. If it was cleared, it reports at the chosen time.
+        """
+        peer = self._peer
+        peer.my.exchange.resume(
+            mate=None if past.asked is None else past.asked.mate_id,
+            box=None if past.held is None else past.held.box,
+            given={sealed.asker_id: (b"", sealed.box) for sealed in past.sealed}
+            | {answer.asker_id: (answer.ask_id, answer.box) for answer in past.answers},
+        )
+        if past.ready is None and now <= self.exchanging.last_return:
+            self.begin(now)  # it repeats all calls, because the replies were not stored
+        elif past.silent is None and past.reported is None:  # not ready, or its older version sent no probes
+            peer.spend(now)
+            peer.end(Outcome.ABSTAINED, Reason.CRASHED, now)
+        else:
+            assert past.ready is not None
+            part_of(peer).silent = list(past.silent or ())
+            self.exchanging.resume_closing(holding=past.ready.holding, now=now)
+            if past.cleared is not None:
+                self._reporting.resume(past.cleared, past.reported, now)
+            elif now >= peer.deadlines.closing:  # the ready records of others were not stored
+                peer.end(Outcome.ABSTAINED, Reason.CRASHED, now)
+
+    def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
+        if isinstance(message, Call):
+            return Refusal("roster_mismatch")
+        return self.exchanging.reply(message, sender, now)
+
+    def on_news(self, now: float) -> None:
+        self._reporting.end_closing_early(now)
+
+    def take_proof(self, proof: Contradiction, now: float) -> None:
+        self.comparing.take_proof(proof, now)
+
+    def erase(self) -> None:
+        """Does nothing, because the peer's exchange holds all boxes, and members still need the ready records."""
+
+    def _on_gossip(self, now: float) -> None:
+        if self._peer.state is PeerState.CLOSING:
+            self._gossip.tick_closing(self._peer.my.roster.members, now)
+
+    def _on_exchange_deadline(self, now: float) -> None:
+        self.exchanging.on_deadline(now)
+        self._reporting.end_closing_early(now)  # the others' clocks may be ahead

@@ -1,0 +1,118 @@
+"""A peer's first request: it asks the learner for the manifest, again and again until the round is open."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections.abc import Callable, Coroutine
+from functools import partial
+from http import HTTPStatus
+from typing import Any
+
+from p2p_labeldp.crypto.http_signatures import ClockSkew
+from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.errors import (
+    DeadlineExceeded,
+    LocalProtocolError,
+    PeerUnreachable,
+    ProtocolError,
+    TransportError,
+)
+from p2p_labeldp.network.http import HttpClient
+from p2p_labeldp.network.http.client import Refused
+from p2p_labeldp.protocol import retries, wire
+from p2p_labeldp.protocol.address import Address, format_address
+from p2p_labeldp.protocol.messages import GetManifest, ManifestReply
+
+RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
+RETRY_GROWTH = 2.0
+FIRST_ANSWER_SECONDS = retries.silence(1)
+SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the reason
+_NO_ROUND = "it has no round open"
+
+
+async def _first_reply(
+    post: Callable[..., Coroutine[Any, Any, bytes]], end: float, silent: Callable[[], None]
+) -> bytes:
+    """Repeats a silent request by the rule of ``protocol.retries``, and calls ``silent`` after each pause.
+
+    Returns the first reply, or raises the first error. A timeout counts only if no other try is open. No try leaves
+    after ``end``, by the loop's clock.
+    """
+    loop, tries, count = asyncio.get_running_loop(), set[asyncio.Task[bytes]](), 0
+    due = loop.time()
+    try:
+        while True:
+            if loop.time() >= due:
+                if count:
+                    silent()
+                    if due >= end:
+                        raise DeadlineExceeded("it did not answer")
+                count += 1
+                due = loop.time() + retries.silence(count)
+                tries.add(loop.create_task(post(timeout=retries.timeout(retries.silence(count)))))
+            done, _ = await asyncio.wait(tries, timeout=due - loop.time(), return_when=asyncio.FIRST_COMPLETED)
+            for one in done:
+                tries.remove(one)
+                if not tries or not isinstance(one.exception(), DeadlineExceeded):
+                    return one.result()
+    finally:
+        for one in tries:
+            one.cancel()
+        await asyncio.gather(*tries, return_exceptions=True)
+
+
+async def fetch_manifest(
+    client: HttpClient,
+    key: SigningKey,
+    learner: Address,
+    *,
+    host: str,
+    port: int,
+    patience: float,
+    waiting: Callable[[str], None] | None = None,
+    state: bytes = b"",
+    insist: bool = False,
+) -> ManifestReply:
+    """Requests the manifest of the round from the learner, again and again until the learner sends it.
+
+    ``host`` and ``port`` are where the peer with ``key`` can be reached. ``waiting`` is called once with the reason,
+    if there is no manifest after ``SILENT_SECONDS``. ``state`` and ``insist`` are those of ``GetManifest``. A learner
+    of version 0.2.0 cannot read them, and is asked again without.
+
+    Raises:
+        ClockSkew: The clocks of peer and learner differ too much.
+        PeerUnreachable: No manifest within ``patience`` seconds.
+    """
+    loop = asyncio.get_running_loop()
+    began = loop.time()
+    end = began + patience
+    request, earlier_request = wire.encode(GetManifest(host, port, state, insist)), wire.encode(GetManifest(host, port))
+    last_error: Exception | None = None
+    pause, longest = RETRY_SECONDS
+
+    def tell(why: str) -> None:
+        nonlocal waiting
+        if waiting is not None and loop.time() - began >= SILENT_SECONDS:
+            waiting(why)
+            waiting = None
+
+    silent = partial(tell, f"{format_address(learner)} does not answer")
+    while loop.time() < end:
+        try:
+            reply = wire.decode(await _first_reply(partial(client.post, key, learner, request), end, silent))
+        except (ClockSkew, LocalProtocolError):
+            raise
+        except (TransportError, ProtocolError) as exc:
+            if isinstance(exc, Refused) and exc.status == HTTPStatus.BAD_REQUEST and request != earlier_request:
+                request = earlier_request
+                continue
+            last_error = exc
+        else:
+            if isinstance(reply, ManifestReply):
+                return reply
+            last_error = None  # an earlier request may have been lost, but now the learner answers
+        tell(str(last_error or _NO_ROUND))
+        await asyncio.sleep(pause * (0.5 + random.random()))  # noqa: S311  spreads the requests of many peers
+        pause = min(RETRY_GROWTH * pause, longest)
+    raise PeerUnreachable(f"the learner sent no manifest in {patience:g} s: {last_error or _NO_ROUND}") from last_error

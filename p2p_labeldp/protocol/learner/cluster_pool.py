@@ -1,0 +1,196 @@
+"""The learner's side of the agreed pool for one cluster. ``protocol.pool`` explains the rule.
+
+The learner fixes the pool as soon as nothing better can come: when all members reach each other or, against a curious
+learner, when all have said whether they are ready. If members are missing, it has to stop waiting at some time. Peers
+stop calling when they get the pool, so a pool that is fixed too early costs reports:
+
+    from                                           it fixes its best pool if
+    one exchange phase after it signed the roster  more than half of the members may report with it
+    the closing deadline                           any member may report with it
+
+The first condition keeps one fast or lying member from stopping the calls of all others. A curious learner waits for
+the second. In both cases the learner goes on waiting while reaches still grow, because the peers are then only slow,
+but not beyond the closing deadline of the manifest. No guarantee depends on these times.
+"""
+
+from dataclasses import dataclass
+
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Pooled, Settled
+from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
+from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
+from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
+from p2p_labeldp.protocol.stored_events import Certified
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Waiting:
+    """How long the learner waits for missing members. Times are in seconds since the round opened.
+
+    Args:
+        for_all: Time from which it takes a pool with which a majority may report.
+        for_most: Time from which it takes any pool with a report.
+        latest: Time from which it no longer waits for reaches that grow.
+        quiet: Seconds without a larger reach, after which the reaches count as final.
+        for_reports: Seconds for which it waits for reports, after ``for_most`` and after the members can be cleared.
+    """
+
+    for_all: float
+    for_most: float
+    latest: float
+    quiet: float
+    for_reports: float
+
+
+class ClusterPool:
+    """Collects the reaches of a cluster's members, fixes their pool, and collects its certificate."""
+
+    def __init__(self, roster: ClusterRoster, waiting: Waiting, *, machine: StateMachine, keys: KeyRing) -> None:
+        self.waiting = waiting
+        self._roster, self._machine, self._keys = roster, machine, keys
+        self._size, self._malicious = len(roster.members), roster.adversary == "malicious"
+        self._places = {member: place for place, member in enumerate(roster.members)}
+        self._reaches: dict[int, int] = {}  # the latest claims; a restarted member can claim less than before
+        self._ever_reached: dict[int, int] = {}  # all that each member has claimed, to tell news from repetitions
+        self._final: set[int] = set()  # members whose claim cannot get better
+        self._news_at = 0.0
+        self._choice: Choice | None = None
+        self._choice_is_current = True
+        self._pool = b""
+        self._endorsements: dict[bytes, bytes] = {}
+        self._certificate: tuple[bytes, ...] = ()
+        self._agreed_at: float | None = None
+        self._present = self._awaited = self._finished = 0
+        self._given_up = False
+
+    @property
+    def agreed(self) -> bool:
+        """Whether members can be cleared."""
+        return self._agreed_at is not None
+
+    @property
+    def done(self) -> bool:
+        """Whether the learner expects nothing more from this cluster."""
+        return self._given_up or (self.agreed and not self._awaited & ~self._finished)
+
+    @property
+    def unfinished(self) -> int:
+        """Number of members that may still poll."""
+        return 0 if self.done else self._size - self._finished.bit_count()
+
+    def has(self, member: bytes) -> bool:
+        """Whether a member is in the pool."""
+        return bool(int.from_bytes(self._pool, "little") >> self._places[member] & 1)
+
+    def finish(self, member: bytes) -> bool:
+        """Notes that a member has reported, or has said that it abstains. Returns whether that is new."""
+        bit, before = 1 << self._places[member], self._finished
+        self._finished |= bit
+        self._present |= bit
+        return self._finished != before
+
+    def recall(self, event: Pooled | Certified) -> None:
+        """Applies a stored event, now or after a restart."""
+        if isinstance(event, Pooled):
+            self._pool = event.pool
+            self._awaited |= pool.members_of(event.pool, self._size)
+        else:
+            self._certificate = event.endorsements
+        if self._certificate or not self._malicious:
+            self._agreed_at = event.at
+
+    def _store(self, event: Pooled | Certified) -> None:
+        self._machine.persist(event)  # before any member gets it, so that a restarted learner fixes no second pool
+        self.recall(event)
+
+    def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
+        """Takes the reach or the endorsement of a member, and returns as much of the agreement as there is."""
+        try:
+            reach, place = pool.members_of(poll.reach, self._size), self._places[member]
+            self._present |= 1 << place
+            if not self._pool:
+                self._take_reach(place, reach, now)
+            elif poll.endorsement and not self.agreed:
+                self._take_endorsement(poll.endorsement, member, now)
+        except ProtocolError:
+            return Refusal("malformed")
+        if self._pool and not self.done:
+            self._awaited |= 1 << place  # a member outside the pool also needs replies until it can end
+        return PoolReply(pause, self._pool, self._certificate)
+
+    def _take_reach(self, place: int, reach: int, now: float) -> None:
+        if not self._malicious:  # a member that was ready has answered all calls, even if it has restarted since
+            reach |= self._reaches.get(place, 0)
+        if place not in self._reaches or reach & ~self._ever_reached[place]:
+            self._ever_reached[place] = self._ever_reached.get(place, 0) | reach
+            self._news_at = now
+        if self._reaches.get(place) != reach:
+            self._reaches[place], self._choice_is_current = reach, False
+        if reach == pool.everyone(self._size) or not self._malicious:
+            self._final.add(place)
+        else:
+            self._final.discard(place)
+        if len(self._final) == self._size and (choice := self._current_choice()) is not None:
+            self._fix(choice, now)
+
+    def _take_endorsement(self, envelope: bytes, member: bytes, now: float) -> None:
+        if member in self._endorsements:
+            return
+        if pool.endorser(envelope, self._roster.digest, self._pool, verify=self._keys.verify) == member:
+            self._endorsements[member] = envelope
+        if len(self._endorsements) == pool.majority(self._size):
+            endorsements, cluster = tuple(self._endorsements.values()), self._roster.cluster
+            self._store(Certified(peer=self._machine.name, at=now, cluster=cluster, endorsements=endorsements))
+
+    def _current_choice(self) -> Choice | None:
+        if not self._choice_is_current:
+            self._choice, self._choice_is_current = self._best(self._roster.plan.holding_minimum), True
+        return self._choice
+
+    def _best(self, minimum: int) -> Choice | None:
+        if self._malicious:
+            return best_pool(self._reaches, size=self._size, minimum=minimum)
+        ready = sum(1 << place for place, reach in self._reaches.items() if reach)
+        return Choice(ready, ready.bit_count()) if ready.bit_count() >= minimum else None
+
+    def _fix(self, choice: Choice, now: float) -> None:
+        bits = pool.bitmap(choice.members, self._size)
+        self._store(Pooled(peer=self._machine.name, at=now, cluster=self._roster.cluster, pool=bits))
+
+    def tick(self, now: float, *, started: float, pause: float) -> None:
+        """Stops waiting for missing members when their time is over.
+
+        ``started`` is the time of the learner's last start, at which it knew no reach. ``pause`` is the one that it
+        asks of the peers, whose news are that much later.
+        """
+        waiting = self.waiting
+        if self._agreed_at is not None:
+            self._given_up = now >= max(waiting.for_most, self._agreed_at, started) + waiting.for_reports
+        if self._pool or now < waiting.for_all:
+            return
+        last_news = max(started, self._news_at) if now < waiting.latest else started
+        if now < last_news + waiting.quiet + pause or (choice := self._current_choice()) is None:
+            return
+        if now >= waiting.for_most or choice.reporters >= pool.majority(self._size):
+            self._fix(choice, now)
+
+    def settled(self, now: float) -> Settled:
+        """Returns what the learner knows about the cluster at the end of the round."""
+        if self._malicious and not self.agreed and (self._pool or len(self._reaches) < pool.majority(self._size)):
+            best = 0  # no minimum helps if too few members endorse
+        elif self._pool:
+            best = pool.members_of(self._pool, self._size).bit_count()
+        else:
+            best = 0 if (choice := self._best(1)) is None else choice.members.bit_count()
+        return Settled(
+            peer=self._machine.name,
+            at=now,
+            cluster=self._roster.cluster,
+            present=pool.bitmap(self._present, self._size),
+            finished=pool.bitmap(self._finished, self._size),
+            agreed=self.agreed,
+            best_pool=best,
+        )

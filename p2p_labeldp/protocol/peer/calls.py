@@ -1,0 +1,173 @@
+"""Calls between members: a peer gets the sealed label of the member that it selected, and answers the calls of others.
+
+Against a **malicious** learner, a peer calls all other members in random order, and wants a label only from the
+selected one. All calls and all replies have one length and cost the same work, and they are repeated by a rule that
+does not know which one is wanted (``retries``). So nothing that the learner can see or cause shows the selection.
+
+Against a **curious** learner, which does not watch the network, a peer calls only the selected member. A peer that
+selected itself needs no call. But if all calls of some peer failed, it could then only ever report its own label, and
+its report would reveal that label. So it calls a few random members, its *stand-ins*, and needs their answers as much
+as another peer needs that of its selected member.
+"""
+
+import math
+from collections.abc import Callable
+from functools import partial
+from typing import cast
+
+from p2p_labeldp.crypto.keys import MemberKeys
+from p2p_labeldp.errors import MalformedMessage, ProtocolError
+from p2p_labeldp.events import Answered, Held
+from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.gossip.directory import address_of
+from p2p_labeldp.protocol.messages import AnyMessage, Call, CallReply, Message, Refusal
+from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.peer.state import Participant
+from p2p_labeldp.protocol.retries import Retries, Try
+from p2p_labeldp.randomness import probes
+
+ALARM = "calls"
+BEAT_SECONDS, SLOWEST_SECONDS = 0.25, 4.0  # first and longest pause before a call is repeated
+# A peer waits for an eighth of its calls at a time. If all peers of a busy computer sent all calls at once, the last
+# ones would time out in the queue and be repeated, which makes the queue longer.
+OPEN_SHARE, LEAST_OPEN = 1 / 8, 4
+# Shares of the exchange phase after which a call is repeated if no call has a reply. A single call cannot be overtaken
+# by another one, so only silence shows that it is lost.
+SILENCE_SHARE, SINGLE_SILENCE_SHARE = 1 / 4, 1 / 8
+
+
+class Calls:
+    """Sends and answers the calls of a peer that has accepted a roster and selected a member.
+
+    ``on_complete`` is called with ``now`` when all called members have answered.
+    """
+
+    def __init__(self, peer: Participant, *, on_complete: Callable[[float], None]) -> None:
+        self._peer, self._roster, self._exchange = peer, peer.my.roster, peer.my.exchange
+        self._on_complete = on_complete
+        self._channels: dict[bytes, Channel] = {}
+        self._boxes: dict[bytes, bytes] = {}  # of every member that has answered, so that the wanted one is no slower
+        self._unanswered = 0
+        self._hurry: dict[bytes, Callable[[], None]] = {}
+        self._retries: Retries | None = None
+
+    @property
+    def begun(self) -> bool:
+        """Whether the peer has called since it started."""
+        return self._retries is not None
+
+    @property
+    def reach(self) -> int:
+        """All members except those that were called and have not answered. It is empty before the first call."""
+        return pool.everyone(len(self._roster.members)) & ~self._unanswered if self.begun else 0
+
+    @property
+    def box(self) -> bytes:
+        """The box of the selected member, or as many zeros if it has not answered."""
+        assert self._exchange.mate is not None
+        return self._boxes.get(self._exchange.mate, bytes(self._box_length))
+
+    @property
+    def holding(self) -> bool:
+        """Whether the selected member has answered."""
+        return self._exchange.mate in self._boxes
+
+    @property
+    def _box_length(self) -> int:
+        return len(self._boxes.get(self._peer.keys.peer_id, b""))
+
+    def begin(self, now: float) -> None:
+        """Sends the first calls. They are repeated until they have a reply, or until ``stop``."""
+        peer, me = self._peer, self._peer.keys.peer_id
+        # Every peer seals its own box now. If it waited until it needs the box, a report of its own label came later.
+        self._boxes[me] = self._exchange.seal(me, wanted=True)
+        self._note_answer(me, now)
+        called = self._whom_to_call()
+        self._unanswered = sum(1 << self._roster.places[member] for member in called)
+        share, slowest = SILENCE_SHARE, SLOWEST_SECONDS
+        if self._roster.roster.adversary == "curious":  # a member that is ready just in time counts on one more try
+            share, slowest = SINGLE_SILENCE_SHARE, min(slowest, peer.between_tries - BEAT_SECONDS)
+        self._retries = Retries(
+            peer,
+            ALARM,
+            beat=BEAT_SECONDS,
+            patience=share * (peer.deadlines.exchange - peer.deadlines.join),
+            at_once=max(LEAST_OPEN, math.ceil(OPEN_SHARE * len(self._roster.members))),
+            slowest=max(0.0, slowest),
+        )
+        for member in called:
+            self._hurry[member] = self._retries.add(partial(self._try, member), now)
+
+    def _whom_to_call(self) -> list[bytes]:
+        """Returns the members to call, in order. They are the same after a restart."""
+        peer, roster, selected = self._peer, self._roster, self._exchange.mate
+        assert selected is not None
+        if roster.roster.adversary == "curious" and selected != peer.keys.peer_id:
+            return [selected]
+        others = [member for member in roster.members if member != peer.keys.peer_id]
+        number = len(others) if roster.roster.adversary == "malicious" else math.ceil(math.log2(len(roster.members)))
+        return probes(peer.randomness, round_id=roster.roster.round_id, roster=roster.digest).sample(others, number)
+
+    def stop(self) -> None:
+        """Stops calling. Later replies are ignored."""
+        if self._retries is not None:
+            self._retries.stop()
+        self._hurry.clear()
+
+    def erase(self) -> None:
+        """Forgets the boxes, the keys of the channels, and who was called."""
+        self.stop()
+        self._boxes.clear()
+        self._channels.clear()
+        self._unanswered = 0
+
+    def _channel(self, member: bytes) -> Channel:
+        """Returns the channel to a member. Raises ``ProtocolError`` if it has no usable key."""
+        if (channel := self._channels.get(member)) is None:
+            if (entry := self._peer.directory.find(member)) is None:
+                raise MalformedMessage("the member was excluded for contradictory records")
+            keys, public = cast(MemberKeys, self._peer.keys), entry.content.sealing_key
+            channel = self._channels[member] = Channel(keys=keys, roster=self._roster, other=member, public=public)
+        return channel
+
+    def _try(self, member: bytes) -> Try | None:
+        entry = self._peer.directory.find(member)
+        try:
+            call = self._channel(member).call(wanted=member == self._exchange.mate)
+        except ProtocolError:
+            return None
+        return None if entry is None else (address_of(entry), call, partial(self._take, member))
+
+    def _take(self, member: bytes, reply: AnyMessage | None, _reason: str, now: float) -> None:
+        if not isinstance(reply, CallReply):
+            return
+        try:
+            box = self._channel(member).open_reply(reply)
+        except ProtocolError:
+            return
+        if len(box) != self._box_length:  # checked for every reply, because the reach must not show the wanted one
+            return
+        self._boxes[member] = box
+        self._unanswered &= ~(1 << self._roster.places[member])
+        self._note_answer(member, now)
+        if not self._unanswered:
+            self._on_complete(now)
+
+    def _note_answer(self, member: bytes, now: float) -> None:
+        peer = self._peer
+        if peer.seeded and member == self._exchange.mate:
+            peer.observe(Answered(peer=peer.name_of(member), at=now, asker=peer.name))
+            peer.observe(Held(peer=peer.name, at=now))
+
+    def reply(self, call: Call, sender: bytes) -> Message:
+        """Answers a call with a new box: of the flipped label if it is wanted, otherwise of 0."""
+        if (refusal := self._exchange.refusal(sender, call.roster)) is not None:
+            return refusal
+        try:
+            channel = self._channel(sender)
+            wanted = channel.open_call(call)
+        except ProtocolError:
+            return Refusal("malformed")
+        if sender in self._hurry:  # it has its roster now, so a call to it that was too early need not wait longer
+            self._hurry[sender]()
+        return channel.reply(self._exchange.seal(sender, wanted=wanted))

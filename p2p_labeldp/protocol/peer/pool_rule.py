@@ -1,0 +1,227 @@
+"""The rule of the agreed pool at one peer, from its roster to its outcome. ``protocol.pool`` explains the rule.
+
+A peer spends its label and selects a member as soon as it has stored its roster. It then calls members (``calls``), and
+asks the learner for the pool again and again. Each of these *polls* says whom the peer has reached, and later also
+carries its endorsement. The two modes differ in when this begins, and in what clears the peer:
+
+                  calls begin                     polls begin                   cleared by
+    malicious     at once                         at once                       a certificate of its pool
+    curious       when all have their rosters     at the end of the exchange    the pool
+
+Against a curious learner, a peer calls too few members to know who answers. So its poll says only whether it is
+*ready*: whether it had its roster in time and was not suspended, so that it could answer every call.
+
+Until it is cleared, a peer must not exit, abstain or log anything because of its selection. A learner could otherwise
+try pools on it to learn the selection. So the selection is first looked at in ``_on_cleared``.
+"""
+
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.legacy import earlier_events
+from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.manifest import GRACE_SECONDS
+from p2p_labeldp.protocol.messages import (
+    AnyMessage,
+    Ask,
+    Call,
+    Contradiction,
+    GetPool,
+    Message,
+    PoolReply,
+    Probe,
+    Refusal,
+    Report,
+)
+from p2p_labeldp.protocol.peer.calls import Calls
+from p2p_labeldp.protocol.peer.polls import Polls
+from p2p_labeldp.protocol.peer.report_delivery import ReportDelivery
+from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.state import Membership, Participant, PeerState, Timer, Transition
+from p2p_labeldp.protocol.retries import is_final
+from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
+
+# Parts of the exchange phase in which peers begin to call against a curious learner. Without a timetable, the members
+# fetch their rosters in its first half. A timetable is signed when they have them.
+CALL_SHARES, TIMED_CALL_SHARES = (0.5, 0.75), (0.0, 0.25)
+
+
+class PoolRule:
+    """Calls members, agrees with them on a pool, and reports. ``state.Rule`` explains the public methods."""
+
+    needed_until = 0.0  # when any member is cleared, the pool is fixed and later calls are of no use
+
+    def __init__(self, peer: Participant) -> None:
+        self._peer = peer
+        self._delivery = ReportDelivery(peer)
+        self._polls = Polls(peer, request=self._poll, on_reply=self._on_pool_reply)
+        self._took: TookPool | None = None
+        self._endorsement = b""
+        self._decided: Reason | None = None  # why a cleared peer abstains
+
+    def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> Membership:
+        peer = self._peer
+        self._roster, self._size = accepted, len(accepted.members)
+        self._malicious = accepted.roster.adversary == "malicious"
+        self._since = since  # from when the peer has answered calls without a break
+        self._suspended = False
+        peer.part = Membership(accepted, exchange)
+        self.calls = Calls(peer, on_complete=self._on_all_answered)
+        peer.clear_alarm(Timer.EXCHANGE)
+        peer.set_alarm(Timer.END, peer.opened.manifest.deadlines.report + GRACE_SECONDS, self._on_end)
+        return peer.part
+
+    @property
+    def takes_timetable(self) -> bool:
+        return not self._malicious and not self.calls.begun and self._peer.state is PeerState.EXCHANGING
+
+    def follow_timetable(self) -> None:
+        """Does nothing, because ``begin`` follows, and sets all timers from the new deadlines."""
+
+    def on_news(self, now: float) -> None:
+        """Does nothing, because each try of a call looks up the member's address."""
+
+    def take_proof(self, proof: Contradiction, now: float) -> None:
+        """Does nothing. Members answer only calls that name their own roster, so a second roster gains nothing."""
+
+    # -- calls -----------------------------------------------------------------------------------------------------
+
+    def begin(self, now: float) -> None:
+        self._spend_and_select(now)
+        peer, ends = self._peer, self._peer.deadlines
+        if self._malicious:
+            self.calls.begin(now)
+            self._polls.begin(now)
+            return
+        span, (first, last) = ends.exchange - ends.join, TIMED_CALL_SHARES if peer.timetable else CALL_SHARES
+        call_at = ends.join + span * (first + (last - first) * peer.rng.random())
+        peer.set_alarm(Timer.FIRST_ASK, max(now, call_at), self.calls.begin)
+        peer.set_alarm(Timer.LAST_QUARTER, ends.exchange - peer.patience, self._on_last_quarter)
+        peer.set_alarm(Timer.EXCHANGE, max(now, ends.exchange), self._polls.at_once)
+
+    def _spend_and_select(self, now: float) -> None:
+        """Stores the flipped label and the selection, unless that was done before."""
+        peer, exchange = self._peer, self._peer.my.exchange
+        peer.spend(now)
+        if exchange.mate is None:
+            selected = exchange.draw()
+            peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.name_of(selected), mate_id=selected))
+
+    def _on_last_quarter(self, now: float) -> None:
+        """Detects a suspended process: all members have called by now, and the timer fires only after the exchange."""
+        self._suspended = now > self._peer.deadlines.exchange
+
+    def _on_all_answered(self, now: float) -> None:
+        if self._malicious:  # otherwise the time of the poll would show how long the selected member took
+            self._polls.at_once(now)
+
+    def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
+        if not isinstance(message, Call):  # the reply to an ``Ask`` is not encrypted, so the learner could open it
+            return Refusal("roster_mismatch")
+        return Refusal("too_late") if self._peer.over else self.calls.reply(message, sender)
+
+    def resume(self, past: Past, now: float) -> None:
+        peer = self._peer
+        self._since = now
+        peer.my.exchange.resume(mate=None if past.asked is None else past.asked.mate_id, box=None, given={})
+        if past.took is None:
+            self.begin(now)
+            return
+        self._hold(past.took)
+        if past.reported is None:
+            self._polls.at_once(now)
+        else:
+            peer.go(Transition.MAY_REPORT)
+            peer.my.report = Report(peer.opened.round_id, self._roster.digest, past.reported.sealed)
+            self._delivery.on_report(now)
+
+    # -- the pool --------------------------------------------------------------------------------------------------
+
+    @property
+    def _ready(self) -> bool:
+        return self.calls.begun and not self._suspended and self._since <= self._peer.able_until
+
+    def _poll(self) -> GetPool:
+        if not self._malicious:
+            reach = pool.bitmap(pool.everyone(self._size) if self._ready else 0, self._size)
+        else:
+            reach = pool.bitmap(self.calls.reach, self._size) if self._took is None else self._took.reach
+        return GetPool(self._roster.digest, reach, self._endorsement)
+
+    def _on_pool_reply(self, reply: PoolReply | Refusal, now: float) -> None:
+        peer, is_new = self._peer, self._took is None
+        if isinstance(reply, Refusal):
+            peer.end(Outcome.ABSTAINED, Reason.NO_POOL, now)
+            return
+        if is_new and reply.pool:
+            self._take(reply.pool, now)
+        if self._took is None:
+            return
+        if not self._malicious or pool.is_certificate(
+            reply.endorsements, self._roster, self._took.pool, keys=peer.keys
+        ):
+            self._on_cleared(self._took, now)
+        elif is_new:
+            self._polls.at_once(now)
+
+    def _take(self, bits: bytes, now: float) -> None:
+        """Stores the first pool, whatever it contains. A peer that judged pools would show which ones suit it."""
+        peer, calls = self._peer, self.calls
+        try:
+            pool.members_of(bits, self._size)
+        except ProtocolError as exc:
+            peer.mistrust(exc, now)
+            return
+        reach = pool.bitmap(calls.reach if self._malicious or self._ready else 0, self._size)
+        took = TookPool(peer=peer.name, at=now, pool=bits, reach=reach, box=calls.box)
+        peer.persist(took)
+        if peer.seeded:
+            for event in earlier_events.at_the_pool(peer.name, now, pool=bits, holding=calls.holding):
+                peer.observe(event)
+        self._hold(took)
+
+    def _hold(self, took: TookPool) -> None:
+        peer = self._peer
+        peer.go(Transition.POOL_TAKEN)
+        self.calls.stop()
+        self._took = took
+        if self._malicious:
+            self._endorsement = pool.endorse(self._roster.digest, took.pool, keys=peer.keys)
+
+    # -- the report ------------------------------------------------------------------------------------------------
+
+    def _on_cleared(self, took: TookPool, now: float) -> None:
+        peer, roster, exchange = self._peer, self._roster, self._peer.my.exchange
+        assert exchange.mate is not None
+        peer.go(Transition.MAY_REPORT)
+        self._polls.stop()
+        members, minimum = pool.members_of(took.pool, self._size), roster.roster.holding_minimum
+        if pool.may_report(
+            pool=members,
+            reach=pool.members_of(took.reach, self._size),
+            me=roster.places[peer.keys.peer_id],
+            selected=roster.places[exchange.mate],
+            minimum=minimum,
+        ):
+            exchange.box = took.box
+            self._delivery.on_report(now)
+            return
+        self._decided = Reason.NOT_IN_POOL if members.bit_count() >= minimum else Reason.NO_POOL
+        notice = peer.learner, Report(peer.opened.round_id, roster.digest, b""), self._on_abstained
+        peer.request("report again", lambda: notice, now, peer.opened.manifest.deadlines.report + GRACE_SECONDS)
+
+    def _on_abstained(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
+        if is_final(reply) and not self._peer.over:
+            self._on_end(now)
+
+    def _on_end(self, now: float) -> None:
+        if self._peer.my.report is not None:
+            self._peer.end(Outcome.FAILED, Reason.NO_RECEIPT, now)
+        else:
+            self._peer.end(Outcome.ABSTAINED, self._decided or Reason.NO_POOL, now)
+
+    def erase(self) -> None:
+        self._polls.stop()
+        self.calls.erase()
+        self._took = None

@@ -1,0 +1,51 @@
+"""Sends the report of a peer that may report, and checks the learner's receipt."""
+
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.protocol import report
+from p2p_labeldp.protocol.manifest import GRACE_SECONDS
+from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal
+from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.stored_events import ReportedAs
+
+
+class ReportDelivery:
+    """Seals and stores a peer's report, and repeats it until the learner's reply ends the round for the peer."""
+
+    def __init__(self, peer: Participant) -> None:
+        self._peer = peer
+
+    def on_report(self, now: float) -> None:
+        """Sends the report until the learner replies. After a restart, it can exist already."""
+        peer, part = self._peer, self._peer.my
+        if part.report is None:
+            assert part.exchange.box is not None  # only a peer that holds an answer may report
+            part.report = report.make(
+                peer.example.features,
+                part.exchange.box,
+                roster=part.roster,
+                keys=peer.keys,
+                round_key=peer.opened.manifest.round_key,
+            )
+            peer.persist(ReportedAs(peer=peer.name, at=now, sealed=part.report.sealed))
+        sent = peer.learner, part.report, self._take_receipt
+        latest = peer.opened.manifest.deadlines.report + GRACE_SECONDS  # for the learner, whatever its timetable says
+        peer.request("report again", lambda: sent, now, latest)
+
+    def _take_receipt(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
+        peer, sent = self._peer, self._peer.my.report
+        if peer.state is not PeerState.REPORTING or sent is None:
+            return
+        match reply:
+            case Receipt():
+                try:
+                    report.check_receipt(reply.receipt, sent, keys=peer.keys, learner=peer.opened.learner)
+                except ProtocolError as exc:
+                    peer.mistrust(exc, now)
+                    peer.end(Outcome.FAILED, Reason.NO_RECEIPT, now)
+                else:
+                    peer.end(Outcome.REPORTED, None, now, receipt=reply.receipt)
+            case Refusal(reason="bad_box"):
+                peer.end(Outcome.INVALID, Reason.BAD_BOX, now)
+            case Refusal(retry=False):
+                peer.end(Outcome.FAILED, Reason.NO_RECEIPT, now)

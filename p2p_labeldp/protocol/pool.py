@@ -1,0 +1,118 @@
+"""The agreed pool: the one set of members from which all reports of a cluster draw their labels.
+
+The guarantee assumes that all reports draw from the same members. If each peer decided alone who counts, a learner
+could arrange that most peers leave out one member. Their reports would then measure the noise that should hide that
+member's label. So the members agree first:
+
+1. Each peer calls members. Its *reach* is itself and the members that answered.
+2. The learner collects the reaches and fixes one set of members, the *pool*.
+3. A peer stores the first pool that it gets, whatever it contains, and signs an *endorsement* of it.
+4. Endorsements of that pool by more than half of the members are a *certificate*, which *clears* the peer.
+5. A cleared peer reports or abstains (``may_report``).
+
+Two majorities share a member, and a member endorses once, so all cleared peers have the same pool. Until it is
+cleared, a peer does nothing that depends on its selection, so the learner cannot choose the pool by the selections.
+A curious learner follows the protocol and sends everyone the same pool, so there the pool clears a peer by itself.
+``docs/proof.md`` has the theorem.
+
+Sets of members are integers here: bit i is the member at *place* i of the roster. In messages they are *bitmaps*, the
+same integers in little-endian bytes.
+"""
+
+import hashlib
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+
+import msgspec
+
+from p2p_labeldp.crypto.envelope import Signed
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.errors import MalformedMessage, ProtocolError, RosterMismatch
+from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Hash
+from p2p_labeldp.protocol.roster import KEPT_ROSTERS, OpenedRoster
+from p2p_labeldp.protocol.wire import decode_payload
+
+KIND = "pool"
+
+
+class Endorsement(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+    """Signed content of an endorsement: the SHA-256 of the signed roster, and that of the pool's bitmap."""
+
+    roster: Hash
+    pool: Hash
+
+
+_decoder = msgspec.msgpack.Decoder(Endorsement)
+
+
+def everyone(size: int) -> int:
+    """Returns the set of all members of a roster."""
+    return (1 << size) - 1
+
+
+def bitmap(members: int, size: int) -> bytes:
+    """Encodes a set of members of a roster with ``size`` members."""
+    return members.to_bytes((size + 7) // 8, "little")
+
+
+def members_of(bits: bytes, size: int) -> int:
+    """Decodes a bitmap. Each set has one encoding, so that equal pools have equal digests.
+
+    Raises:
+        MalformedMessage: The length does not fit the roster, or a spare bit is set.
+    """
+    members = int.from_bytes(bits, "little")
+    if len(bits) != (size + 7) // 8 or members >> size:
+        raise MalformedMessage(f"not a set of the roster's {size} members")
+    return members
+
+
+def majority(size: int) -> int:
+    """Returns the smallest number of members of which any two sets overlap."""
+    return size // 2 + 1
+
+
+def may_report(*, pool: int, reach: int, me: int, selected: int, minimum: int) -> bool:
+    """Decides whether a cleared peer reports. ``me`` and ``selected`` are places.
+
+    The peer must have reached the whole pool, and not only its selected member. Otherwise a learner could block the
+    calls of a peer, and know that its report can only hold one of the few remaining labels.
+    """
+    return pool.bit_count() >= minimum and pool & ~reach == 0 and bool(pool >> me & pool >> selected & 1)
+
+
+def endorse(roster: bytes, pool: bytes, *, keys: KeyRing) -> bytes:
+    """Signs the endorsement of a pool's bitmap, for the roster with the digest ``roster``."""
+    return keys.sign(KIND, msgspec.msgpack.encode(Endorsement(roster, hashlib.sha256(pool).digest())))
+
+
+def endorser(envelope: bytes, roster: bytes, pool: bytes, *, verify: Callable[..., Signed]) -> bytes:
+    """Returns the id of the party that has signed an endorsement of this pool and roster.
+
+    Raises:
+        ProtocolError: The signature is invalid, or the endorsement is of another pool or roster.
+    """
+    signed = verify(KIND, envelope, max_bytes=MAX_RECORD_BYTES)
+    if decode_payload(signed.payload, _decoder) != Endorsement(roster, hashlib.sha256(pool).digest()):
+        raise RosterMismatch("the endorsement is of another pool or roster")
+    return signed.peer_id
+
+
+def is_certificate(endorsements: Sequence[bytes], roster: OpenedRoster, pool: bytes, *, keys: KeyRing) -> bool:
+    """Whether these are endorsements of ``pool`` by more than half of the roster's members, and nothing else."""
+    size = len(roster.members)
+    if not majority(size) <= len(endorsements) <= size:  # checked first, because each costs a verification
+        return False
+    signers = _endorsers(tuple(endorsements), roster.digest, pool, keys.verify)
+    return len(signers) == len(endorsements) and signers <= roster.member_set
+
+
+@lru_cache(maxsize=KEPT_ROSTERS)
+def _endorsers(
+    endorsements: tuple[bytes, ...], roster: bytes, pool: bytes, verify: Callable[..., Signed]
+) -> frozenset[bytes]:
+    """Verifies a certificate once for all members in a process. Returns no signer if any endorsement is invalid."""
+    try:
+        return frozenset(endorser(one, roster, pool, verify=verify) for one in endorsements)
+    except ProtocolError:
+        return frozenset()
