@@ -16,6 +16,9 @@ p_values           p-values that hold for any number of observations
 mechanism          interface of users' mechanisms, and a lower bound for any mechanism
 contract           tests that every mechanism should pass
 invariants         rules that hold after every round, whatever faults occurred
+pool_invariants    those that belong to the agreed pool
+earlier_invariants those that belong to the rule of 0.2.0
+witnessed          what a simulation observes in a round, as data for these rules
 no_repeats         searches the events of a round for actions that happened twice
 noisy_counts       lower bound on the epsilon of a noisy count
 ranges             checks of numbers given to an audit

@@ -18,7 +18,12 @@ Each scenario is a round of 5 to 15 peers and has one seed. The same seed always
 trace hash. After each round the protocol's invariants are checked. If one is violated, the command looks for the few
 faults that suffice, prints the command that repeats them, and ends with exit status 1.
 
---faults is one of none, network, partitions, crashes, stops, byzantine, learner, any.
+--faults is one of none, network, partitions, crashes, stops, byzantine, learner, split, mixed, any. With split, the
+learner sets clocks, blocks and replays messages, restarts peers, and sends different rosters, pools and certificates.
+mixed draws from all other kinds, and any from all.
+
+--adversary chooses the rule of the rounds. A curious learner never has the faults of split. released is the rule of
+version 0.2.0, which fails against them: its peers can be made to count different members.
 
 Examples:
 
@@ -26,6 +31,7 @@ Examples:
     p2p-labeldp faults --seed 285 --faults any
     p2p-labeldp faults --seed 0 --faults crashes --scenarios 300
     p2p-labeldp faults --seed 285 --faults any --only 0,2   # two of its faults
+    p2p-labeldp faults --faults split --adversary malicious --scenarios 100
     p2p-labeldp faults --mechanism masked_counts --scenarios 20
 """
 
@@ -57,6 +63,14 @@ def command(
         bool, typer.Option("--early-endings", help="End each phase when all peers are done.")
     ] = False,
     dask: answers.Dask = None,
+    adversary: Annotated[
+        str | None,
+        typer.Option(
+            metavar="curious|malicious|released",
+            help="Rule of the rounds. By default each seed chooses curious or malicious.",
+            show_default=False,
+        ),
+    ] = None,
 ) -> int:
     check_integer(scenarios, "--scenarios", least=1, most=MAX_SCENARIOS)
 
@@ -77,7 +91,7 @@ def command(
         )
     kind = Kind(mechanism=mechanism, early_endings=early_endings)
     if scenarios == 1:
-        scenario = search.draw(seed, faults, **kind)
+        scenario = search.draw(seed, faults, adversary=adversary, **kind)
         if only is not None:
             scenario = search.only(scenario, _indices(only))
         verdict = search.play(scenario)
@@ -87,7 +101,7 @@ def command(
         lines, broken = _lines(verdict, failure), bool(verdict.broken)
     else:
         with renaming_field({"dask": "--dask"}), progress.long_step(f"running {scenarios:,} scenarios"):
-            found = search.search(seed, faults, scenarios, dask=dask, **kind)
+            found = search.search(seed, faults, scenarios, dask=dask, adversary=adversary, **kind)
         record = {**msgspec.to_builtins(found), "failed": found.failed}
         lines, broken = _summary(found, **kind), found.failed
     record["outcomes"] = with_all_outcomes(record["outcomes"])
@@ -106,6 +120,7 @@ def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
     clusters = f"{verdict.clusters} cluster{'s' * (verdict.clusters != 1)}"
     lines = [
         f"seed        {verdict.seed}: {verdict.peers} peers in {clusters}",
+        *([f"adversary   {verdict.adversary}"] if verdict.adversary else []),
         f"trace       {verdict.trace_hash}",
         f"messages    {verdict.messages:,}",
         *(f"fault {i:<5} {fault}" for i, fault in enumerate(verdict.faults)),
@@ -120,9 +135,12 @@ def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
 def _summary(found: Summary, *, mechanism: str, early_endings: bool) -> list[str]:
     options = f"--faults {found.preset}" + ("" if mechanism == "resampling" else f" --mechanism {mechanism}")
     options += " --early-endings" * early_endings
+    options += f" --adversary {found.adversary}" if found.adversary else ""
+    adversary = f"adversary   {found.adversary or 'chosen by each seed'}"
     selected = f"members     {found.mates_drawn:,} selected; test of uniform selection: p = {found.mate_p_value:.3g}"
     lines = [
         f"scenarios   {found.scenarios:,} from seed {found.first_seed}, faults {found.preset}",
+        *([adversary] if mechanism == "resampling" else []),
         f"messages    {found.messages:,}",
         *([selected] if mechanism == "resampling" else []),
         *(f"outcome     {count:,} {outcome}" for outcome, count in found.outcomes.items()),

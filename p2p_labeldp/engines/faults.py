@@ -104,7 +104,7 @@ class SlowDisk(Fault, frozen=True, tag="slow disk"):
 
 
 class Lie(Fault, frozen=True, tag="lie"):
-    """A party is malicious. ``how`` names its attack; the module ``misbehaviour`` lists the names."""
+    """A party is malicious. ``how`` names its attack; ``misbehaviour`` and ``splitting`` list the names."""
 
     party: int
     how: str

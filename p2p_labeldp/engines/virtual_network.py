@@ -59,6 +59,8 @@ class FaultWatcher(Protocol):
 
 
 Tamper = Callable[[AnyMessage, bytes, Message | None], Message | None]
+Tap = Callable[[bytes, bytes, AnyMessage], AnyMessage | None]
+"""Gets sender, recipient and content of a request or reply on its way. Returns what goes on; None blocks it."""
 
 
 class Killed(Exception):
@@ -124,6 +126,7 @@ class VirtualNetwork:
         self.facts: list[Event] = []
         self.messages = 0
         self.tampers: dict[bytes, Tamper] = {}
+        self.taps: list[Tap] = []
         self.unable_until: dict[bytes, float] = {}  # end of the last interval of ``held_up``, by the virtual clock
         self.held_up: dict[bytes, list[tuple[float, float]]] = {}  # when a party could do nothing, by its own clock
         self._rng = rng
@@ -345,7 +348,8 @@ class VirtualNetwork:
         self.messages += request.counted
         in_time = False
         for latency in self._links.arrivals():
-            if not self._links.lost(request.sender, request.to, self.now):
+            if (message := self._carried(request.sender, request.to, request.message)) is not None:
+                request.message = message
                 self.at(self.now + latency, self._arrive, request)
                 in_time |= self.now + latency < request.expires
         if not in_time:
@@ -378,5 +382,12 @@ class VirtualNetwork:
         self.messages += request.counted
         if self._watcher is not None:
             self._watcher.replied(request.to, request.sender, request.message, reply, clock)
-        if not self._links.lost(request.to, request.sender, self.now):
-            self._finish_in(way_back, request, reply)
+        if (carried := self._carried(request.to, request.sender, reply)) is not None:
+            self._finish_in(way_back, request, carried)
+
+    def _carried(self, sender: bytes, to: bytes, message: AnyMessage) -> AnyMessage | None:
+        """Returns a request or reply as it will arrive, or None if it is lost or blocked."""
+        carried = None if self._links.lost(sender, to, self.now) else message
+        for tap in self.taps:
+            carried = None if carried is None else tap(sender, to, carried)
+        return carried

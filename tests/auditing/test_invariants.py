@@ -138,6 +138,14 @@ def test_each_violation_is_detected(round_, found):
     assert found in invariants.broken(round_)
 
 
+def test_different_counts_under_the_released_rule_are_a_violation_only_if_the_learner_tries_to_cause_them():
+    split = seen(Tallied(peer=1, ready=bytes([2]), holding=ALL))
+    line = "the reports of a cluster come from 2 pools: 0 left out nobody; 1 left out 0"
+    assert line not in invariants.broken(split)
+    assert line in invariants.broken(dataclasses.replace(split, splitting_learner=True))
+    assert invariants.broken(seen(splitting_learner=True)) == []
+
+
 def test_no_rule_applies_to_malicious_peers():
     lied = seen(answers=answer(label=1), sent_reports=[*WENT_WELL.sent_reports, (1, b"t")])
     assert invariants.broken(lied) == ["1 gave different labels", "1 sent a second report"]

@@ -1,6 +1,7 @@
 """``faults`` repeats a seed, searches many seeds, and refuses impossible options in one line."""
 
 import json
+import shlex
 
 import pytest
 
@@ -48,6 +49,25 @@ def test_many_seeds_are_searched(capsys):
     assert "every invariant holds" in faults(capsys, "--seed", "1", "--scenarios", "3")[1]
 
 
+def test_each_seed_chooses_an_adversary_unless_one_is_given(capsys):
+    def adversary(*arguments):
+        return json.loads(faults(capsys, "--faults", "none", "--json", *arguments)[1])["adversary"]
+
+    assert {adversary("--seed", str(seed)) for seed in range(4)} == {"curious", "malicious"}
+    assert [adversary("--adversary", name) for name in ("curious", "released")] == ["curious", "released"]
+    assert adversary("--mechanism", "masked_counts") is None
+
+
+def test_the_fault_of_the_released_rule_is_found_and_the_printed_command_repeats_it(capsys):
+    status, out, _ = faults(capsys, "--seed", "6", "--faults", "split", "--adversary", "released", "--scenarios", "2")
+    assert status == 1
+    replay = next(line for line in out.splitlines() if line.startswith("replay"))
+    status, out, _ = faults(capsys, *shlex.split(replay)[3:])
+    assert status == 1
+    assert "the reports of a cluster come from 2 pools" in out
+    assert "wrong_clocks" in out
+
+
 def test_violated_invariant_is_printed_with_seed_and_sufficient_faults(capsys, monkeypatch):
     monkeypatch.setattr(report, "check_receipt", lambda *_, **__: None)
     status, out, _ = faults(capsys, "--seed", "0", "--faults", "learner", "--scenarios", "12")
@@ -64,6 +84,10 @@ def test_violated_invariant_is_printed_with_seed_and_sufficient_faults(capsys, m
     ("arguments", "named"),
     [
         (("--faults", "meteors"), "--faults"),
+        (("--adversary", "kind"), "--adversary"),
+        (("--adversary", "curious", "--faults", "split", "--scenarios", "2"), "--adversary"),
+        (("--adversary", "malicious", "--mechanism", "masked_counts"), "--adversary"),
+        (("--faults", "split", "--mechanism", "masked_counts"), "--faults"),
         (("--seed", "-1"), "--seed"),
         (("--scenarios", "0"), "--scenarios"),
         (("--only", "x"), "--only"),

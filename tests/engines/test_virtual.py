@@ -113,7 +113,12 @@ def test_only_in_memory_networks_create_transparent_keys():
             }.get(type(node), lambda _: [])(node)
             if watched & set(names):
                 uses.add(path.relative_to(PACKAGE).as_posix())
-    assert uses == {"engines/virtual.py", "updates/engines/virtual.py", "updates/engines/masked.py"}
+    assert uses == {
+        "engines/fault_simulation/false_pools.py",
+        "engines/virtual.py",
+        "updates/engines/virtual.py",
+        "updates/engines/masked.py",
+    }
 
 
 def test_real_and_transparent_keys_do_not_read_each_other():

@@ -138,7 +138,7 @@ def test_without_this_rule_some_peers_that_selected_a_suspended_member_report(mo
 def reported_askers(seed=SEED):
     """Returns whether a member that is suspended between requests is ready, and how many of the peers that selected it
     report."""
-    drawn = scenario.draw(seed, "none")
+    drawn = scenario.draw(seed, "none", adversary="released")
     parameters = msgspec.structs.replace(drawn.study.terms, tolerated_loss=0.4)
     drawn = dataclasses.replace(drawn, study=dataclasses.replace(drawn.study, terms=parameters))
     free = scenario_run.ScenarioRun(drawn)

@@ -3,8 +3,11 @@
 presets.py         draws the faults of a seed
 memory_store.py    state files in memory
 misbehaviour.py    what malicious peers and learners do
+splitting.py       what a learner does to make the reports of a cluster draw from different members
+false_pools.py     the pools and certificates that such a learner sends
 scenario.py        draws a round and its faults from a seed
 scenario_run.py    runs one such round and checks it
+pool_witness.py    records calls, endorsements and certificates for these checks
 sum_scenario.py    the same for masked counts
 search.py          runs many rounds, and finds out which faults a failing one needs
 """

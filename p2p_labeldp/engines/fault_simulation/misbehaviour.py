@@ -3,7 +3,7 @@
 A malicious party changes its replies, sends additional messages, or both. It may know all rosters and all messages of
 others, but it can sign only with its own key.
 
-    equivocates     signs contradictory records, and sends them to different members
+    equivocates     signs contradictory records, and sends them to different members; lies about its reach
     stale           uses rosters that are not the round's
     garbage         replies with messages of the wrong kind or with random bytes
     floods          sends hundreds of label requests and gossip messages
@@ -14,7 +14,10 @@ others, but it can sign only with its own key.
     stranger        requests labels and reports, although it is in no roster
 
 A malicious learner signs wrong receipts (``false_receipts``), halves the flip probability in its rosters
-(``weak_roster``), or leaves a member out of them (``short_roster``).
+(``weak_roster``), or leaves a member out of them (``short_roster``). The module ``splitting`` has its
+other lies.
+
+A label request is a ``Call`` under the rule of the agreed pool, and an ``Ask`` under the rule of 0.2.0.
 """
 
 from __future__ import annotations
@@ -22,17 +25,18 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from functools import partial
-from typing import Protocol
+from typing import Protocol, cast
 
 import msgspec
 
+from p2p_labeldp.crypto.keys import MemberKeys
 from p2p_labeldp.engines.faults import LEARNER, STRANGER, Lie
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.virtual import Cast
 from p2p_labeldp.engines.virtual_network import Tamper, VirtualNetwork
 from p2p_labeldp.legacy.ready_records import KIND as READY
 from p2p_labeldp.legacy.ready_records import ReadyRecord
-from p2p_labeldp.protocol import report
+from p2p_labeldp.protocol import pool, report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -41,9 +45,12 @@ from p2p_labeldp.protocol.messages import (
     Answer,
     AnyMessage,
     Ask,
+    Call,
+    CallReply,
     Contradiction,
     Digest,
     Done,
+    GetPool,
     GetRoster,
     Message,
     Offer,
@@ -54,6 +61,7 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
+from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 OF_PEERS = (
@@ -71,7 +79,7 @@ OF_THE_LEARNER = ("false_receipts", "weak_roster", "short_roster")
 FLOOD = 200
 
 
-class _Run(Protocol):
+class Run(Protocol):
     """The parts of a simulated round that a malicious party can see and use."""
 
     study: LocalRound
@@ -80,19 +88,27 @@ class _Run(Protocol):
     overheard: list[tuple[bytes, AnyMessage]]
 
     @property
-    def collector(self) -> Collector: ...
+    def collector(self) -> Collector:
+        """The state machine of the learner."""
+
+    def set_clock(self, peer: int, ahead: float) -> None:
+        """Makes the learner tell a peer a time that is ``ahead`` by some seconds, whenever the peer starts."""
+
+    def restart(self, peer: int, *, away: float, erase: bool = False) -> None:
+        """Crashes a running peer, and starts it again after ``away`` seconds. With ``erase`` it loses its state."""
 
 
-def arrange(play: _Run, lie: Lie, rng: random.Random) -> None:
+def arrange(play: Run, lie: Lie, rng: random.Random) -> None:
     """Prepares the misbehaviour of one party before the round starts."""
     if lie.party == LEARNER:
-        _change_replies(play, play.cast.learner.peer_id, partial(_LEARNER[lie.how], play))
+        change_replies(play, play.cast.learner.peer_id, partial(_LEARNER[lie.how], play))
         return
     malicious = _MaliciousPeer(play, lie.party, rng)
     getattr(malicious, lie.how)()
 
 
-def _change_replies(run: _Run, party: bytes, tamper: Tamper) -> None:
+def change_replies(run: Run, party: bytes, tamper: Tamper) -> None:
+    """Lets ``tamper`` change the replies of a party, after any earlier changes."""
     before = run.network.tampers.get(party)
 
     def both(message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
@@ -102,12 +118,16 @@ def _change_replies(run: _Run, party: bytes, tamper: Tamper) -> None:
 
 
 class _MaliciousPeer:
-    def __init__(self, run: _Run, party: int, rng: random.Random) -> None:
+    def __init__(self, run: Run, party: int, rng: random.Random) -> None:
         self.run, self.rng = run, rng
         self.keys = run.cast.stranger if party == STRANGER else run.cast.rings[party]
         self.party = party
         self.ends = run.cast.opened.manifest.deadlines
         self.round_id = run.cast.opened.round_id
+        self.pooled = run.study.terms.adversary is not None
+        # When lies about the members' readiness, and reports, can have an effect. A pool can be fixed at any time.
+        self.closing = (0.5 if self.pooled else self.ends.exchange), self.ends.closing
+        self.reporting = (0.5 if self.pooled else self.ends.exchange), self.ends.report
 
     def _schedule(self, count: int, start: float, end: float, action: Callable[[], None]) -> None:
         for _ in range(count):
@@ -127,9 +147,31 @@ class _MaliciousPeer:
 
     def _ask(self, *, round_id: bytes | None = None, digest: bytes | None = None) -> None:
         roster = self._roster()
-        if roster is not None:
+        if roster is None:
+            return
+        if self.pooled:  # a call names its round only through the roster's digest
+            self._call(roster, digest or round_id or roster.digest)
+        else:
             ask = Ask(round_id or self.round_id, digest or roster.digest, self.rng.randbytes(16))
             self._send(self.rng.choice(roster.members), ask)
+
+    def _call(self, roster: OpenedRoster, digest: bytes) -> None:
+        """Sends a member a call that it can decrypt, and that names the roster ``digest``."""
+        member = self.rng.choice(roster.members)
+        self._send(member, msgspec.structs.replace(self._channel(roster, member).call(wanted=True), roster=digest))
+
+    def _false_answer(self, caller: bytes, true: Message | None) -> Message | None:
+        """Returns an answer that the caller can decrypt, with random bytes as its box, mostly of the right length."""
+        roster = self._roster()
+        if roster is None or not isinstance(true, CallReply):
+            return true
+        channel = self._channel(roster, caller)
+        length = len(true.box) - len(channel.reply(b"").box)
+        return channel.reply(self.rng.randbytes(self.rng.choice((length, length, length - 1))))
+
+    def _channel(self, roster: OpenedRoster, peer: bytes) -> Channel:
+        public = next(ring.sealing_public for ring in self.run.cast.rings if ring.peer_id == peer)
+        return Channel(keys=cast(MemberKeys, self.keys), roster=roster, other=peer, public=public)
 
     def _report(self, *, round_id: bytes | None = None) -> None:
         roster = self._roster()
@@ -162,8 +204,16 @@ class _MaliciousPeer:
         return sign_record(record, self.keys)
 
     def _ready(self, *, digest: bytes | None = None) -> None:
+        """Sends a false claim about who could answer: a poll, or a ready record under the rule of 0.2.0."""
         roster = self._roster()
-        if roster is not None:
+        if roster is None:
+            return
+        if self.pooled:
+            size = len(roster.members)
+            reach = pool.bitmap(self.rng.choice((0, pool.everyone(size), self.rng.getrandbits(size))), size)
+            vote = self.rng.choice((b"", pool.endorse(self.rng.randbytes(32), reach, keys=self.keys)))
+            self._send(self.run.cast.learner.peer_id, GetPool(digest or roster.digest, reach, vote))
+        else:
             record = ReadyRecord(self.round_id, digest or roster.digest, self.rng.random() < 0.5)
             envelope = self.keys.sign(READY, msgspec.msgpack.encode(record))
             self._send(self._random_peer(), Push(self.round_id, Topic.CLOSING, (envelope,)))
@@ -175,15 +225,15 @@ class _MaliciousPeer:
             self._send(self._random_peer(), Push(self.round_id, Topic.DIRECTORY, (self._record(),)))
 
         self._schedule(6, 0.5, self.ends.exchange, push_record)
-        self._schedule(6, self.ends.exchange, self.ends.closing, self._ready)
+        self._schedule(6, *self.closing, self._ready)
 
     def stale(self) -> None:
         def other(message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
             return RosterReply(self.rng.randbytes(80)) if isinstance(message, GetRoster) else reply
 
-        _change_replies(self.run, self.keys.peer_id, other)
+        change_replies(self.run, self.keys.peer_id, other)
         self._schedule(6, self.ends.join, self.ends.closing, lambda: self._ask(digest=self.rng.randbytes(32)))
-        self._schedule(6, self.ends.exchange, self.ends.closing, lambda: self._ready(digest=self.rng.randbytes(32)))
+        self._schedule(6, *self.closing, lambda: self._ready(digest=self.rng.randbytes(32)))
 
         def accuse() -> None:
             roster = self._roster()
@@ -193,13 +243,14 @@ class _MaliciousPeer:
         self._schedule(4, self.ends.join, self.ends.closing, accuse)
 
     def garbage(self) -> None:
-        def nonsense(_message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+        def nonsense(message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
             bytes_ = self.rng.randbytes(self.rng.randrange(200))
+            answer = self._false_answer(sender, reply) if isinstance(message, Call) else Answer(bytes_)
             return self.rng.choice(
-                (reply, reply, Done(), Answer(bytes_), Offer((bytes_,), bytes_), Receipt(bytes_), Refusal("no"))
+                (reply, reply, Done(), answer, Offer((bytes_,), bytes_), Receipt(bytes_), Refusal("no"))
             )
 
-        _change_replies(self.run, self.keys.peer_id, nonsense)
+        change_replies(self.run, self.keys.peer_id, nonsense)
 
         def send_garbage() -> None:
             noise = self.rng.randbytes(self.rng.randrange(1, 200))
@@ -221,13 +272,13 @@ class _MaliciousPeer:
     def silent(self) -> None:
         others = [self.run.cast.learner.peer_id, *(ring.peer_id for ring in self.run.cast.rings)]
         ignored = {peer_id for peer_id in others if self.rng.random() < 0.5}
-        _change_replies(self.run, self.keys.peer_id, lambda _, sender, reply: None if sender in ignored else reply)
+        change_replies(self.run, self.keys.peer_id, lambda _, sender, reply: None if sender in ignored else reply)
 
     def double_asks(self) -> None:
         self._schedule(30, self.ends.join, self.ends.closing, self._ask)
 
     def double_reports(self) -> None:
-        self._schedule(8, self.ends.exchange, self.ends.report, self._report)
+        self._schedule(8, *self.reporting, self._report)
 
     def replays(self) -> None:
         old = self.rng.randbytes(32)
@@ -246,7 +297,7 @@ class _MaliciousPeer:
         self._schedule(4, self.ends.closing, self.ends.report, self._report)
 
 
-def _false_receipts(run: _Run, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
+def _false_receipts(run: Run, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
     """Replies to a report with a valid receipt for another report."""
     if not isinstance(message, Report):
         return reply
@@ -254,7 +305,7 @@ def _false_receipts(run: _Run, message: AnyMessage, sender: bytes, reply: Messag
     return Receipt(report.sign_receipt(other, sender, keys=run.cast.learner_keys))
 
 
-def _altered(run: _Run, reply: Message | None, **changes: object) -> Message | None:
+def _altered(run: Run, reply: Message | None, **changes: object) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     roster = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster
@@ -262,14 +313,14 @@ def _altered(run: _Run, reply: Message | None, **changes: object) -> Message | N
     return RosterReply(run.cast.learner_keys.sign(rosters.KIND, msgspec.msgpack.encode(changed)), reply.proofs)
 
 
-def _weak_roster(run: _Run, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _weak_roster(run: Run, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     fixed = run.study.terms.flip_probability
     if fixed is None:  # masked counts
         return _altered(run, reply, holding_minimum=1)
     return _altered(run, reply, flip_probability=fixed / 2)
 
 
-def _short_roster(run: _Run, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _short_roster(run: Run, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     members = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster.members[DIGEST_BYTES:]

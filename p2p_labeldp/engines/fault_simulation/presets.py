@@ -1,9 +1,16 @@
-"""Draws the faults of a scenario. A preset has a fixed list of kinds of faults; ``any`` draws from all kinds."""
+"""Draws the faults of a scenario. A preset has a fixed list of kinds of faults; ``any`` draws from all kinds.
+
+A learner that tries to split a cluster (``splitting``) occurs in ``split``, and in half of the scenarios of ``any``.
+``mixed`` is ``any`` without it. The rule against a curious learner promises nothing against such a learner, and masked
+counts have no pool, so their scenarios never have one.
+"""
 
 import random
 from collections.abc import Callable
 
-from p2p_labeldp.engines.fault_simulation import misbehaviour
+import msgspec
+
+from p2p_labeldp.engines.fault_simulation import misbehaviour, splitting
 from p2p_labeldp.engines.faults import (
     LEARNER,
     STRANGER,
@@ -20,6 +27,7 @@ from p2p_labeldp.engines.faults import (
     Stop,
 )
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.manifest import Deadlines
 
 FACTS_OF_PEERS = (
@@ -37,6 +45,10 @@ FACTS_OF_PEERS = (
     "EndedIn",
 )
 FACTS_OF_THE_LEARNER = ("Heard", "Rostered", "AcceptedFrom", "Closed")
+# Under the rule of the agreed pool, crashes happen at these stored events instead.
+_POOL_FACTS_OF_PEERS = (*FACTS_OF_PEERS[:6], "TookPool", "TookPool", "TookPool", "ReportedAs", "EndedIn")
+_POOL_FACTS_OF_THE_LEARNER = (*FACTS_OF_THE_LEARNER, "Introduced", "TimedBy", "Pooled", "Certified", "Settled")
+_REPEATED_FACTS = ("Heard", "Introduced", "AcceptedFrom")  # a party stores each of the others once
 EFFECTS = 60  # about the number of effects of a peer in a round
 NEVER = 0.15  # share of crashes without a restart
 
@@ -131,6 +143,23 @@ def _malicious_learner(rng: random.Random, _peers: int, _d: Deadlines) -> list[A
     return [Lie(party=LEARNER, how=rng.choice(misbehaviour.OF_THE_LEARNER))]
 
 
+def _at_a_pool_fact(fault: AnyFault, rng: random.Random) -> AnyFault:
+    if not isinstance(fault, Crash) or not fault.about:
+        return fault
+    about = rng.choice(_POOL_FACTS_OF_THE_LEARNER if fault.party == LEARNER else _POOL_FACTS_OF_PEERS)
+    return msgspec.structs.replace(fault, about=about, effect=fault.effect if about in _REPEATED_FACTS else 0)
+
+
+def _splitting_learner(rng: random.Random, adversary: Adversary | None) -> list[AnyFault]:
+    """Draws one or two lies. Where there are pools, one more lie about them usually comes on top."""
+    lies = rng.sample(splitting.UNDER_EVERY_RULE, rng.randint(1, 2))
+    if adversary is not None:
+        lies = lies[: rng.randint(0, 2)] + [splitting.ERASES_STATE] * (rng.random() < ERASING_SHARE)
+        if not lies or rng.random() < FALSE_POOL_SHARE:
+            lies.append(rng.choice(splitting.ABOUT_POOLS))
+    return [Lie(party=LEARNER, how=how) for how in lies]
+
+
 _Draw = Callable[[random.Random, int, Deadlines], list[AnyFault]]
 _KINDS: tuple[_Draw, ...] = (
     _slow,
@@ -155,24 +184,40 @@ PRESETS: dict[str, tuple[_Draw, ...]] = {
     "byzantine": (_malicious_peers, _malicious_peers, _malicious_stranger),
     "learner": (_malicious_learner, _crashing),
 }
-ANY = "any"
-NAMES = (*PRESETS, ANY)
+SPLIT, MIXED, ANY = "split", "mixed", "any"
+NAMES = (*PRESETS, SPLIT, MIXED, ANY)
 LARGEST_MIX = 5
 BAD_LEARNER_SHARE = 0.1  # of scenarios; with a malicious learner, few peers report, and there is less to check
+SPLITTING_SHARE = 0.5  # of the scenarios of ``any``
+ERASING_SHARE, FALSE_POOL_SHARE = 0.2, 0.7  # of the splitting learners
 
 
-def draw(preset: str, rng: random.Random, *, peers: int, deadlines: Deadlines) -> tuple[AnyFault, ...]:
-    """Draws the faults of one scenario.
+def draw(
+    preset: str, rng: random.Random, *, peers: int, deadlines: Deadlines, adversary: Adversary | None = None
+) -> tuple[AnyFault, ...]:
+    """Draws the faults of one scenario. ``adversary`` is that of its rosters; None stands for the rule of 0.2.0.
 
     Raises:
-        ConfigurationError: There is no preset of this name.
+        ConfigurationError: There is no preset of this name, or it does not fit the adversary.
     """
     if preset not in NAMES:
         raise ConfigurationError(f"{preset!r} given; it must be one of {', '.join(NAMES)}", field="--faults")
-    if preset == ANY:
+    if preset == SPLIT and adversary == "curious":
+        raise ConfigurationError(
+            "'curious' given, but the learners of --faults split break the protocol; use malicious or released",
+            field="--adversary",
+        )
+    if preset == SPLIT:
+        return tuple(_splitting_learner(rng, adversary))
+    if preset in (MIXED, ANY):
         kinds: tuple[_Draw, ...] = tuple(rng.choices(_KINDS, k=rng.randint(1, LARGEST_MIX)))
         if rng.random() < BAD_LEARNER_SHARE:
             kinds = (*kinds, _malicious_learner)
     else:
         kinds = PRESETS[preset]
-    return tuple(fault for kind in kinds for fault in kind(rng, peers, deadlines))
+    faults = [fault for kind in kinds for fault in kind(rng, peers, deadlines)]
+    if adversary is not None:
+        faults = [_at_a_pool_fact(fault, rng) for fault in faults]
+    if preset == ANY and adversary != "curious" and rng.random() < SPLITTING_SHARE:
+        faults += _splitting_learner(rng, adversary)
+    return tuple(faults)

@@ -12,7 +12,8 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.fault_simulation import presets
 from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.engines.interface import LocalRound
-from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Adversary, Outcome, Reason
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Stream
@@ -21,7 +22,10 @@ DEADLINES = Deadlines(join=10.0, exchange=16.0, closing=21.0, report=26.0)
 EARLY_ENDS = Deadlines(join=1.5, exchange=7.5, closing=9.5, report=10.0)  # about when phases end, if all are early
 MINIMUM_SIZE = 3
 PEERS = 5, 15
-WORLD, NETWORK, LIARS, COLLECTOR, COINS = range(10, 15)  # separate random streams for each purpose
+WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE = range(10, 16)  # separate random streams for each purpose
+RELEASED = "released"
+ADVERSARIES: dict[str, Adversary | None] = {"curious": "curious", "malicious": "malicious", RELEASED: None}
+"""The values of ``--adversary``, and the adversary that the rosters then name."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,6 +52,8 @@ class ScenarioResult(msgspec.Struct, frozen=True, kw_only=True):
     shifts: list[tuple[int, int]]
     """A pair for each honest peer that selected a member: the roster's size, and the distance between the two (the
     member's index minus the peer's, modulo that size). Over many scenarios, the distances must be uniform."""
+    adversary: str | None = None
+    """A key of ``ADVERSARIES``; None for masked counts."""
 
 
 def outcome_name(outcome: Outcome, reason: Reason | None) -> str:
@@ -66,13 +72,21 @@ def generator(seed: int, ordinal: int) -> random.Random:
     return random.Random(randomness.word(seed, Stream.FAULTS, ordinal, 0))  # noqa: S311  scenarios can be repeated
 
 
-def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
+def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str | None = None) -> Scenario:
     """Draws the scenario of a seed. With ``early_endings``, phases can end before their deadlines.
 
+    ``adversary`` is a key of ``ADVERSARIES``. By default the seed chooses between ``curious`` and ``malicious``.
+
     Raises:
-        ConfigurationError: The preset is unknown, or the seed is out of range.
+        ConfigurationError: The preset or adversary is unknown, they do not fit together, or the seed is out of range.
     """
     rng = generator(randomness.check_seed(seed), WORLD)
+    if adversary is None:
+        adversary = "malicious" if preset == presets.SPLIT else generator(seed, RULE).choice(("curious", "malicious"))
+    if adversary not in ADVERSARIES:
+        raise ConfigurationError(
+            f"{adversary!r} given; it must be one of {', '.join(ADVERSARIES)}", field="--adversary"
+        )
     peers, clusters = rng.randint(*PEERS), rng.choice((1, 2))
     sizes = [peers] if clusters == 1 or peers < 2 * MINIMUM_SIZE else [peers // 2, peers - peers // 2]
     centroids = np.array([[20.0 * i, 0.0] for i in range(len(sizes))])
@@ -91,6 +105,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
         gossip_period=1.0,
         study=True,
         quorum=peers if early_endings else 0,
+        adversary=ADVERSARIES[adversary],
     )
     local = LocalRound(
         terms=parameters,
@@ -100,4 +115,5 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
         seed=seed,
     )
     expected = EARLY_ENDS if early_endings else DEADLINES
-    return Scenario(seed=seed, study=local, faults=presets.draw(preset, rng, peers=peers, deadlines=expected))
+    faults = presets.draw(preset, rng, peers=peers, deadlines=expected, adversary=parameters.adversary)
+    return Scenario(seed=seed, study=local, faults=faults)

@@ -7,15 +7,17 @@ from dataclasses import replace
 
 from p2p_labeldp import randomness
 from p2p_labeldp.auditing import invariants
-from p2p_labeldp.auditing.invariants import Given, RosterSeen, Rules, Witnessed
-from p2p_labeldp.engines.fault_simulation import misbehaviour
+from p2p_labeldp.auditing.witnessed import Given, RosterSeen, Rules, Witnessed
+from p2p_labeldp.engines.fault_simulation import misbehaviour, splitting
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
+from p2p_labeldp.engines.fault_simulation.pool_witness import PoolWitness
 from p2p_labeldp.engines.fault_simulation.scenario import (
     COINS,
     COLLECTOR,
     DEADLINES,
     LIARS,
     NETWORK,
+    RELEASED,
     Scenario,
     ScenarioResult,
     generator,
@@ -26,7 +28,7 @@ from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.engines.virtual import cast, joins_at
 from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.errors import LabelDPError, ProtocolError
-from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
+from p2p_labeldp.events import Ended, Event, Flipped, Name, Outcome, Reason
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import report, roster, stored_events, timetable
 from p2p_labeldp.protocol.address import Address
@@ -34,7 +36,7 @@ from p2p_labeldp.protocol.effects import Effect, Persist
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
-from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, GetManifest, ManifestReply, Receipt, Report
+from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, ManifestReply, Receipt, Report
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.round_outcome import collected
@@ -50,7 +52,8 @@ class ScenarioRun:
     """Simulates a scenario. It is also the network's ``FaultWatcher``, and records data for the invariant checks."""
 
     def __init__(self, scenario: Scenario) -> None:
-        self.study = local = scenario.study
+        self._splitting = [fault.how for fault in scenario.faults if splitting.is_splitting(fault)]
+        self.study = local = splitting.as_opened(scenario.study, self._splitting)
         self.cast = cast(local)
         self.overheard: list[tuple[bytes, AnyMessage]] = []
         self._scenario = scenario
@@ -59,7 +62,10 @@ class ScenarioRun:
         self._parties = {peer_id: party for party, peer_id in self._ids.items()}
         self._malicious = {fault.party for fault in scenario.faults if isinstance(fault, Lie)}
         self._crashes = [(fault, itertools.count()) for fault in scenario.faults if isinstance(fault, Crash)]
-        self._last_crash: dict[int, Crash] = {}
+        self._next_start: dict[int, tuple[float | None, bool]] = {}  # seconds until then, and whether it has moved
+        self._clocks: dict[int, float] = {}  # seconds by which the learner sets each peer's clock ahead
+        self._erased: dict[int, int] = {}  # the start whose randomness a peer without its state repeats
+        self._flipped_in: dict[int, int] = {}  # the start in which each peer flipped its label
         self._disks = {party: MemoryStore() for party in (LEARNER, *range(len(local)))}
         self._starts = dict.fromkeys(self._disks, 0)
         self._moves = dict.fromkeys(self._disks, 0)
@@ -75,6 +81,7 @@ class ScenarioRun:
         self.network = VirtualNetwork(
             rng=generator(scenario.seed, NETWORK), faults=scenario.faults, places=self._ids, watcher=self
         )
+        self._witness = PoolWitness(self.cast, self._name)
 
     @property
     def collector(self) -> Collector:
@@ -90,10 +97,13 @@ class ScenarioRun:
         try:
             self._start(LEARNER)
             for fault in self._scenario.faults:
-                if isinstance(fault, Lie):
+                if isinstance(fault, Lie) and not splitting.is_splitting(fault):
                     misbehaviour.arrange(self, fault, random.Random(rng.getrandbits(64)))  # noqa: S311  replayable
                 elif isinstance(fault, Stop):
                     self.network.at(fault.start, self.network.stop, self._ids[fault.party], fault.seconds)
+            splitting.arrange(self, self._splitting, self._scenario.seed)
+            if self.study.terms.adversary is not None:
+                self.network.taps.append(self._witness.delivered)  # the last tap, so it sees what really arrives
             for i in range(len(self.study)):
                 self.network.at(joins_at(self.study.seed, i), self._start, i)
             self.network.run(DEADLINES.report + GRACE_SECONDS + AFTERWARDS)
@@ -113,9 +123,25 @@ class ScenarioRun:
             reports=reports,
             broken=raised or broken,
             shifts=shifts,
+            adversary=None if self.study.terms.masking else self.study.terms.adversary or RELEASED,
         )
 
     # -- starts and restarts ---------------------------------------------------------------------------------------
+
+    def set_clock(self, peer: int, ahead: float) -> None:
+        """Makes the learner tell a peer a time that is ``ahead`` by some seconds, whenever the peer starts."""
+        self._clocks[peer] = ahead
+
+    def restart(self, peer: int, *, away: float, erase: bool = False) -> None:
+        """Crashes a running peer, and starts it again after ``away`` seconds. With ``erase`` it loses its state."""
+        if not self.network.alive(self._ids[peer]):
+            return
+        if erase:
+            self._disks[peer] = MemoryStore(state_id=f"{self._starts[peer]:02x}" * 16)
+            self._erased[peer] = self._flipped_in.get(peer, self._starts[peer])
+            self._events = [event for event in self._events if event.peer != peer or not isinstance(event, Ended)]
+        self._next_start[peer] = away, False
+        self.network.kill(self._ids[peer])
 
     def _start(self, party: int) -> None:
         starts = self._starts[party] + 1
@@ -133,8 +159,7 @@ class ScenarioRun:
                 self.happened(self._ids[party], crashed)
                 self.network.unable_until[self._ids[party]] = self.network.now
                 return
-            asking = GetManifest(setup.host, setup.port)
-            reply = self.network.reached(self._ids[LEARNER], asking, self._ids[party])
+            reply = self.network.reached(self._ids[LEARNER], setup.manifest_request(), self._ids[party])
             if reply is None:
                 self.network.at(self.network.now + AGAIN_SECONDS, self._start, party)
                 return
@@ -142,6 +167,7 @@ class ScenarioRun:
             if self.network.now < DEADLINES.join <= reply.elapsed:
                 late = reply.elapsed - self.network.now  # the rosters are signed, without this peer
             machine, address = setup.peer(self.cast.opened), Address(self._ids[party], setup.host, setup.port)
+            self._witness.started(self._ids[party])
         self._starts[party] = starts
         self._machines[party] = machine
         faults = self._scenario.faults
@@ -154,7 +180,11 @@ class ScenarioRun:
         )
 
     def _peer_setup(self, party: int, starts: int) -> PeerSetup:
-        """Returns the setup of a peer. A restart changes its randomness, so it repeats only the choices it stored."""
+        """Returns the setup of a peer. A restart changes its randomness, so it repeats only the choices it stored.
+
+        A peer that lost its state repeats its choices, as a deployed peer does, which derives them from its key.
+        """
+        starts = self._erased.get(party, starts)
         setup = of_study(self.cast.specs[party], self.cast.rings[party])
         setup = replace(setup, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
         if starts > 1:
@@ -172,6 +202,7 @@ class ScenarioRun:
             keys=self.cast.learner_keys,
             round_keys=self.cast.round_keys,
             rng=generator(self._scenario.seed, COLLECTOR),
+            adversary=self.study.terms.adversary,
         )
 
     # -- called by the network -------------------------------------------------------------------------------------
@@ -182,25 +213,29 @@ class ScenarioRun:
         about = type(effect.fact).__name__ if isinstance(effect, Persist) else ""
         for crash, effect_numbers in self._crashes:
             if crash.party == number and crash.about in ("", about) and next(effect_numbers) == crash.effect:
-                self._last_crash[number] = crash
+                self._next_start[number] = crash.away, crash.moved
                 return "before" if crash.before else "after"
         return None
 
     def died(self, party: bytes) -> None:
         """Schedules the restart of a crashed party, unless its crash is permanent."""
         number = self._parties[party]
-        crash = self._last_crash[number]
-        self._moves[number] += crash.moved
-        if crash.away is not None:
-            self.network.at(self.network.now + crash.away, self._start, number)
+        away, moved = self._next_start[number]
+        self._moves[number] += moved
+        if away is not None:
+            self.network.at(self.network.now + away, self._start, number)
 
     def happened(self, party: bytes, fact: Event) -> None:
         """Records a party's event for the invariant checks."""
         name = self._name(party)
         self._events.append(fact)
-        if isinstance(fact, stored_events.CommittedTo):
+        if isinstance(fact, Flipped):
+            self._flipped_in.setdefault(self._parties[party], self._starts[self._parties[party]])
+        elif isinstance(fact, stored_events.TookPool):
+            self._witness.took_pool(party)
+        elif isinstance(fact, stored_events.CommittedTo):
             self._commitments[name] = roster.reopen(fact.roster, keys=self.cast.learner_keys)
-        elif isinstance(fact, stored_events.GatheredThese):
+        elif isinstance(fact, stored_events.GatheredThese) and name not in self._commitments:
             self._known[name] = frozenset(map(self._name, fact.signers))
         elif isinstance(fact, stored_events.TimedBy):
             ends = timetable.open_timetable(fact.timetable, keys=self.cast.learner_keys, opened=self.cast.opened)
@@ -209,6 +244,7 @@ class ScenarioRun:
     def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
         """Records label requests and reports."""
         self.overheard.append((to, message))
+        self._witness.sent(party, to, message)
         if isinstance(message, Ask):
             request = message.ask_id + message.round_id + message.roster
             self._asks.append((self._name(party), self._name(to), request))
@@ -217,6 +253,7 @@ class ScenarioRun:
 
     def replied(self, party: bytes, to: bytes, message: AnyMessage, reply: AnyMessage, now: float) -> None:
         """Records answers and receipts."""
+        self._witness.replied(party, to, message, reply)
         if isinstance(reply, Answer) and isinstance(message, Ask):
             accepted = self._commitments.get(self._name(party))
             here = None if accepted is None else (self.cast.opened.round_id, accepted.digest)
@@ -266,15 +303,18 @@ class ScenarioRun:
         assert parameters.flip_probability is not None
         running = {party for party in self._disks if self.network.alive(self._ids[party])}
         names = {party: self._name(self._ids[party]) for party in self._disks}
+        # A peer that has excluded a malicious member from its directory no longer knows its index, and names it by id.
+        liars = [self._ids[party] for party in self._malicious if party != LEARNER]
         return Witnessed(
             rules=Rules(
                 join=DEADLINES.join,
-                exchange=DEADLINES.exchange,
-                closing=learner.accepts_from,
+                exchange=parameters.deadlines.exchange,
+                closing=learner.accepts_from if parameters.adversary is None else 0.0,
                 end=DEADLINES.report + GRACE_SECONDS,
                 flip_probability=parameters.flip_probability,
                 tolerated_loss=parameters.tolerated_loss,
                 minimum_size=parameters.minimum_size,
+                adversary=parameters.adversary,
             ),
             facts=self._events,
             reports={one.peer: one.label for one in collected(learner).reports},
@@ -282,7 +322,7 @@ class ScenarioRun:
                 cluster: self._seen(roster.reopen(one.envelope, keys=self.cast.learner_keys))
                 for cluster, one in learner.rosters.items()
             },
-            liars=frozenset(self._name(self._ids[party]) for party in self._malicious if party != LEARNER),
+            liars=frozenset(name for peer_id in liars for name in (self._name(peer_id), peer_id.hex())),
             honest_learner=LEARNER not in self._malicious,
             running=frozenset(names[party] for party in running),
             unfinished=frozenset(names[party] for party in running if not self._machines[party].over),
@@ -298,11 +338,15 @@ class ScenarioRun:
             sent_reports=self._reports,
             receipts=self._receipts,
             timed=self._timed,
+            conduct=self._witness.conduct,
+            erased=frozenset(self._erased),
+            splitting_learner=bool(self._splitting),
         )
 
     def _skew(self, party: bytes) -> float:
         number = self._parties[party]
-        return sum(one.seconds for one in self._scenario.faults if isinstance(one, Skew) and one.party == number)
+        own = sum(one.seconds for one in self._scenario.faults if isinstance(one, Skew) and one.party == number)
+        return own + self._clocks.get(number, 0.0)
 
     def _seen(self, accepted: OpenedRoster) -> RosterSeen:
         return RosterSeen(
@@ -310,6 +354,7 @@ class ScenarioRun:
             flip_probability=accepted.roster.flip_probability,
             delta=accepted.roster.delta,
             holding_minimum=accepted.roster.holding_minimum,
+            digest=accepted.digest,
         )
 
 

@@ -45,6 +45,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     mates_drawn: int
     mate_p_value: float
     failures: list[Failure]
+    adversary: str | None = None  # as it was given
 
     @property
     def failed(self) -> bool:
@@ -52,16 +53,19 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
         return bool(self.failures) or self.mate_p_value < invariants.MATE_FAILURE
 
 
-def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool) -> Scenario:
-    """Draws the scenario of a seed for ``resampling`` or ``masked_counts``.
+def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool, adversary: str | None = None) -> Scenario:
+    """Draws the scenario of a seed for ``resampling`` or ``masked_counts``. Only the first has an ``adversary``.
 
     Raises:
-        ConfigurationError: The preset or mechanism is unknown, or the seed is out of range.
+        ConfigurationError: An argument is unknown or out of range, or does not fit the others.
     """
-    draws = {"resampling": scenario.draw, "masked_counts": sum_scenario.draw}
-    if mechanism not in draws:
-        raise ConfigurationError(f"{mechanism!r} given; it must be {' or '.join(draws)}", field="--mechanism")
-    return draws[mechanism](seed, preset, early_endings=early_endings)
+    if mechanism == "resampling":
+        return scenario.draw(seed, preset, early_endings=early_endings, adversary=adversary)
+    if mechanism != "masked_counts":
+        raise ConfigurationError(f"{mechanism!r} given; it must be resampling or masked_counts", field="--mechanism")
+    if adversary is not None:
+        raise ConfigurationError(f"{adversary!r} given, but masked counts have none; leave it out", field="--adversary")
+    return sum_scenario.draw(seed, preset, early_endings=early_endings)
 
 
 def play(drawn: Scenario) -> ScenarioResult:
@@ -103,6 +107,7 @@ def search(
     mechanism: str = "resampling",
     early_endings: bool = False,
     dask: str | None = None,
+    adversary: str | None = None,
 ) -> Summary:
     """Runs the scenarios of ``count`` consecutive seeds, as ``draw`` returns them.
 
@@ -115,7 +120,7 @@ def search(
     shifts: dict[int, dict[int, int]] = defaultdict(Counter)
     failures: list[Failure] = []
     messages = reports = finished = 0
-    kind = partial(draw, preset=preset, mechanism=mechanism, early_endings=early_endings)
+    kind = partial(draw, preset=preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary)
     seeds, step = range(first_seed, first_seed + count), 1 if dask is None else SCENARIOS_A_TASK
     parts = [seeds[start : start + step] for start in range(0, count, step)]
     with closing(tasks.results(partial(_play_all, kind), parts, dask=dask, ordered=True)) as played:
@@ -141,6 +146,7 @@ def search(
         mates_drawn=sum(sum(counts.values()) for counts in shifts.values()),
         mate_p_value=invariants.mate_p_value(shifts),
         failures=failures,
+        adversary=adversary,
     )
 
 

@@ -6,10 +6,11 @@ from dataclasses import replace
 
 import msgspec
 
-from p2p_labeldp.engines.fault_simulation import scenario
+from p2p_labeldp.engines.fault_simulation import presets, scenario
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
 from p2p_labeldp.engines.faults import LEARNER, Crash
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.manifest import Masking
@@ -29,8 +30,15 @@ CRASHES_AT = {
 
 
 def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
-    """Draws a scenario of masked counts, with the same peers and faults as this seed's resampling scenario."""
-    drawn = scenario.draw(seed, preset, early_endings=early_endings)
+    """Draws a scenario of masked counts, with the peers and faults of this seed under the rule of 0.2.0.
+
+    Raises:
+        ConfigurationError: The preset is unknown or needs a pool, or the seed is out of range.
+    """
+    if preset == presets.SPLIT:
+        raise ConfigurationError("'split' given, but masked counts have no pool; use learner or any", field="--faults")
+    preset = presets.MIXED if preset == presets.ANY else preset
+    drawn = scenario.draw(seed, preset, early_endings=early_endings, adversary=scenario.RELEASED)
     parameters = msgspec.structs.replace(
         drawn.study.terms,
         flip_probability=None,

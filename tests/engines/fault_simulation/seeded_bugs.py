@@ -1,39 +1,50 @@
-"""Plausible bugs that can be put into the protocol's state machines, one at a time."""
+"""Plausible bugs that can be put into the protocol's state machines, one at a time.
+
+``BUGS`` are searched for under the rule of 0.2.0, and ``POOL_BUGS`` under the rule of the agreed pool.
+"""
 
 import random
+from typing import NamedTuple
 
 import msgspec
 
-from p2p_labeldp.events import Reason
+from p2p_labeldp.crypto.sealing import box_info
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Pooled, Reason
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
 from p2p_labeldp.legacy.probes import Calls
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.legacy.report_phase import ReportPhase
-from p2p_labeldp.protocol import report, roster
+from p2p_labeldp.protocol import pool, report, roster
+from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.messages import PoolReply
+from p2p_labeldp.protocol.peer import calls
+from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.state import PeerState
-from p2p_labeldp.protocol.stored_events import AcceptedFrom
+from p2p_labeldp.protocol.stored_events import AcceptedFrom, TookPool
 from p2p_labeldp.randomness import Replay
 
 BUGS = {}
 SHOWN_BY = {
-    "other_roster_answered": ("any", 40),
-    "old_round_accepted": ("any", 100),
-    "roster_unchecked": ("any", 28),
-    "known_peers_may_be_left_out": ("any", 23),
-    "two_flips_after_a_restart": ("any", 24),
-    "restart_forgets_the_ask": ("any", 299),
-    "receipt_not_checked": ("any", 52),
+    "other_roster_answered": ("mixed", 40),
+    "old_round_accepted": ("mixed", 100),
+    "roster_unchecked": ("mixed", 28),
+    "known_peers_may_be_left_out": ("mixed", 23),
+    "two_flips_after_a_restart": ("mixed", 24),
+    "restart_forgets_the_ask": ("mixed", 299),
+    "receipt_not_checked": ("mixed", 52),
     "stopped_and_ready": ("stops", 1),
     "timers_ring_after_messages": ("stops", 7),
-    "learner_forgets_what_it_accepted": ("any", 114),
-    "report_sealed_again_on_retry": ("any", 103),
-    "the_round_does_not_end": ("any", 39),
+    "learner_forgets_what_it_accepted": ("mixed", 114),
+    "report_sealed_again_on_retry": ("mixed", 103),
+    "the_round_does_not_end": ("mixed", 39),
 }
 """Preset and seed of the first scenario that shows a bug, for the bugs that few scenarios show. The search
 starts there. After a change to the protocol that changes the scenarios, it takes longer."""
@@ -280,3 +291,173 @@ def mate_is_never_oneself(patch):
         return self.mate
 
     patch.setattr(Exchange, "draw", others)
+
+
+# -- the agreed pool ------------------------------------------------------------------------------------------------
+
+
+class PoolBug(NamedTuple):
+    """``shows_as`` is a part of the line that must report the bug. ``first`` is as in ``SHOWN_BY``."""
+
+    plant: object
+    shows_as: str
+    first: int
+    adversary: str
+
+
+POOL_BUGS = {}
+TWO_POOLS = "come from 2 pools"
+
+
+def pool_bug(shows_as, first=0, adversary="malicious"):
+    def register(plant):
+        POOL_BUGS[plant.__name__] = PoolBug(plant, shows_as, first, adversary)
+        return plant
+
+    return register
+
+
+def count_votes(patch, enough):
+    """Replaces the check of a certificate. ``enough`` gets the signers of the right endorsements, and the roster."""
+
+    def is_certificate(endorsements, roster, bits, *, keys):
+        return enough([pool.endorser(one, roster.digest, bits, verify=keys.verify) for one in endorsements], roster)
+
+    def or_false(*given, keys):
+        try:
+            return is_certificate(*given, keys=keys)
+        except ProtocolError:
+            return False
+
+    patch.setattr(pool, "is_certificate", or_false)
+
+
+@pool_bug(TWO_POOLS, first=397)
+def half_instead_of_a_majority(patch):
+    count_votes(patch, lambda signers, roster: 2 * len(set(signers) & roster.member_set) >= len(roster.members))
+
+
+@pool_bug(TWO_POOLS, first=74)
+def repeated_signers_counted(patch):
+    count_votes(patch, lambda signers, roster: 2 * sum(map(roster.members.count, signers)) > len(roster.members))
+
+
+@pool_bug(TWO_POOLS, first=25)
+def outsiders_counted(patch):
+    count_votes(patch, lambda signers, roster: 2 * len(set(signers)) > len(roster.members))
+
+
+@pool_bug(TWO_POOLS, first=7)
+def endorsements_of_another_pool_counted(patch):
+    def is_certificate(endorsements, roster, _bits, *, keys):
+        signers = {keys.verify(pool.KIND, one).peer_id for one in endorsements}
+        return 2 * len(signers & roster.member_set) > len(roster.members)
+
+    patch.setattr(pool, "is_certificate", is_certificate)
+
+
+@pool_bug("endorsed two pools", first=1)
+def second_pool_taken(patch):
+    on_reply = PoolRule._on_pool_reply
+
+    def takes_the_latest(self, reply, now):
+        if isinstance(reply, PoolReply) and reply.pool and self._took is not None and reply.pool != self._took.pool:
+            self._took, self._peer.state = None, PeerState.EXCHANGING
+        on_reply(self, reply, now)
+
+    patch.setattr(PoolRule, "_on_pool_reply", takes_the_latest)
+
+
+@pool_bug("endorsed two pools", first=125)
+def pool_stored_after_endorsing(patch):
+    """Only a crash between the poll and the write shows this."""
+    effects = Peer.effects
+
+    def sends_first(self):
+        return sorted(effects(self), key=lambda one: isinstance(one, Persist) and isinstance(one.fact, TookPool))
+
+    patch.setattr(Peer, "effects", sends_first)
+
+
+@pool_bug("endorsed two pools", first=33)
+def pool_not_stored(patch):
+    persist = Peer.persist
+
+    def forgetful(self, event):
+        (Peer.observe if isinstance(event, TookPool) else persist)(self, event)
+
+    patch.setattr(Peer, "persist", forgetful)
+
+
+@pool_bug("endorsed two pools", first=1)
+def state_id_not_checked(patch):
+    try_to_commit = JoinPhase._try_to_commit
+
+    def any_state(self, now):
+        me = self._peer.keys.peer_id
+        if self._pending is not None and me in self._pending.member_set:
+            self._peer.state_id = self._pending.state_of(me)
+        try_to_commit(self, now)
+
+    patch.setattr(JoinPhase, "_try_to_commit", any_state)
+
+
+def lenient_about(patch, **changes):
+    """Lets a cleared peer decide with other arguments. Each change gets the true ones."""
+    may_report = pool.may_report
+
+    def lenient(**given):
+        return may_report(**given | {name: change(given) for name, change in changes.items()})
+
+    patch.setattr(pool, "may_report", lenient)
+
+
+@pool_bug("without an answer that it needs", first=22)
+def reach_not_checked(patch):
+    lenient_about(patch, reach=lambda given: given["pool"])
+
+
+@pool_bug("pool that is too small", first=40)
+def size_of_the_pool_not_checked(patch):
+    lenient_about(patch, minimum=lambda _: 1)
+
+
+@pool_bug("it is not in its pool", first=269)
+def own_place_not_checked(patch):
+    lenient_about(patch, me=lambda given: given["selected"])
+
+
+@pool_bug("selected member is not in its pool", first=13)
+def selected_member_not_checked(patch):
+    lenient_about(patch, selected=lambda given: given["me"])
+
+
+@pool_bug("answered a call that names another roster", first=10)
+def call_for_another_roster_answered(patch):
+    """Two things prevent this: the check of the digest, and the digest in the key of the call."""
+    other_roster_answered(patch)
+    patch.setattr(Channel, "_info", lambda self, purpose, *parts: box_info(purpose, *parts))
+
+
+@pool_bug("without calling its stand-ins", adversary="curious")
+def no_stand_ins(patch):
+    whom = calls.Calls._whom_to_call
+    patch.setattr(
+        calls.Calls, "_whom_to_call", lambda self: [] if self._exchange.mate == self._peer.keys.peer_id else whom(self)
+    )
+
+
+@pool_bug("without an answer that it needs", first=31, adversary="curious")
+def answers_not_awaited(patch):
+    reach_not_checked(patch)
+
+
+@pool_bug(TWO_POOLS, first=1050, adversary="curious")
+def learner_forgets_its_pool(patch):
+    recall = Collector._recall
+    patch.setattr(Collector, "_recall", lambda self, event: None if isinstance(event, Pooled) else recall(self, event))
+
+
+pool_bug("without the flipped label of its selected member")(no_memo)
+pool_bug("flipped its label a second time", first=39)(two_flips_after_a_restart)
+pool_bug("selected a second member", first=35)(restart_forgets_the_ask)

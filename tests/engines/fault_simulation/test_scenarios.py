@@ -1,8 +1,9 @@
 """Hundreds of simulated rounds with faults violate no invariant, and they find each bug that is put into the protocol.
 
-Seeds are fixed, so nothing here can fail by chance. One scenario costs about 20 ms of CPU time.
+Seeds are fixed, so nothing here can fail by chance. One scenario costs 20 to 60 ms of CPU time.
 """
 
+import dataclasses
 import json
 import os
 import subprocess
@@ -10,15 +11,16 @@ import sys
 from pathlib import Path
 
 import pytest
-from engines.fault_simulation.seeded_bugs import BUGS, SHOWN_BY, mate_is_never_oneself
+from engines.fault_simulation.seeded_bugs import BUGS, POOL_BUGS, SHOWN_BY, mate_is_never_oneself
 
 import p2p_labeldp
 from p2p_labeldp.auditing.invariants import MATE_FAILURE
-from p2p_labeldp.engines.fault_simulation import presets, scenario, scenario_run, search
+from p2p_labeldp.engines.fault_simulation import presets, scenario, scenario_run, search, splitting
+from p2p_labeldp.engines.faults import LEARNER, Lie
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
 
-FIRST, SCENARIOS = 1450, 350  # with one of the few scenarios in which a peer ends as "invalid"
+FIRST, SCENARIOS = 2400, 150  # with one of the few scenarios in which a peer ends as "invalid"
 WITHIN = 500  # scenarios in which each bug has to be found
 
 
@@ -27,13 +29,48 @@ def hostile():
     return search.search(FIRST, "any", SCENARIOS)
 
 
-def test_hundreds_of_scenarios_violate_no_invariant(hostile):
+def test_scenarios_with_any_faults_violate_no_invariant(hostile):
     assert hostile.failures == []
     assert hostile.scenarios == SCENARIOS
 
 
 def test_scenarios_with_early_endings_violate_no_invariant():
-    assert search.search(FIRST, "any", SCENARIOS // 2, early_endings=True).failures == []
+    assert search.search(FIRST, "any", SCENARIOS // 3, early_endings=True).failures == []
+
+
+@pytest.mark.parametrize("early", [False, True])
+def test_the_released_rule_violates_no_invariant_unless_the_learner_tries_to_split_a_cluster(early):
+    found = search.search(FIRST, "mixed", 40, adversary="released", early_endings=early)
+    assert found.failures == []
+    assert found.reports > 100
+
+
+def test_wrong_clocks_split_a_cluster_under_the_released_rule_but_not_under_the_agreed_pool():
+    (failure,) = search.search(0, "split", WITHIN, adversary="released", enough=1).failures
+    assert failure.faults == (Lie(party=LEARNER, how="wrong_clocks"),)
+    assert failure.broken[0].startswith("the reports of a cluster come from 2 pools")
+    agreed = scenario.draw(failure.seed, "none", adversary="malicious")
+    result = scenario_run.play(dataclasses.replace(agreed, faults=failure.faults))
+    assert result.broken == []
+    assert result.reports > 0
+
+
+def test_any_has_all_lies_of_a_splitting_learner_but_only_where_the_rule_claims_to_withstand_them():
+    def lies(preset, adversary=None, mechanism="resampling"):
+        drawn = (
+            search.draw(seed, preset, mechanism=mechanism, early_endings=False, adversary=adversary)
+            for seed in range(60)
+        )
+        return {fault.how for one in drawn for fault in one.faults if splitting.is_splitting(fault)}
+
+    assert lies("any", "malicious") == {*splitting.UNDER_EVERY_RULE, splitting.ERASES_STATE, *splitting.ABOUT_POOLS}
+    assert lies("any", "released") == set(splitting.UNDER_EVERY_RULE)
+    assert lies("any", "curious") == lies("mixed", "malicious") == lies("any", mechanism="masked_counts") == set()
+
+
+def test_a_malicious_member_that_events_name_by_its_id_still_counts_as_malicious():
+    run = scenario_run.ScenarioRun(scenario.draw(2909, "any", early_endings=True, adversary="malicious"))
+    assert run.verdict().broken == []
 
 
 def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
@@ -44,10 +81,10 @@ def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
     assert 0.1 < hostile.outcomes["reported"] / sum(hostile.outcomes.values()) < 0.9
 
 
-@pytest.mark.parametrize("preset", presets.PRESETS)
+@pytest.mark.parametrize("preset", [*presets.PRESETS, presets.SPLIT])
 @pytest.mark.parametrize("early", [False, True])
 def test_each_preset_violates_no_invariant(preset, early):
-    found = search.search(1000, preset, 20, early_endings=early)
+    found = search.search(1000, preset, 6, early_endings=early)
     assert found.failures == []
     assert preset != "none" or set(found.outcomes) == {"reported"}
 
@@ -56,12 +93,23 @@ def test_each_preset_violates_no_invariant(preset, early):
 def test_each_seeded_bug_is_found(name, monkeypatch):
     """A violated invariant finds it. An exception does not count, because the patch itself could have raised it."""
     BUGS[name](monkeypatch)
-    preset, first = SHOWN_BY.get(name, ("any", 0))
+    preset, first = SHOWN_BY.get(name, ("mixed", 0))
     results = (
-        scenario_run.play(scenario.draw(seed, preset, early_endings=seed % 2 == 1)).broken
+        scenario_run.play(scenario.draw(seed, preset, early_endings=seed % 2 == 1, adversary="released")).broken
         for seed in (first, *range(WITHIN))
     )
     assert any(broken and not broken[0].startswith("raised") for broken in results)
+
+
+@pytest.mark.parametrize("name", POOL_BUGS)
+def test_each_bug_of_the_agreed_pool_is_found_by_its_invariant(name, monkeypatch):
+    plant, shows_as, first, adversary = POOL_BUGS[name]
+    plant(monkeypatch)
+    results = (
+        scenario_run.play(scenario.draw(seed, "any", early_endings=seed % 2 == 1, adversary=adversary)).broken
+        for seed in (first, *range(4 * WITHIN))
+    )
+    assert any(shows_as in line for broken in results for line in broken)
 
 
 def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_found(hostile, monkeypatch):
@@ -69,7 +117,7 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
     assert hostile.mates_drawn > 1000
     assert hostile.mate_p_value > MATE_FAILURE
     mate_is_never_oneself(monkeypatch)
-    found = search.search(0, "none", 100)
+    found = search.search(0, "none", 100, adversary="curious")
     assert found.failures == []
     assert found.mate_p_value < MATE_FAILURE
     assert found.failed
@@ -77,8 +125,8 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
 
 def test_a_failing_scenario_is_reduced_to_the_faults_it_needs(monkeypatch):
     BUGS["strangers_answered"](monkeypatch)
-    (failure,) = search.search(288, "any", 1).failures
-    drawn = scenario.draw(288, "any")
+    (failure,) = search.search(288, "mixed", 1, adversary="released").failures
+    drawn = scenario.draw(288, "mixed", adversary="released")
     assert len(drawn.faults) > 1
     assert [type(fault).__name__ for fault in failure.faults] == ["Lie"]
     assert scenario_run.play(search.only(drawn, failure.kept)).broken

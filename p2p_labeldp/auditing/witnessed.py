@@ -1,0 +1,156 @@
+"""What a simulation observes in one round. ``invariants`` checks these records."""
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from fractions import Fraction
+from typing import TypeVar
+
+from p2p_labeldp.events import Adversary, Event, Name
+
+_E = TypeVar("_E", bound=Event)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Rules:
+    """Deadlines and privacy parameters of a round. Times are in seconds after the round opened."""
+
+    join: float
+    exchange: float
+    closing: float
+    """Time from which the learner may accept reports."""
+    end: float
+    """End of the report phase, including the grace period."""
+    flip_probability: float
+    tolerated_loss: float
+    minimum_size: int
+    adversary: Adversary | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RosterSeen:
+    """A roster that the learner signed, with its members in order. ``digest`` is the SHA-256 of the signed bytes."""
+
+    members: tuple[Name, ...]
+    flip_probability: float
+    delta: float
+    holding_minimum: int
+    digest: bytes = b""
+
+    def named(self, bitmap: bytes) -> frozenset[Name]:
+        """Returns the members whose bits are set."""
+        number = int.from_bytes(bitmap, "little")
+        return frozenset(member for place, member in enumerate(self.members) if number >> place & 1)
+
+
+@dataclass(frozen=True, slots=True)
+class Vote:
+    """An endorsement with a valid signature. ``roster`` and ``pool`` are the two digests in it."""
+
+    signer: Name
+    roster: bytes
+    pool: bytes
+
+
+@dataclass(slots=True, kw_only=True)
+class Conduct:
+    """What one peer sent and was sent under the rule of the agreed pool.
+
+    Args:
+        called: Members that it called between its last start and taking its pool.
+        reached: Members whose answers were delivered to it in the same time.
+        answered: (caller, digest of the roster that the call named) of every call that it answered.
+        votes: Endorsements that it sent.
+        certificates: Lists of endorsements that were delivered to it before its report.
+        labels: The label in each report that it sent; None if the learner's key does not open it.
+    """
+
+    called: set[Name] = field(default_factory=set)
+    reached: set[Name] = field(default_factory=set)
+    answered: set[tuple[Name, bytes]] = field(default_factory=set)
+    votes: set[Vote] = field(default_factory=set)
+    certificates: set[frozenset[Vote]] = field(default_factory=set)
+    labels: set[int | None] = field(default_factory=set)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Given:
+    """An answer under the rule of 0.2.0, with its sealed label (``box``) and the ``label`` inside.
+
+    ``in_place`` says whether the request named this round and roster.
+    """
+
+    peer: Name
+    asker: Name
+    ask: bytes
+    box: bytes
+    label: int | None
+    in_place: bool
+    at: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Witnessed:
+    """Everything that happened in one round. Only a simulation can know all of it.
+
+    Args:
+        rules: Parameters of the round.
+        facts: Events of all parties, including those before a restart.
+        reports: The label in each peer's report that the learner has at the end.
+        rosters: The learner's rosters at the end, by cluster.
+        liars: Malicious peers, to which no rule applies.
+        honest_learner: Whether the learner follows the protocol.
+        running: Parties that were still running at the end. ``unfinished`` are those of them that had not finished the
+            round.
+        unable_until: Last time at which each party was stopped, disconnected or waiting for its disk.
+        held_up: Intervals in which each party was stopped or waited for its disk, by its own clock.
+        known: Members that each peer knew half a gossip period before the join deadline.
+        commitments: The roster that each peer accepted.
+        asks: (peer, selected member, request) of every request that an honest peer sent.
+        answers: Every answer that an honest peer sent.
+        sent_reports: (peer, report) of every report that an honest peer sent.
+        receipts: (peer, report) of every receipt that the learner sent.
+        timed: For each peer that followed a timetable instead of the manifest's deadlines: the two times that
+            ``exchange_of`` returns.
+        conduct: The messages of each peer under the rule of the agreed pool.
+        erased: Peers that lost their state. Of their outcomes, ``facts`` has only the one after that.
+        splitting_learner: Whether the learner tries to make the reports of a cluster draw from different members.
+    """
+
+    rules: Rules
+    facts: Sequence[Event]
+    reports: Mapping[Name, int]
+    rosters: Mapping[int, RosterSeen]
+    liars: frozenset[Name] = frozenset()
+    honest_learner: bool = True
+    running: frozenset[Name] = frozenset()
+    unfinished: frozenset[Name] = frozenset()
+    unable_until: Mapping[Name, float] = field(default_factory=dict)
+    held_up: Mapping[Name, Sequence[tuple[float, float]]] = field(default_factory=dict)
+    known: Mapping[Name, frozenset[Name]] = field(default_factory=dict)
+    commitments: Mapping[Name, RosterSeen] = field(default_factory=dict)
+    asks: Sequence[tuple[Name, Name, bytes]] = ()
+    answers: Sequence[Given] = ()
+    sent_reports: Sequence[tuple[Name, bytes]] = ()
+    receipts: Sequence[tuple[Name, bytes]] = ()
+    timed: Mapping[Name, tuple[float, float]] = field(default_factory=dict)
+    conduct: Mapping[Name, Conduct] = field(default_factory=dict)
+    erased: frozenset[Name] = frozenset()
+    splitting_learner: bool = False
+
+    def honest(self, kind: type[_E]) -> Iterable[_E]:
+        """Yields the events of one kind, without those of malicious peers."""
+        return (event for event in self.facts if isinstance(event, kind) and event.peer not in self.liars)
+
+    def exchange_of(self, peer: Name) -> tuple[float, float]:
+        """Returns when all members had sent their first requests to ``peer``, and when its exchange phase ended.
+
+        By the manifest, first requests are sent in the first three quarters of the phase. Later ones are repetitions.
+        """
+        join, exchange = self.rules.join, self.rules.exchange
+        return self.timed.get(peer, (exchange - (exchange - join) / 4, exchange))
+
+
+def holding_minimum(size: int, tolerated_loss: float) -> int:
+    """Returns the size of the smallest pool: ceil((1 - tolerated_loss) size), in exact decimal arithmetic."""
+    return math.ceil((1 - Fraction(str(tolerated_loss))) * size)
