@@ -71,7 +71,7 @@ def _learner(plan: Plan, *, image: str, user: str) -> dict[str, Any]:
     service["secrets"] = ["learner-key"]
     service["depends_on"] = [shard_host(i) for i in range(len(plan.shards))]  # the learner opens the round
     arguments = [word for word in learner_arguments(plan, host=LEARNER) if word not in _AS_JSON]  # a person reads it
-    service["command"] = [*arguments, "--key", "/run/secrets/learner-key", "--quiet"]
+    service["command"] = [*arguments, "--key", "/run/secrets/learner-key"]
     return service
 
 

@@ -360,6 +360,7 @@ def test_compose_shows_only_the_learner_pulls_no_default_image_and_gives_up(depl
     assert stat.S_IMODE((out / "round.toml").stat().st_mode) == 0o644
     for name, service in documents(out / "compose.yaml")[0]["services"].items():
         assert service.get("attach", True) == (name == "learner")
+        assert "--quiet" not in service["command"]  # the learner's progress is all that a person sees for minutes
         assert (service["pull_policy"], service["restart"]) == ("never", "on-failure:5")
 
 
