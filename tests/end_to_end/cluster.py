@@ -10,6 +10,7 @@ must end with all reports, one release of each label, and a fetched result that 
 from __future__ import annotations
 
 import argparse
+import base64
 import json
 import os
 import random
@@ -28,7 +29,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from end_to_end.containers import check, on_disk
+from end_to_end.containers import check, on_disk, selections
 from p2p_labeldp import events
 from p2p_labeldp.deployment.kubernetes import LEARNER, PEERS, READER
 from p2p_labeldp.events import Event
@@ -211,7 +212,7 @@ class Round:
             lambda: {one["metadata"]["name"] for one in self.get("pods", "--selector", selector)["items"]} - known,
             "a new pod was there",
         )
-        wait_until(lambda: self.logged("ready") or self.ended(LEARNER), "the exchange was over")
+        wait_until(lambda: self.logged("took") or self.ended(LEARNER), "a peer had its pool")
         self.found += self.read_states(on_disk)  # after the round, the peers erase their logs
 
     def ended(self, job: str) -> set[str]:
@@ -254,9 +255,12 @@ class Round:
                 outcomes.setdefault(line["peer"], []).append(line)
         assert [[line["outcome"] for line in said] for said in outcomes.values()] == [["reported"]] * peers, "outcomes"
         assert sorted(self.read_states(releases)) == sorted(outcomes), "each label must be released once"
-        if self.found:  # with a quorum, the peers erase their logs too soon to read them
+        if self.found:  # only a case with a victim has them, and that is always one of resampling
             learnt = [events.decode(line) for line in (result / "facts.jsonl").read_bytes().splitlines()]
-            check(outcomes.values(), [*self.found, *self.read_states(on_disk)], learnt)
+            found = [*self.found, *self.read_states(on_disk)]
+            files = (file for secret in self.get("secrets")["items"] for file in secret["data"].items())
+            shards = [base64.b64decode(text) for name, text in files if name.startswith("shard-")]
+            check(outcomes.values(), [*found, *selections(shards, found, learnt)], learnt)
         return f"{peers} reported, each label released once"
 
 

@@ -40,7 +40,8 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.compose import LEARNER, shard_host
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import draw_secrets, peer_specs
-from p2p_labeldp.events import Accepted, Ended, Event, Flipped, Listening, Outcome, Reason
+from p2p_labeldp.events import Accepted, Asked, Ended, Event, Flipped, Listed, Listening, Outcome, Reason
+from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.address import Address, parse_address
 
@@ -152,8 +153,8 @@ class Fault:
 
 
 def drawn(rng: random.Random, *, services: Sequence[str], count: int) -> list[Fault]:
-    """Draws the faults of one round, in order of time."""
-    end = sum(PHASES.values())
+    """Draws the faults of one round, in order of time. A round without faults ends within its exchange phase."""
+    end = PHASES["join"] + PHASES["exchange"]
     found = []
     for kind, service in zip(KINDS * count, rng.sample(list(services), count), strict=False):
         at = rng.uniform(10.0, 0.9 * end)
@@ -244,9 +245,13 @@ class Deployment:
         return found
 
     def exchanged(self) -> bool:
-        """Whether the exchange is over for a peer. Then all label requests are sent."""
+        """Whether a peer has its pool. Then the calls that count have been answered."""
         logs = (["docker", "logs", self.container(service)] for service in self.services)
-        return any(b'"event": "ready"' in subprocess.run(log, capture_output=True, check=True).stderr for log in logs)
+        return any(b'"event": "took"' in subprocess.run(log, capture_output=True, check=True).stderr for log in logs)
+
+    def shards(self) -> list[bytes]:
+        """Returns the files of the shards, which have the keys of the peers."""
+        return [file.read_bytes() for file in (self._file.parent / "secrets").glob("shard-*.json")]
 
     def kept(self, scratch: Path) -> list[Event]:
         """Reads the current state files of the peers."""
@@ -280,12 +285,31 @@ def on_disk(file: Path) -> list[Event]:
     return [*(fact for fact in log if fact is not None), *released]
 
 
+def selections(shards: Iterable[bytes], found: Sequence[Event], learnt: Sequence[Event]) -> list[Event]:
+    """Calculates from its key which member each peer has to select, for each release of its label in ``found``.
+
+    A peer reports as soon as it is cleared, and then erases its log. So its stored selection often cannot be read in
+    time. Where it was read, ``check`` finds any difference as a second selection.
+    """
+    secrets = [randomness.Secret(bytes.fromhex(one["key"])) for shard in shards for one in json.loads(shard)["peers"]]
+    secret_of = {Keys(secret.identity()).peer_id.hex(): secret for secret in secrets}
+    cluster_of = {fact.peer: fact.cluster for fact in learnt if isinstance(fact, Listed)}
+    selected: list[Event] = []
+    for release in (fact for fact in found if isinstance(fact, Flipped)):
+        members = sorted(peer for peer, cluster in cluster_of.items() if cluster == cluster_of[release.peer])
+        word = secret_of[str(release.peer)].mate_word(
+            label_id=release.label_id, round_id=bytes.fromhex(release.round_id), roster=bytes.fromhex(release.roster)
+        )
+        selected.append(Asked(peer=release.peer, mate=members[mate_index(word, len(members))]))
+    return selected
+
+
 def check(outcomes: Iterable[list[dict[str, str]]], found: Sequence[Event], learnt: Sequence[Event]) -> Counter[str]:
     """Checks the invariants of one round, and returns the number of peers with each outcome.
 
     Args:
         outcomes: Outcome that each peer printed.
-        found: State files of the peers, after the exchange and after the round.
+        found: State files of the peers, after the exchange and after the round, and their ``selections``.
         learnt: Events of the learner.
 
     Raises:
@@ -310,10 +334,10 @@ def check(outcomes: Iterable[list[dict[str, str]]], found: Sequence[Event], lear
 
 
 def _after_the_exchange(deployment: Deployment, scratch: Path) -> list[Event]:
-    """Reads the state files of the peers when all label requests are sent. Later, peers erase their logs."""
+    """Reads the state files of the peers when the first one has its pool. Peers that end erase their logs."""
     end = time.monotonic() + sum(PHASES.values())
     while not deployment.exchanged():
-        assert time.monotonic() < end, "no peer came to the end of the exchange"
+        assert time.monotonic() < end, "no peer got a pool"
         time.sleep(1.0)
     return deployment.kept(scratch)
 
@@ -338,7 +362,9 @@ def deployed_round(*, peers: int, faults: Sequence[Fault], number: int) -> Count
             deployment.wait(seconds=sum(PHASES.values()) + GRACE)
             found = asked.result()
         found += deployment.kept(scratch / "kept")
-        return check(deployment.outcomes().values(), found, deployment.learnt(scratch))
+        learnt = deployment.learnt(scratch)
+        found += selections(deployment.shards(), found, learnt)
+        return check(deployment.outcomes().values(), found, learnt)
     finally:
         deployment.compose("down", "--volumes", "--timeout", "1")
         shutil.rmtree(scratch)

@@ -1,8 +1,14 @@
 """The checks of ``containers.py`` detect each violation."""
 
-import pytest
+import json
 
-from end_to_end.containers import KINDS, check, drawn
+import pytest
+import unhurried
+from free_ports import free_ports
+
+from end_to_end.containers import KINDS, check, drawn, on_disk, selections
+from end_to_end.forked import Command
+from p2p_labeldp import events
 from p2p_labeldp.events import Accepted, Asked, Flipped
 
 
@@ -16,13 +22,13 @@ def flipped(peer, *, label=1, roster="r"):
     )
 
 
-OUTCOMES = [[said("a")], [said("b", "abstained", "mate_timeout")]]
+OUTCOMES = [[said("a")], [said("b", "abstained", "not_in_pool")]]
 FOUND = [Asked(peer="a", mate="b"), Asked(peer="b", mate="a"), flipped("a"), flipped("b", label=0)]
 LEARNT = [Accepted(peer="a", cluster=0, label=0)]
 
 
 def test_a_correct_round_passes_the_check():
-    assert check(OUTCOMES, FOUND, LEARNT) == {"reported": 1, "abstained (mate_timeout)": 1}
+    assert check(OUTCOMES, FOUND, LEARNT) == {"reported": 1, "abstained (not_in_pool)": 1}
 
 
 @pytest.mark.parametrize(
@@ -41,6 +47,33 @@ def test_a_correct_round_passes_the_check():
 def test_each_violation_is_detected(outcomes, found, learnt, complaint):
     with pytest.raises(AssertionError, match=complaint):
         check(outcomes, found, learnt)
+
+
+@pytest.mark.processes
+def test_a_real_round_passes_with_the_calculated_selections_although_its_logs_are_erased(tmp_path):
+    """Each of 24 labels is flipped with probability 0.4, so wrong selections would pass with a probability of about
+    one in a million."""
+    at, *ports = free_ports(25)
+    settings = ["clusters.count=1", "exchange.quorum=24", "mechanism.flip_probability=0.4"]
+    given = [*unhurried.SETTINGS, *(f"--set={one}" for one in settings), "--out", str(tmp_path / "out")]
+    with Command("learner", "breast-cancer", f"--listen=127.0.0.1:{at}", *given, logs=tmp_path / "learner") as learner:
+        example = {"features": [1.0] * 30, "label": "benign"}
+        shard = {
+            "learner": learner.says(r"([0-9a-f]{64}@127\.0\.0\.1:\d+);")[1],
+            "classes": ["malignant", "benign"],
+            "host": "127.0.0.1",
+            "peers": [{"key": f"{i:064x}", "port": port, "example": example} for i, port in enumerate(ports)],
+        }
+        file, state = tmp_path / "shard.json", tmp_path / "state"
+        file.write_text(json.dumps(shard))
+        with Command("shard", str(file), "--state", str(state), "--json", logs=tmp_path / "shard") as peers:
+            outcomes = [[json.loads(line)] for line in peers.output().splitlines()]
+        learner.output()
+    learnt = [events.decode(line) for line in (tmp_path / "out" / "facts.jsonl").read_bytes().splitlines()]
+    found = [fact for one in state.glob("*.state") for fact in on_disk(one)]
+    with pytest.raises(AssertionError, match="reported without having sent a request"):
+        check(outcomes, found, learnt)
+    assert check(outcomes, [*found, *selections([file.read_bytes()], found, learnt)], learnt) == {"reported": 24}
 
 
 def test_every_kind_of_fault_is_drawn_for_other_containers_each():
