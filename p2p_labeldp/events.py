@@ -203,7 +203,8 @@ class Held(Event, frozen=True, tag=True):
 class Ready(Event, frozen=True, tag=True):
     """The peer declared at the exchange deadline that it had been able to answer all label requests.
 
-    ``holding`` says whether its own request was answered.
+    ``holding`` says whether its own request was answered. The event belongs to the rule of 0.2.0. A seeded run with an
+    agreed pool records it too, when the peer gets its pool.
     """
 
     holding: bool
@@ -211,6 +212,8 @@ class Ready(Event, frozen=True, tag=True):
 
 class Tallied(Event, frozen=True, tag=True):
     """The peer counted the members that had declared themselves ready (see ``Ready``) by the closing deadline.
+
+    The event belongs to the rule of 0.2.0. A seeded run with an agreed pool records it too, to describe the pool.
 
     ``ready`` marks the members whose declaration arrived, and ``holding`` those whose label request was answered.
     Both fields have one bit per member, in roster order, starting with the lowest bit of the first byte.

@@ -18,7 +18,7 @@ def added_delta(
     draws: int | None = None,
     case: Case = Case.MISSING,
 ) -> float:
-    """Returns the extra delta for biased random numbers, and for a learner that cuts peers off (see ``probes``).
+    """Returns the extra delta for biased random numbers, and for a learner that cuts peers off (``legacy.cut_off``).
 
     Random choices are made from 64-bit integers. In total variation, each of the s selections of a member is within
     s/2^64 of uniform, and each of the s flips is within (K-1)/2^64 of its exact distribution. A total variation of x

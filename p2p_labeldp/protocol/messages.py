@@ -53,7 +53,7 @@ Cluster = Annotated[int, Meta(ge=0, le=1_000_000)]
 
 
 class Topic(IntEnum):
-    """Kind of records in a gossip exchange: peer records or ready records."""
+    """Kind of records in a gossip exchange: peer records, or the ready records of the rule of 0.2.0."""
 
     DIRECTORY = 0
     CLOSING = 1

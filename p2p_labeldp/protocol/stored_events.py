@@ -86,6 +86,8 @@ class HeldBox(events.Held, frozen=True, kw_only=True, tag=True):
 class ReadyWith(events.Ready, frozen=True, kw_only=True, tag=True):
     """The peer has signed its ready record, which says that it was able to answer all label requests.
 
+    Only the rule of 0.2.0 has such records.
+
     ``silent`` lists the members that did not confirm its calls. If one of them is ready, this peer must not report.
     """
 
@@ -93,7 +95,7 @@ class ReadyWith(events.Ready, frozen=True, kw_only=True, tag=True):
 
 
 class Cleared(Event, frozen=True, kw_only=True, tag=True):
-    """The peer may report, and does so at ``report_at``. Decided at the closing deadline."""
+    """The peer may report, and does so at ``report_at``. Decided at the closing deadline; rule of 0.2.0 only."""
 
     report_at: float
 

@@ -2,7 +2,9 @@
 
 The manifest's deadlines are the latest possible ends. In a round with a ``quorum``, the learner can sign its rosters as
 soon as all peers are there. When their members have accepted them, it signs a timetable. At that time no peer has
-selected a member, so the timetable cannot depend on a selection. A peer without a timetable follows the manifest. A
+selected a member, so the timetable cannot depend on a selection. A peer without a timetable follows the manifest.
+
+Peers whose roster is for a malicious learner take no timetable, because they call at once. Under the rule of 0.2.0, a
 ready record names the timetable that its signer follows, and only ready records with the same timetable count.
 """
 
@@ -18,7 +20,7 @@ from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "timetable"
 # Length of the exchange phase, in multiples of the time in which all rosters were delivered. For its roster a peer
-# verifies the records of all members; in the exchange phase it sends a label request and five probes.
+# verifies the records of all members; in the exchange phase it sends one call, or six under the rule of 0.2.0.
 EXCHANGE_TIMES = 3.0
 LEAST_EXCHANGE_SECONDS = 6.0  # room for several tries of a call, and for a peer's writes to its disk
 # Peers of a local run share one computer, and wait for its cores instead of the network. The factors below multiply the
@@ -31,7 +33,7 @@ LEAST_LOCAL_EXCHANGE_SECONDS = LEAST_EXCHANGE_SECONDS
 # and write over four times as often in the exchange as for their rosters. Slow rosters thus restore the usual minimum.
 LOOPBACK_TIMES, LEAST_LOOPBACK_SECONDS = 6.0, 2.0
 _IDLE_ROSTER_SECONDS = 0.4  # part of the rosters' time that is no work: most peers take only a repeated one
-EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of a member's six requests; the learner sends each member the timetable too
+EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of up to six calls; the learner sends each member the timetable too
 REPORT_TIMES, LEAST_REPORT_SECONDS = 0.4, 0.5
 
 

@@ -1,8 +1,11 @@
 """Gossip of a peer: chooses partners, sends digests of its records and exchanges missing records.
 
 Each tick of a timer (``pace``) starts one or two push-pull exchanges. A peer without new records sends only one hash of
-its set, and a list of its records only if the hashes differ. All members need all peer records and ready records.
-Therefore their first exchanges are with the cluster's hubs.
+its set, and a list of its records only if the hashes differ. All members need all peer records. Therefore their first
+exchanges are with the cluster's hubs.
+
+Under the agreed pool, gossip spreads only peer records. Everything here about *ready records* and the closing phase
+serves the rule of 0.2.0 (``legacy``), in which members learn by gossip who is ready.
 """
 
 from __future__ import annotations
