@@ -17,7 +17,7 @@ import time
 from p2p_labeldp import config
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.processes import launcher
-from p2p_labeldp.events import Asked, Committed, Ended, Exchanged, Joined, Ready, Reported
+from p2p_labeldp.events import Asked, Committed, Ended, Exchanged, Joined, Reported, Took
 from p2p_labeldp.experiment import prepare
 
 MEMBERS = 45  # of a cluster, about as in the breast-cancer configuration
@@ -43,7 +43,7 @@ def times(played: EngineResult) -> str:
         "joined": Joined,
         "roster": Committed,
         "asked": Asked,
-        "ready": Ready,
+        "pool": Took,
         "reported": Reported,
         "ended": Ended,
     }

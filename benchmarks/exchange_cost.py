@@ -7,6 +7,8 @@ connections, 15 Ed25519 signatures and verifications (request and response of ea
 two HPKE encryptions and decryptions. It is measured in the same process just before the requests and just after the
 reports. Expected: at most 2.0 times the floor.
 
+The round follows the rule of 0.2.0, in which these steps have fixed times and can therefore be measured separately.
+
     python benchmarks/exchange_cost.py [--peers 200] [--slow 1]
 
 On a busy computer, ``--slow 4`` makes every phase four times as long.
@@ -25,6 +27,7 @@ from collections import Counter
 from collections.abc import Callable
 
 import aiohttp
+import msgspec
 from aiohttp import web
 from packed_peers import local_round
 
@@ -158,7 +161,7 @@ async def measure(peers: int, slow: float) -> tuple[float, list[float], dict[str
             opened.set()
 
     local = local_round(peers, per_process=peers, deadlines=DEADLINES, gossip_period=GOSSIP_PERIOD)
-    local = dataclasses.replace(local, terms=local.terms.slowed(slow))
+    local = dataclasses.replace(local, terms=msgspec.structs.replace(local.terms.slowed(slow), adversary=None))
     round_ = asyncio.create_task(play(local, sink=sink))
     await opened.wait()
     loop = asyncio.get_running_loop()

@@ -7,7 +7,8 @@ Target: gossip about members takes at most 1.5 times roster size times record si
 
 Whole rounds run on the virtual engine with real keys, so records have their real length. Bytes are those of encoded
 message bodies without signatures and HTTP headers, each counted once, at its sender. With the probability ``--loss``, a
-gossip request or its reply is lost. Columns, as multiples of the floor:
+gossip request or its reply is lost. The rounds follow the rule of 0.2.0, which has the same gossip about members as the
+agreed pool, and further gossip in its closing phase. Columns, as multiples of the floor:
 
     directory  all gossip about members, including the learner's requests; it consists of
     first      records of the peer's cluster that the receiver did not have

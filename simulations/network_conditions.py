@@ -2,14 +2,15 @@
 
     python simulations/network_conditions.py [--quick]
 
-The 455 peers of ``breast-cancer`` run on the virtual engine at epsilon 1. The planned tolerated loss is that of
+The 455 peers of ``breast-cancer`` run on the virtual engine at epsilon 1, against a curious learner. If peers leave,
+the default tolerated loss is compared with that of a round in which all are expected to stay, and with that of
 ``plan --leaving`` for the smallest allowed cluster. A round without a report has no model, and counts with the accuracy
 of always predicting the most frequent class.
 
 Claims, for the mean over the seeds:
 
-1. At least 95 % of the peers report up to a message loss of .2, also with a delay of .3 s.
-2. With the planned tolerated loss, at least (1 - p)^2 - .05 of the peers report if a share p leaves.
+1. At least 95 % of the peers report up to a message loss of 0.2, also with a delay of 0.3 s.
+2. With the planned tolerated loss, at least (1 - p)^2 - 0.05 of the peers report if a share p leaves.
 """
 
 from __future__ import annotations
@@ -21,13 +22,15 @@ from statistics import fmean
 
 from lib.frame import Simulation
 from p2p_labeldp import config, experiment
-from p2p_labeldp.legacy.leaving import tolerated_loss_for
+from p2p_labeldp.accounting.remaining_pool import tolerated_loss_for
+from p2p_labeldp.config.tolerated_loss import IF_ALL_STAY, IF_PEERS_LEAVE
 
 DEMO = "breast-cancer"
 LOSSES = (0.0, 0.1, 0.2, 0.25, 0.3, 0.4)
 DELAYS = {"no delay": 0.0, "mean delay 0.3 s": 0.3}
 LEAVING = (0.0, 0.02, 0.05, 0.1, 0.2)
-DEFAULT, PLANNED = "tolerated loss 0.05 (default)", "tolerated loss of plan --leaving"
+SMALL, DEFAULT = f"tolerated loss {IF_ALL_STAY}", f"tolerated loss {IF_PEERS_LEAVE} (default if peers leave)"
+PLANNED = "tolerated loss of plan --leaving"
 SEEDS = 3
 
 
@@ -51,8 +54,9 @@ def points(*, quick: bool) -> Iterator[tuple[str, str, float, list[str]]]:
             yield "message_loss", curve, loss, [f"conditions.delay={delay}"]
     smallest = config.load(DEMO).clusters.minimum_size
     for share in LEAVING[::3] if quick else LEAVING:
-        yield "leaving", DEFAULT, share, []
-        yield "leaving", PLANNED, share, [f"mechanism.tolerated_loss={tolerated_loss_for(smallest, share)}"]
+        losses = {SMALL: IF_ALL_STAY, DEFAULT: IF_PEERS_LEAVE, PLANNED: tolerated_loss_for(smallest, share)}
+        for curve, loss in losses.items():
+            yield "leaving", curve, share, [f"mechanism.tolerated_loss={loss}"]
 
 
 def measured(*, quick: bool) -> Iterator[Row]:
@@ -85,12 +89,12 @@ def draw(simulation: Simulation, rows: Sequence[Row]) -> None:
     """Draws the means as lines and the single rounds as dots, with a column for each varied key."""
     from matplotlib.ticker import PercentFormatter
 
-    columns = {"messages lost": tuple(DELAYS), "peers that leave": (DEFAULT, PLANNED)}
+    columns = {"messages lost": tuple(DELAYS), "peers that leave": (DEFAULT, PLANNED, SMALL)}
     measures = {"reported": "peers whose report arrives", "accuracy": "accuracy at ε = 1"}
     with simulation.figure(2, 2, size=(9, 5.6), sharex="col", sharey="row") as (_, axes):
         for column, (title, curves) in zip(axes.T, columns.items(), strict=True):
             for axis, (measure, name) in zip(column, measures.items(), strict=True):
-                for curve, style in zip(curves, ("o-", "s--"), strict=True):
+                for curve, style in zip(curves, ("o-", "s--", "^:"), strict=False):
                     mean, own = means(rows, curve, measure), [row for row in rows if row.curve == curve]
                     (line,) = axis.plot(list(mean), list(mean.values()), style, label=curve, markersize=5)
                     rounds = [row.value for row in own], [getattr(row, measure) for row in own]

@@ -1,18 +1,19 @@
 """Two models of a retry storm: rounds in which every message waits in a queue, and none is lost.
 
-    PYTHONPATH=tests python -m protocol.storms learner 20 22 25      # milliseconds that the learner needs for a message
+    PYTHONPATH=tests python -m protocol.storms learner 16 18 20      # milliseconds that the learner needs for a message
     PYTHONPATH=tests python -m protocol.storms computer 1.5 1.9      # the same for one queue that all parties share
 
 A party that repeats too early makes the queue longer, until no reply comes in time. The round is the demo's, with the
-phases that it has on two cores. The models use only the interface of the state machines, so they also run on a release.
+phases that it has on two cores. ``--adversary`` chooses its rule. The models use only the interface of the state
+machines, so with ``--adversary released`` they also run on a release.
 """
 
 from __future__ import annotations
 
+import argparse
 import heapq
 import itertools
 import random
-import sys
 from functools import partial
 from types import SimpleNamespace
 
@@ -128,8 +129,17 @@ class Storm:
         self._at(self.now + self._rng.uniform(0.001, 0.02), queue if queued else action)
 
 
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("model", choices=("learner", "computer"))
+    parser.add_argument("milliseconds", type=float, nargs="+")
+    parser.add_argument("--adversary", choices=("curious", "malicious", "released"), default="curious")
+    given, demo = parser.parse_args(), study()
+    adversary = None if given.adversary == "released" else given.adversary
+    for milliseconds in given.milliseconds:
+        storm = Storm(demo, given.model, milliseconds / 1000, adversary)
+        print(f"{milliseconds:g} ms: {storm.reports} of {len(demo)} report, {storm.messages} messages", flush=True)
+
+
 if __name__ == "__main__":
-    demo = study()
-    for milliseconds in sys.argv[2:]:
-        storm = Storm(demo, sys.argv[1], float(milliseconds) / 1000)
-        print(f"{milliseconds} ms: {storm.reports} of {len(demo)} report, {storm.messages} messages")
+    main()
