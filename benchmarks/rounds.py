@@ -6,7 +6,7 @@
 ``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
 
 Targets on idle cores: wall time is at most 1.2 times the CPU time over the cores. Masked counts take at most twice the
-demo's CPU time. Three peers by hand need the shortest exchange phase, 2 s, from joining to reporting.
+demo's CPU time. Three peers by hand need at most 2 s from joining to reporting.
 """
 
 from __future__ import annotations
