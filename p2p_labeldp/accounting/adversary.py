@@ -4,9 +4,10 @@ A curious learner follows the protocol, and a malicious one need not. Without co
 for both, but rounds against them have different defaults.
 """
 
+from p2p_labeldp.config.tolerated_loss import IF_ALL_STAY, IF_PEERS_LEAVE
 from p2p_labeldp.errors import ConfigurationError
 
-_TOLERATED_LOSS = {"curious": 0.05, "malicious": 0.25}
+_TOLERATED_LOSS = {"curious": IF_ALL_STAY, "malicious": IF_PEERS_LEAVE}
 
 
 def tolerated_loss_against(adversary: str | None, tolerated_loss: float | None) -> float | None:

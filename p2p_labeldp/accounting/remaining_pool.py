@@ -47,11 +47,6 @@ def least_tolerated_loss(probability: Callable[[float], float]) -> float | None:
     return next((step / 100 for step in range(100) if probability(step / 100) >= CONFIDENCE), None)
 
 
-def tolerated_loss_after(size: int, left: int, *, majority: bool = False) -> float | None:
-    """Returns the smallest tolerated loss that saves a cluster of which ``left`` members have left, or None."""
-    return least_tolerated_loss(lambda loss: float(size - left >= least_remaining(size, loss, majority=majority)))
-
-
 def tolerated_loss_for(size: int, leaving: float, *, majority: bool = False) -> float:
     """Returns the smallest tolerated loss with which a cluster reports with probability ``CONFIDENCE``.
 

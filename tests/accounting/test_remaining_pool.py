@@ -30,14 +30,6 @@ def test_the_predictions_are_those_of_drawn_rounds(tolerated_loss, leaving, majo
     assert remaining_pool.reporting_share(*cluster, majority=majority) == pytest.approx(reports.mean(), abs=tolerance)
 
 
-def test_the_tolerated_loss_that_would_have_saved_a_cluster():
-    assert remaining_pool.tolerated_loss_after(30, 0) == 0
-    assert remaining_pool.tolerated_loss_after(30, 4) == 0.14
-    assert remaining_pool.tolerated_loss_after(30, 15) == 0.5
-    assert remaining_pool.tolerated_loss_after(30, 15, majority=True) is None
-    assert remaining_pool.tolerated_loss_after(30, 30) is None
-
-
 @pytest.mark.parametrize(
     ("size", "leaving", "classes"), [(30, 0.1, 2), (100, 0.3, 2), (20, 0.02, 3), (2, 0.003, 2), (30, 0, 2)]
 )
