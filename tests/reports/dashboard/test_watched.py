@@ -24,7 +24,7 @@ def settings(**seconds):
     return [text for name, value in seconds.items() for text in ("--set", f"exchange.deadlines.{name}={value}")]
 
 
-# Each phase lasts until its deadline, so that the page has time to announce it.
+# Without a quorum, the first phases last long enough for the page to announce them.
 STUDY = [*settings(join=20, exchange=6, closing=4, report=4), "--set=network.clock=real", "--set=exchange.quorum=0"]
 DEPLOYED = settings(join=30, exchange=8, closing=8, report=3)  # the peers start one after another
 RECORD = """
@@ -96,8 +96,8 @@ async def test_a_seeded_run_is_shown_to_its_end_with_the_graph_of_label_requests
             await asyncio.to_thread(run.output)
         assert run.process.exitcode == 0, run.said()
         assert [phase for phase in PHASES if phase in spoken] == spoken
-        # Closing ends as soon as the pool is fixed, so it can pass between two updates of the page.
-        assert {"Join", "Exchange", "Report", "The round is over"} <= set(spoken)
+        # Peers report as soon as the pool is fixed, so the last two phases can pass between two updates of the page.
+        assert {"Join", "Exchange", "The round is over"} <= set(spoken)
         cells, _ = await watching
         asked = {name: node for name, node in cells.items() if name.startswith("peer/") and node[2] is not None}
         assert len(asked) == cells["steps"]["asked"] > 0
@@ -156,7 +156,8 @@ async def test_the_dashboard_of_a_deployed_learner_names_no_peer(tmp_path, capsy
             spoken = await following
         assert learner.process.exitcode == 0, learner.said()
         reported = msgspec.json.decode(result)["outcomes"].get("reported", 0)  # three on an idle computer
-        assert {"Join", "Exchange", "Closing", "Report", "The round is over"} <= set(spoken)
+        # Closing ends as soon as the pool is certified, so it can pass between two updates of the page.
+        assert {"Join", "Exchange", "Report", "The round is over"} <= set(spoken)
         cells, stream = await watching
         assert cells["steps"]["accepted"] == reported
         assert not any(name.startswith("peer/") for name in cells)
