@@ -73,6 +73,11 @@ def check(enrolment: bytes, *, peer_id: bytes, enrolment_key: bytes, keys: KeyRi
         raise NotAdmitted("not admitted: the enrolment is for another peer")
 
 
+def described(enrolment_key: bytes | None) -> str:
+    """Returns in words whom a round with this enrolment key admits."""
+    return "open admission" if enrolment_key is None else f"admission by enrolment key {enrolment_key.hex()}"
+
+
 def why_not(enrolment: bytes, *, peer_id: bytes, enrolment_key: bytes | None, keys: KeyRing) -> str | None:
     """Returns why a round does not admit this peer, or None if it does. Without ``enrolment_key`` it admits all."""
     if enrolment_key is None:

@@ -302,9 +302,13 @@ class NoSum(Message, frozen=True, tag="no sum"):
 
 
 class GetRound(Message, frozen=True, tag="round?"):
-    """Asks the learner which round of private updates is open."""
+    """Asks the learner which round of private updates is open.
+
+    ``enrolment`` is the sender's permission to join. Without it, the message has the encoding of 0.2.0.
+    """
 
     run_id: Hash
+    enrolment: Annotated[bytes, Meta(max_length=256)] = b""
 
 
 class RoundReply(Message, frozen=True, tag="round"):

@@ -254,6 +254,12 @@ class RunOpened(Event, frozen=True, kw_only=True, tag=True):
     run_secret: bytes
 
 
+class Admitted(Event, frozen=True, kw_only=True, tag=True):
+    """The learner of a run of private updates gave one of the run's places to the peer with the id ``sender``."""
+
+    sender: bytes
+
+
 class Checkpoint(Event, frozen=True, kw_only=True, tag=True):
     """Progress of a run of private updates, so that a restarted learner does not repeat earlier rounds.
 
@@ -307,6 +313,7 @@ KeptFact: TypeAlias = (
     | events.SumEnded
     | ContributedAs
     | RunOpened
+    | Admitted
     | Checkpoint
     | RunClosed
 )

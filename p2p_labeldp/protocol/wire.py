@@ -5,7 +5,7 @@ from typing import TypeVar
 import msgspec
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, AnyMessage, GetManifest, Message
+from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, AnyMessage, GetManifest, GetRound, Message
 
 _encoder = msgspec.msgpack.Encoder()
 _decoder: msgspec.msgpack.Decoder[AnyMessage] = msgspec.msgpack.Decoder(AnyMessage)
@@ -17,6 +17,8 @@ def encode(message: Message) -> bytes:
     """Returns the bytes of a message."""
     if type(message) is GetManifest and not message.state:  # a learner of 0.2.0 refuses further fields
         return _encoder.encode((message.__struct_config__.tag, message.host, message.port))
+    if type(message) is GetRound and not message.enrolment:
+        return _encoder.encode((message.__struct_config__.tag, message.run_id))
     return _encoder.encode(message)
 
 

@@ -23,6 +23,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
+from p2p_labeldp.protocol.admission import described
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
 
@@ -107,7 +108,7 @@ class Policy:
         if opened.manifest.minimum_size < self.minimum_size:
             return f"policy: minimum size {opened.manifest.minimum_size} below {self.minimum_size}"
         if opened.manifest.enrolment_key != self.enrolment_key:
-            return f"policy: {_admits(opened.manifest.enrolment_key)} instead of {_admits(self.enrolment_key)}"
+            return f"policy: {described(opened.manifest.enrolment_key)} instead of {described(self.enrolment_key)}"
         ends, least = opened.manifest.deadlines, self.least_exchange_seconds
         if not opened.manifest.study and opened.manifest.masking is None and exchange_is_shorter(ends, least):
             return f"policy: exchange.deadlines.exchange {ends.exchange - ends.join:g} s, below {least:g} s"
@@ -171,10 +172,6 @@ def disagreement(opened: OpenedManifest, *, policy: Policy, dimension: int, stud
     if dimension != opened.clustering.dimension:
         return f"policy: {opened.clustering.dimension} features instead of {dimension}"
     return None
-
-
-def _admits(enrolment_key: bytes | None) -> str:
-    return "open admission" if enrolment_key is None else f"admission by enrolment key {enrolment_key.hex()}"
 
 
 def _difference(theirs: tuple[str, ...], ours: tuple[str, ...]) -> str:

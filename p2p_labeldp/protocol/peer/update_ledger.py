@@ -39,6 +39,10 @@ class UpdateLedger:
         """Returns the contribution to a round, or None."""
         return self._entries.get((run_id, number))
 
+    def entries(self, run_id: bytes) -> list[ContributedAs]:
+        """Returns the contributions to a run."""
+        return [entry for entry in self._entries.values() if entry.run_id == run_id]
+
     def last(self, run_id: bytes) -> int:
         """Returns the number of the last answered round of a run; -1 if there is none."""
         return max((number for run, number in self._entries if run == run_id), default=-1)

@@ -6,8 +6,9 @@ has its own secret.
 
 from __future__ import annotations
 
+import builtins
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Annotated, Literal
@@ -17,7 +18,7 @@ import numpy as np
 import numpy.typing as npt
 from msgspec import Meta
 
-from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.crypto.keys import KeyRing, Keys
 from p2p_labeldp.engines.interface import coins_of
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
@@ -25,7 +26,6 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Replay, Secret
-from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.local_update import LocalUpdate
 from p2p_labeldp.updates.models.regression import Model
@@ -36,6 +36,7 @@ from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 PUBLIC_SEED = 0
 """Seed of the initial model, which is public."""
+_LARGEST_FEATURE = 1e150  # the sum of the squares of a row stays finite
 
 
 class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
@@ -60,6 +61,8 @@ class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
     magnitude: Literal["absolute", "relative"] = "absolute"
     local_steps: int = 1
     local_rate: float = 0.1
+    budget: float | None = None
+    enrolment_key: bytes | None = None
 
     def built(self) -> Model:
         """Model to train, built from its name and the numbers of features and classes."""
@@ -89,11 +92,12 @@ def model_of(manifest: FederationManifest) -> Model:
 def standardised(features: npt.ArrayLike, manifest: FederationManifest | FederationTerms) -> npt.NDArray[np.float64]:
     """Returns features as the model uses them: shifted, scaled, and clipped to a norm of sqrt(d).
 
-    Without clipping, one outlier could dominate a peer's update. Overflow warnings are suppressed, because they would
-    reveal something about a peer's features.
+    Without clipping, one outlier could dominate a peer's update. A value that overflows is clamped, and no warning is
+    given, because either would reveal something about a peer's features.
     """
     with np.errstate(over="ignore", invalid="ignore"):
         rows = (np.asarray(features, dtype=np.float64) - np.array(manifest.shift)) / np.array(manifest.scale)
+        rows = np.clip(rows, -_LARGEST_FEATURE, _LARGEST_FEATURE)
         lengths = np.sqrt(np.einsum("ij,ij->i", rows, rows))
         longest = np.sqrt(rows.shape[1])
         return np.asarray(rows * np.minimum(1.0, longest / np.maximum(lengths, longest))[:, None])
@@ -103,9 +107,6 @@ def compute_of(
     manifest: FederationManifest | FederationTerms, model: Model, features: npt.ArrayLike, labels: npt.ArrayLike
 ) -> Compute:
     """Returns a function from model parameters to the update of a peer with ``features`` (m, d) and ``labels`` (m,).
-
-    Standardising with the learner's shift and scale can overflow. That raises no error here, because a peer that
-    dropped out would reveal its large features. The peer's state machine later replaces the non-finite update by zeros.
 
     Raises:
         ConfigurationError: The features are not finite. This is detected before the first round.
@@ -117,6 +118,18 @@ def compute_of(
         model=model, max_radius=manifest.max_radius, steps=manifest.local_steps, rate=manifest.local_rate
     )
     return partial(local.compute, features=rows, labels=own)
+
+
+def computes_of(manifest: FederationManifest, features: Sequence[float], label: int) -> tuple[Compute, Compute]:
+    """Returns the update function of a peer's row, and that of the dummy row, which is made from the manifest alone.
+
+    Raises:
+        ConfigurationError: The manifest names an unknown model, or one of another size.
+    """
+    model = model_of(manifest)
+    dummy = compute_of(manifest, model, [manifest.shift], [0])
+    fits = len(manifest.shift) == len(features)  # otherwise the peer's policy refuses the run
+    return compute_of(manifest, model, [features], [label]) if fits else dummy, dummy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -177,15 +190,14 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
         Raises:
             ConfigurationError: The manifest names an unknown model, or one of another size.
         """
-        model = model_of(opened.manifest)
+        compute, dummy = computes_of(opened.manifest, self.features, self.label)
         policy = UpdatePolicy(epsilon=self.epsilon).pinned(
             classes=self.classes, features=len(self.features), learner=self.learner.peer_id
         )
         return Contributor(
             opened=opened,
-            compute=compute_of(opened.manifest, model, [self.features], [self.label])
-            if len(opened.manifest.shift) == len(self.features)
-            else _no_update,
+            compute=compute,
+            dummy=dummy,
             keys=keys,
             randomness=self.coins(),
             learner=self.learner,
@@ -196,11 +208,6 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
             policy=policy,
             ledger=UpdateLedger(earlier, budget=self.budget),
         )
-
-
-def _no_update(_parameters: Vector) -> Vector:
-    """Always raises. Used as the update function of a peer whose number of features differs from the manifest's."""
-    raise ConfigurationError("the peer's number of features differs from that in the manifest", field="update")
 
 
 def specs_of(study: UpdateStudy, *, learner: Address, ordinals: Iterable[int] | None = None) -> list[ContributorSpec]:
@@ -253,6 +260,8 @@ class Trained:
         messages: Number of sent messages; None for an engine without messages.
         bytes: Bytes sent over a network; None for an engine without a network.
         seconds: Duration by the engine's clock.
+        keys: Keys of the learner, with which the result is signed; None if the engine has no real keys.
+        manifest: The manifest that these keys have signed.
     """
 
     model: TrainedModel
@@ -260,3 +269,5 @@ class Trained:
     messages: int | None = None
     bytes: int | None = None
     seconds: float = 0.0
+    keys: Keys | None = None
+    manifest: builtins.bytes | None = None

@@ -6,6 +6,10 @@ peers are expected as the population has. After a round that some peers missed, 
 and those that ask for a round later. A peer that misses ``MAX_MISSES`` rounds in a row is no longer expected when it
 asks. So a peer that is gone delays one round, and the run never stops.
 
+Admission. The run has ``population`` places, because the average is divided by that number. The first peers that ask
+get them, and if the manifest names an enrolment key, only peers with its enrolment. Each place is saved before the peer
+gets a reply, so that nobody else can take it after a restart.
+
     state     until                      accepted requests
     OPEN      the last round is over     GetManifest, GetRound, Contribute
     SERVING   every peer has the model   GetManifest, GetRound
@@ -32,6 +36,7 @@ from enum import Enum, auto
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LocalProtocolError, ProtocolError, RemoteProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Averaged, Event, Name, Opened
+from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -44,7 +49,7 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     RoundReply,
 )
-from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed
+from p2p_labeldp.protocol.stored_events import Admitted, Checkpoint, RunClosed
 from p2p_labeldp.randomness import RoundRandomness
 from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_contribution, open_round, sign_round
@@ -78,6 +83,7 @@ class Aggregator(StateMachine):
         run_keys: Keys for this run only, which decrypt contributions.
         randomness: Source of the noise.
         log: Events that were saved in this run before, the oldest first.
+        join_seconds: How long the first round waits for missing peers, if that is longer than ``round_seconds``.
     """
 
     def __init__(
@@ -90,6 +96,7 @@ class Aggregator(StateMachine):
         run_keys: KeyRing,
         randomness: RoundRandomness,
         log: Iterable[Event] = (),
+        join_seconds: float = 0.0,
     ) -> None:
         super().__init__()
         self.state = AggregatorState.OPEN
@@ -117,12 +124,18 @@ class Aggregator(StateMachine):
         self._started = False
         self._handlers = {"deadline": self._on_deadline, "end": self._on_end}
         self._log = list(log)
+        self._join_seconds = join_seconds
 
     # -- interface for the host -------------------------------------------------------------------------------------
 
     @property
     def over(self) -> bool:
         return self.state is AggregatorState.ENDED
+
+    @property
+    def records(self) -> int:
+        """Number of admitted peers."""
+        return len(self._known)
 
     @property
     def complete(self) -> bool:
@@ -137,6 +150,7 @@ class Aggregator(StateMachine):
         self.observe(Opened(peer=self.name, at=now, id=self._keys.peer_id.hex()[:SHORT_ID]))
         last = next((event for event in reversed(self._log) if isinstance(event, Checkpoint)), None)
         closed = any(isinstance(event, RunClosed) for event in self._log)
+        self._known = {event.sender for event in self._log if isinstance(event, Admitted)}
         self._log = []
         if last is None:
             self._open(now)
@@ -159,9 +173,9 @@ class Aggregator(StateMachine):
             case GetRound(run_id=run_id) if run_id != self.opened.run_id:
                 return Refusal("another_run")
             case GetRound():
-                return self._on_get_round(sender, now)
+                return self._admit(sender, message.enrolment, now) or self._on_get_round(sender, now)
             case Contribute():
-                return self._on_contribute(message, sender, now)
+                return self._admit(sender, b"", now) or self._on_contribute(message, sender, now)
             case _:
                 return Refusal("not_for_a_learner")
 
@@ -184,7 +198,8 @@ class Aggregator(StateMachine):
         self._round_id = hashlib.sha256(opening).digest()
         self._rounds.add(self._round_id)
         self._answers, self._digests = {}, {}
-        self.set_alarm("deadline", now + self.opened.manifest.round_seconds)
+        joining = self._join_seconds if self.number == 0 else 0.0
+        self.set_alarm("deadline", now + max(self.opened.manifest.round_seconds, joining))
 
     def _save_checkpoint(self, now: float) -> None:
         self.persist(
@@ -198,8 +213,6 @@ class Aggregator(StateMachine):
         )
 
     def _on_get_round(self, sender: bytes, now: float) -> Message:
-        if not self._admitted(sender):
-            return Refusal("population_complete")
         if self._expected is not None and self._misses.get(sender, 0) < MAX_MISSES:
             self._expected.add(sender)
         if self.state is not AggregatorState.OPEN:
@@ -209,16 +222,22 @@ class Aggregator(StateMachine):
         answered = sender in self._answers
         return RoundReply(b"" if answered else self.opening, answered)  # short if it has the model
 
-    def _admitted(self, sender: bytes) -> bool:
-        """Returns whether the sender is among the first ``population`` peers, the number that the average assumes."""
-        if sender not in self._known and len(self._known) < self.opened.manifest.population:
-            self._known.add(sender)
-        return sender in self._known
+    def _admit(self, sender: bytes, enrolment: bytes, now: float) -> Refusal | None:
+        """Gives a new sender one of the places, or returns why it gets none."""
+        if sender in self._known:
+            return None
+        manifest = self.opened.manifest
+        if admission.why_not(enrolment, peer_id=sender, enrolment_key=manifest.enrolment_key, keys=self._keys):
+            return Refusal("not_admitted")
+        if len(self._known) >= manifest.population:
+            return Refusal("population_complete")
+        self._known.add(sender)
+        if not self.over:
+            self.persist(Admitted(peer=self.name, at=now, sender=sender))
+        return None
 
     def _on_contribute(self, message: Contribute, sender: bytes, now: float) -> Message:
         digest = hashlib.sha256(message.sealed).digest()
-        if not self._admitted(sender):
-            return Refusal("population_complete")
         if message.round_id != self._round_id or self.state is not AggregatorState.OPEN:
             self._count_late(message, sender, now)
             return Refusal("round_over")

@@ -11,45 +11,70 @@ and model.
     WAITING    trained    ENDED       the opening contains the trained model
     any        outcome    ENDED       the learner did not answer, the policy refuses the run, or the peer is closed
 
-Sampling. The peer itself decides whether it takes part, by a random choice that derives from its secret and the round's
-id and has the probability that is accounted for. A learner that decided could select the same peer in every round. The
-learner only learns of the decision when it decrypts the contribution. A peer that is not selected, or has spent its
-budget, takes as long and sends as many bytes as a selected peer. A peer that uses another probability harms only its
-own privacy.
+Sampling. The peer itself decides whether it takes part, by a random choice with the probability that is accounted for.
+A learner that decided could select the same peer in every round. The learner only learns of the decision when it
+decrypts the contribution. A peer that uses another probability harms only its own privacy.
 
-Data. Only the privatised update depends on the data. A learner could choose a model for which the updates of certain
-peers overflow. If these peers sent nothing or an error, they would reveal themselves. So such an update is refused
-before it is clipped, only the peer's own log says so, and the peer privatises an update of zeros instead.
+Data. Only a report, which the ledger pays for, may depend on the data. A learner chooses the model and the scales, and
+can choose them so that the update of certain peers is zero, overflows, or takes longer. Three rules keep that from
+showing. A peer that is not selected, or has spent its budget, does the same work on a dummy row and never reads its
+own. An update that is not finite becomes zeros without any event, because logs and metrics count events. And a deployed
+peer sends its contribution a fixed time after it got the model, however long it has computed.
 
-Random choices. Sampling and privatising depend only on the peer's secret and the round's id, which covers the model. A
-restarted peer therefore repeats its choices for the same round, and another model gets other choices. The ledger
-refuses a second model for one round (``update_ledger``).
+Random choices. A deployed peer draws a new secret for each round and forgets it. Choices that derived from its key
+would repeat after it lost its state, and the noise would cancel in the difference of two reports. Whoever stole the key
+later could also remove the noise from past reports. A restart needs no repeated choices, because the encrypted
+contribution is saved before it is sent. The ledger refuses a second model for one round (``update_ledger``).
 """
 
 from collections.abc import Callable
 from enum import Enum, auto
+from functools import partial
 from typing import Protocol
+
+import numpy as np
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError, ProtocolError, cause
 from p2p_labeldp.events import Ended, Name, Outcome, Reason
+from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import AnyMessage, Contribute, Done, GetRound, Message, Refusal, RoundReply
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
-from p2p_labeldp.randomness import Randomness, RoundRandomness
+from p2p_labeldp.randomness import Randomness, RoundRandomness, Secret, secure
 from p2p_labeldp.updates.mechanisms.norms import Vector
-from p2p_labeldp.updates.protocol.manifest import OpenedFederation, OpenedRound, open_round, seal_contribution
+from p2p_labeldp.updates.protocol.manifest import (
+    FederationManifest,
+    OpenedFederation,
+    OpenedRound,
+    open_round,
+    seal_contribution,
+)
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 PATIENCE_ROUNDS = 5.0
 """The peer gives up on the learner after this many round lengths without an answer."""
 LEAST_PATIENCE_SECONDS = 60.0  # long enough for a learner to restart
 SEND_SECONDS = 10.0
+_DELAY_SECONDS, _SECONDS_A_STEP, _SECONDS_A_PARAMETER = 0.25, 1e-3, 1e-6
+_FINAL_REFUSALS = {
+    "not_admitted": (Outcome.REFUSED, Reason.NOT_ADMITTED),
+    "population_complete": (Outcome.LATE, None),
+}
+"""Refusals of a poll after which the peer can never take part in the run, with its outcome."""
 
 Compute = Callable[[Vector], Vector]
 """Computes this peer's clipped update from a model. Raises ``ConfigurationError`` if the update is not finite."""
+
+
+def answer_delay(manifest: FederationManifest) -> float:
+    """Returns the seconds between a deployed peer's receipt of a model and its contribution.
+
+    The time follows from public numbers only. It is far longer than computing and saving an update usually take.
+    """
+    return _DELAY_SECONDS + manifest.local_steps * (_SECONDS_A_STEP + _SECONDS_A_PARAMETER * manifest.dimension)
 
 
 class PeerRandomness(Randomness, RoundRandomness, Protocol):
@@ -76,6 +101,9 @@ class Contributor(StateMachine):
     """State machine of a peer in a run of private updates.
 
     Args:
+        compute: Computes the update of the peer's own data. It is called only for a report.
+        dummy: Does the same work on a row that belongs to nobody. Default: an update of zeros.
+        enrolment: The peer's permission to join, if the run admits only enrolled peers.
         name: Name of the peer in events.
         data_id: Names the peer's data in the ledger. It must not be derived from the data.
         ordinal: Number of the peer in a seeded run, 0 in a deployment.
@@ -97,6 +125,8 @@ class Contributor(StateMachine):
         study: bool = False,
         policy: UpdatePolicy | None = None,
         ledger: UpdateLedger | None = None,
+        dummy: Compute = np.zeros_like,
+        enrolment: bytes = b"",
     ) -> None:
         super().__init__()
         self.state = ContributorState.WAITING
@@ -106,6 +136,8 @@ class Contributor(StateMachine):
         self.outcome: Ended | None = None
         self.model: Vector | None = None  # the trained model
         self._compute = compute
+        self._dummy = dummy
+        self._enrolment = enrolment
         self._keys = keys
         self._randomness = randomness
         self._rng = randomness.gossip()
@@ -132,9 +164,11 @@ class Contributor(StateMachine):
         self._started = True
         self._heard_at = now
         about = self._policy.against(self.opened, study=self._study)
-        if about is not None:
-            self.reject(about, now)
-            self._end(Outcome.REFUSED, Reason.POLICY, now)
+        keys, required = self._keys, self.opened.manifest.enrolment_key
+        excluded = admission.why_not(self._enrolment, peer_id=keys.peer_id, enrolment_key=required, keys=keys)
+        if about or excluded:
+            self.reject(about or excluded or "", now)
+            self._end(Outcome.REFUSED, Reason.POLICY if about else Reason.NOT_ADMITTED, now)
             return
         self.set_alarm("poll", now)
 
@@ -164,11 +198,15 @@ class Contributor(StateMachine):
         if now - self._heard_at > self._patience:
             self._end(Outcome.UNREACHABLE, None, now)
             return
-        self.send(self._learner, GetRound(self.opened.run_id), self._on_opening, now, now + SEND_SECONDS)
+        poll = GetRound(self.opened.run_id, self._enrolment)
+        self.send(self._learner, poll, self._on_opening, now, now + SEND_SECONDS)
 
     def _on_opening(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         """Handles the learner's answer about the open round."""
         if self.over:
+            return
+        if isinstance(reply, Refusal) and reply.reason in _FINAL_REFUSALS:
+            self._end(*_FINAL_REFUSALS[reply.reason], now)
             return
         if not isinstance(reply, RoundReply) or reply.answered:
             self._heard_at = now if isinstance(reply, RoundReply) else self._heard_at
@@ -194,9 +232,16 @@ class Contributor(StateMachine):
         sealed = self._contribution(current, now)
         if sealed is None:
             self._poll_later(now)
+            return
+        self._go("opening")
+        send = partial(self._send, Contribute(current.round_id, sealed))
+        if self._study:  # whoever starts a local run has all rows anyway
+            send(now)
         else:
-            self._go("opening")
-            self.send(self._learner, Contribute(current.round_id, sealed), self._on_reply, now, now + SEND_SECONDS)
+            self.set_alarm("contribute", now + answer_delay(self.opened.manifest), send)
+
+    def _send(self, contribution: Contribute, now: float) -> None:
+        self.send(self._learner, contribution, self._on_reply, now, now + SEND_SECONDS)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self.over:
@@ -218,9 +263,11 @@ class Contributor(StateMachine):
             self.reject(f"a second model for round {current.number}, or a round that was over", now)
             return None
         epsilon = self.opened.mechanism.epsilon
-        word = self._randomness.sampling_word(round_id=current.round_id, number=current.number)
-        takes_part = self.opened.manifest.takes_part(word) and self.ledger.affords(self._data_id, epsilon)
-        privatised = self._privatised(current, now)  # always: the duration must not show whether the peer takes part
+        choices = secure() if isinstance(self._randomness, Secret) else self._randomness
+        word = choices.sampling_word(round_id=current.round_id, number=current.number)
+        affordable = self._affords(epsilon)
+        takes_part = self.opened.manifest.takes_part(word) and affordable
+        privatised = self._privatised(self._compute if takes_part else self._dummy, current, choices)
         entry = ContributedAs(
             peer=self.name,
             at=now,
@@ -242,12 +289,15 @@ class Contributor(StateMachine):
         self.persist(entry)
         return entry.box
 
-    def _privatised(self, current: OpenedRound, now: float) -> Vector:
-        mechanism = self.opened.mechanism
-        rng = self._randomness.update_generator(round_id=current.round_id, number=current.number)
+    def _affords(self, epsilon: float) -> bool:
+        """Whether one more report stays within the peer's own budget, and within the one that the run announces."""
+        of_run = UpdateLedger(self.ledger.entries(self.opened.run_id), budget=self.opened.manifest.budget)
+        return self.ledger.affords(self._data_id, epsilon) and of_run.affords(self._data_id, epsilon)
+
+    def _privatised(self, compute: Compute, current: OpenedRound, choices: RoundRandomness) -> Vector:
         try:
-            return mechanism.privatise(self._compute(current.parameters), rng)
-        except ConfigurationError as exc:
-            self.reject(f"update refused: {exc}", now)
-        rng = self._randomness.update_generator(round_id=current.round_id, number=current.number)
-        return mechanism.privatise(0.0 * current.parameters, rng)
+            update = compute(current.parameters)
+        except ConfigurationError:
+            update = np.zeros_like(current.parameters)
+        rng = choices.update_generator(round_id=current.round_id, number=current.number)
+        return self.opened.mechanism.privatise(np.where(np.isfinite(update).all(), update, 0.0), rng)

@@ -44,13 +44,14 @@ Positive = Annotated[float, Meta(gt=0, le=1e100)]
 Numbers = Annotated[tuple[float, ...], Meta(max_length=MAX_DIMENSION)]
 
 
-class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """Public parameters of a run, signed by the learner.
 
     ``shift`` and ``scale`` standardise features. They come from data that need no protection. A round's sum is divided
     by ``sampling_rate`` times ``population``, the number of peers. ``projection`` is the norm to which reports are
     clipped. ``round_seconds`` is how long a round waits for missing peers at most. ``run_key`` is a key of the learner
-    for this run only.
+    for this run only. ``budget`` is the largest total epsilon of a peer's reports in this run. With ``enrolment_key``,
+    the run admits only peers that this key has enrolled. Both are left out if they are None, as in version 0.2.0.
     """
 
     model: Annotated[str, Meta(min_length=1, max_length=64)]
@@ -76,6 +77,8 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
     study: bool
     opened: Annotated[float, Meta(ge=0, le=1e12)]
     nonce: Annotated[bytes, Meta(min_length=16, max_length=16)]
+    budget: Positive | None = None
+    enrolment_key: Hash | None = None
 
     def __post_init__(self) -> None:
         scale = [one for one in self.scale if math.isfinite(one) and one > 0]

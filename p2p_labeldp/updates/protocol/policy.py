@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from p2p_labeldp.protocol.peer.update_ledger import check_limit
+from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger, check_limit
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+
+MOST_LOCAL_STEPS = 100
+"""Largest ``local_steps`` that a deployed peer accepts. Each step adds to any difference in time between two rows."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -17,15 +21,21 @@ class UpdatePolicy:
         classes: Expected label space, in order.
         features: Expected number of features.
         learner: Id of the expected learner, 32 bytes.
+        budget: Largest total epsilon of all reports. The peer refuses a run in which one report costs more.
+        enrolment_key: Id of the enrolment key with which the run must admit peers. Here None means that the run must
+            be open to all, as for labels.
     """
 
     epsilon: float | None = None
     classes: tuple[str, ...] | None = None
     features: int | None = None
     learner: bytes | None = None
+    budget: float | None = None
+    enrolment_key: bytes | None = None
 
     def __post_init__(self) -> None:
         check_limit(self.epsilon, "epsilon")
+        check_limit(self.budget, "budget")
 
     def pinned(self, *, classes: tuple[str, ...], features: int, learner: bytes) -> UpdatePolicy:
         """Returns a copy of the policy with the arguments as defaults for the fields that are None."""
@@ -43,7 +53,7 @@ class UpdatePolicy:
         from the manifest.
         """
         manifest = opened.manifest
-        epsilon = opened.mechanism.epsilon
+        epsilon, expected = opened.mechanism.epsilon, admission.described(self.enrolment_key)
         if manifest.study != study:
             kinds = {True: "a local run", False: "a deployment"}
             return f"policy: the run is {kinds[manifest.study]}, this peer belongs to {kinds[study]}"
@@ -55,4 +65,10 @@ class UpdatePolicy:
             return f"policy: {len(manifest.shift)} features instead of {self.features}"
         if self.epsilon is not None and epsilon > self.epsilon:
             return f"policy: epsilon {epsilon:g} of a report above {self.epsilon:g}"
+        if not UpdateLedger(budget=self.budget).affords("", epsilon):
+            return f"policy: epsilon {epsilon:g} of a report above the limit of {self.budget:g} for all reports"
+        if manifest.enrolment_key != self.enrolment_key:
+            return f"policy: {admission.described(manifest.enrolment_key)} instead of {expected}"
+        if not study and manifest.local_steps > MOST_LOCAL_STEPS:
+            return f"policy: {manifest.local_steps} local steps; at most {MOST_LOCAL_STEPS} are accepted"
         return None

@@ -118,15 +118,13 @@ def test_a_chosen_scale_does_not_show_which_peers_have_large_features():
     """Values above .9 overflow when they are divided by 5e-309. A peer that stayed away would reveal that it has
     one."""
     hostile = local_run(terms=msgspec.structs.replace(TERMS, scale=(5e-309, 1.0, 1.0)))
-    large = ~np.isfinite(standardised(FEATURES, hostile.terms)).all(axis=1)
+    large = np.abs(FEATURES[:, 0]) > 0.9
+    assert np.allclose(np.abs(standardised(FEATURES, hostile.terms)), [3**0.5, 0.0, 0.0])  # clamped, then clipped
     assert 0 < large.sum() < len(large)
     played = virtual.play(hostile)
     assert [event.outcome for event in played.facts if isinstance(event, Ended)] == [Outcome.REPORTED] * len(large)
     assert sum(isinstance(event, Contributed) for event in played.facts) == len(large) * TERMS.rounds
-    complained = {
-        event.peer for event in played.facts if isinstance(event, Rejected) and "update refused" in event.about
-    }
-    assert complained == set(np.flatnonzero(large).tolist())  # in their own logs alone
+    assert not any(isinstance(event, Rejected) for event in played.facts)  # logs and metrics would count them
     assert played.model.participations == virtual.play(local_run()).model.participations
     assert population.play(hostile).model.parameters == played.model.parameters
 

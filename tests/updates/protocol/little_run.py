@@ -57,7 +57,7 @@ def opened(of=MANIFEST):
     return envelope, federation.open_federation(envelope, keys=LEARNER, learner=LEARNER.peer_id)
 
 
-def aggregator(of=MANIFEST, *, log=(), seed=SEED):
+def aggregator(of=MANIFEST, *, log=(), seed=SEED, **terms):
     envelope, run = opened(of)
     return Aggregator(
         envelope=envelope,
@@ -67,6 +67,7 @@ def aggregator(of=MANIFEST, *, log=(), seed=SEED):
         run_keys=RUN,
         randomness=randomness.replay(seed, 0),
         log=log,
+        **terms,
     )
 
 
@@ -84,7 +85,7 @@ def contributor(ordinal=0, of=MANIFEST, *, compute=pull, ledger=None, choices=No
         learner=Address(LEARNER.peer_id, "learner", 1),
         name=ordinal,
         ordinal=ordinal,
-        study=True,
+        study=of.study,
         ledger=UpdateLedger(budget=budget) if ledger is None else ledger,
         **terms,
     )

@@ -282,7 +282,7 @@ UNHURT = play(disk=WHOLE)[0][-1]
 
 
 @pytest.mark.parametrize("written", [True, False])
-@pytest.mark.parametrize("dies_at", range(8))
+@pytest.mark.parametrize("dies_at", range(12))
 def test_a_learner_killed_at_any_write_trains_the_same_model(dies_at, written):
     disk = Disk(dies_at, written=written)
     lives, _ = play(disk=disk)
@@ -313,13 +313,13 @@ def test_a_learner_without_its_checkpoint_trains_another_model():
                 self.facts.clear()
                 raise
 
-    lives, _ = play(disk=Blank(3))
+    lives, _ = play(disk=Blank(7))
     assert len(lives) == 2
     assert lives[-1].parameters.tobytes() != UNHURT.parameters.tobytes()
 
 
 def test_each_round_has_one_model_and_one_draw_of_noise():
-    for dies_at in range(1, 7):
+    for dies_at in range(1, 11):
         disk = Disk(dies_at)
         play(disk=disk)
         seen = {}

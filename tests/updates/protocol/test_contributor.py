@@ -90,16 +90,31 @@ def test_only_the_decrypted_contribution_shows_whether_a_peer_takes_part():
     assert len(lengths) == 1
 
 
-def test_peers_compute_an_update_even_if_they_do_not_take_part():
-    computed = []
+@pytest.mark.parametrize("budget", [None, 1.0])
+def test_a_peer_reads_its_own_row_only_for_a_report_and_otherwise_works_on_a_dummy(budget):
+    def rows_read(ordinal):
+        read = []
+        own, dummy = (lambda model, row=row: read.append(row) or pull(model) for row in ("own", "dummy"))
+        peer = contributor(ordinal, compute=own, dummy=dummy, budget=budget)
+        return content_of(first_contribution(peer), ordinal)[1] is not None, *read
 
-    def compute(parameters):
-        computed.append(1)
-        return pull(parameters)
+    assert set(map(rows_read, range(10))) == {(False, "dummy"), (budget is None, "dummy" if budget else "own")}
 
-    holds = [content_of(first_contribution(contributor(i, compute=compute)), i)[1] is not None for i in range(10)]
-    assert set(holds) == {True, False}
-    assert len(computed) == 10
+
+def test_a_deployed_peer_saves_at_once_and_sends_after_a_delay_that_only_the_manifest_decides():
+    of = manifest(study=False, local_steps=50)
+    for ordinal in range(6):  # some are sampled
+        peer = contributor(ordinal, of)
+        effects = polled(peer, opening_of(of=of), now=7.0)
+        assert [type(e) for e in effects if isinstance(e, Send | Persist)] == [Persist]
+        assert peer.wake_at() == pytest.approx(7.0 + 0.25 + 50 * (0.001 + 3e-6))
+        peer.wake(peer.wake_at())
+        assert sent(peer.effects()).message.sealed == facts_of(effects, ContributedAs)[0].box
+
+
+def test_a_deployed_peer_refuses_many_local_steps():
+    assert "101 local steps" in UpdatePolicy().against(opened(manifest(study=False, local_steps=101))[1], study=False)
+    assert UpdatePolicy().against(opened(manifest(study=False, local_steps=100))[1], study=False) is None
 
 
 def test_a_zero_update_is_released_like_any_other():
@@ -120,8 +135,7 @@ def test_a_peer_with_a_nan_update_privatises_zeros_instead():
     broken = contributor(of=EVERYBODY, compute=nothing_finite)
     effects = polled(broken, opening_of(of=EVERYBODY))
     _, update = content_of(sent(effects).message, of=EVERYBODY)
-    (refused,) = facts_of(effects, Rejected)
-    assert "update refused" in refused.about
+    assert not facts_of(effects, Rejected)  # logs and metrics would count it
     assert broken.ledger.spent("data") == 6.0
     zero = content_of(first_contribution(contributor(of=EVERYBODY, compute=np.zeros_like)), of=EVERYBODY)[1]
     assert (update == zero).all()
@@ -130,10 +144,10 @@ def test_a_peer_with_a_nan_update_privatises_zeros_instead():
     assert (content_of(sent(usual).message, of=EVERYBODY)[1] != zero).any()
 
 
-def test_the_mechanism_refuses_nan_too():
+def test_an_update_function_that_returns_nan_leaves_no_event_either():
     broken = contributor(of=EVERYBODY, compute=lambda parameters: parameters + np.nan)
     effects = polled(broken, opening_of(of=EVERYBODY))
-    assert facts_of(effects, Rejected)
+    assert not facts_of(effects, Rejected)
     assert np.isfinite(content_of(sent(effects).message, of=EVERYBODY)[1]).all()
 
 
@@ -167,17 +181,36 @@ def test_a_peer_does_not_answer_a_second_model_for_one_round():
     assert first_contribution(contributor(of=EVERYBODY), other)  # a peer that has not answered the round takes either
 
 
-def test_random_choices_of_a_deployed_peer_depend_on_the_model_it_was_sent():
+def test_a_peer_that_keeps_its_key_and_loses_its_state_draws_new_noise():
+    """With the same noise, two reports of a changed row would differ by a multiple of the change."""
+    secret, of = randomness.Secret(bytes(32)), manifest(sampling_rate=1.0, dimension=30)
+    opening = opening_of(parameters=[0.0] * 30, of=of)
+    first, second = (
+        content_of(first_contribution(contributor(of=of, choices=secret, compute=np.ones_like), opening), of=of)[1]
+        for _ in range(2)
+    )
+    assert np.linalg.matrix_rank([first, second]) == 2
+
+
+def test_a_stolen_key_does_not_tell_in_which_rounds_its_peer_was_sampled():
     secret = randomness.Secret(bytes(32))
-    rounds = [opening_of(of=EVERYBODY), opening_of(parameters=(1e-9, 0.0, 0.0), of=EVERYBODY)]
-    draws = [
-        content_of(
-            first_contribution(contributor(of=EVERYBODY, choices=secret, compute=np.zeros_like), one), of=EVERYBODY
-        )[1]
-        for one in (*rounds, rounds[0])
-    ]
-    assert (draws[0] != draws[1]).any()
-    assert (draws[0] == draws[2]).all()
+    sampled = {content_of(first_contribution(contributor(choices=secret)))[1] is not None for _ in range(40)}
+    assert sampled == {True, False}  # fails with probability 2^-39
+
+
+def test_a_peer_keeps_the_budget_of_the_run_and_its_own_total_over_all_runs():
+    def reports(of, ledger):
+        peer, count = contributor(of=of, ledger=ledger), 0
+        for number in range(5):
+            send = sent(polled(peer, opening_of(number, of=of), now=number))
+            count += content_of(send.message, of=of)[1] is not None
+            peer.answered(send.send_id, Done(), number)
+            peer.effects()
+        return count
+
+    ledger = UpdateLedger(budget=30.0)
+    runs = [manifest(sampling_rate=1.0, budget=12.0, nonce=bytes([run]) * 16) for run in range(4)]
+    assert [reports(of, ledger) for of in runs] == [2, 2, 1, 0]
 
 
 def test_a_peer_without_budget_sends_contributions_without_updates():
@@ -250,6 +283,8 @@ def test_forged_openings_are_not_answered():
     [
         (UpdatePolicy(epsilon=5.9), "epsilon 6 of a report above 5.9"),
         (UpdatePolicy(classes=("b", "a")), "classes of the run differ"),
+        (UpdatePolicy(budget=5.0), "above the limit of 5 for all reports"),
+        (UpdatePolicy(enrolment_key=bytes(32)), "open admission instead of admission by enrolment key 0000"),
         (UpdatePolicy(features=3), "2 features instead of 3"),
         (UpdatePolicy(learner=bytes(32)), "instead of 0000"),
     ],
