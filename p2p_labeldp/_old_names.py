@@ -133,7 +133,7 @@ MODULES = {
     "network.federated": "updates.engines",
     "network.federated.launcher": "updates.engines.launcher",
     "network.federated.learner": "updates.engines.learner",
-    "network.federated.peers": "updates.engines.peers",
+    "network.federated.peers": "updates.peer",
     "network.federated.study": "updates.engines.interface",
     "network.federated.virtual": "updates.engines.virtual",
     "network.federated.zygote": "updates.engines.zygote",
@@ -248,6 +248,7 @@ MODULES = {
     "studies.measuring.population_source": "engines.population_source",
     "suggestion": "experiment.suggested_clusters",
     "topology": "data.topology",
+    "updates.engines.peers": "updates.peer",
 }
 """Old path of a module: its new path, in alphabetical order. A package takes along the modules that are not listed."""
 
@@ -349,6 +350,8 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "results.result": dict.fromkeys(("CLAIM", "RunDirectory", "claimed"), "results.run_directory"),
     "results.statement.check_result": {"cause": "errors"},
     "studies": {"ARGUMENTS": "api.arguments"},
+    "updates.engines.learner": dict.fromkeys(("LINGER_SECONDS", "serve"), "updates.learner"),
+    "updates.peer": {"NOWHERE": "network.polling_peer"},
 }
 """Moved definitions, as {former module: {name: new module}}. If a definition was also renamed, ``:NEW_NAME`` follows
 the new module."""

@@ -12,11 +12,13 @@ from pathlib import Path
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
+from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.network.tls import Tls
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -63,6 +65,12 @@ def opened(
         label_budget=label_budget,
     )
     with closing(kept):
+        if kept.contributions():
+            raise ConfigurationError(
+                "it has taken part in private updates, but a round of labels would send the features; add --updates,"
+                " or use a new key if the features are public",
+                field="--key",
+            )
         yield PeerSetup(
             keys=keys,
             coins=randomness,
@@ -81,7 +89,7 @@ def opened(
 
 
 async def run_to_outcomes(
-    parties: Sequence[PeerSetup],
+    parties: Sequence[PeerSetup | PollingPeer],
     stopped: asyncio.Event,
     *,
     tell: Callable[[Event], None] | None,

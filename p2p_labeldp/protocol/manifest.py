@@ -25,6 +25,7 @@ from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "manifest"
+UPDATES_KIND = "federation"  # of the manifest of private updates; a signature for one kind is invalid for the other
 # Peers must join at least this many gossip periods before the join deadline. A later record could reach some members
 # but not the learner, and these members would have to refuse the roster.
 NEWCOMER_PERIODS = 2

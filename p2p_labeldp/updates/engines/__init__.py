@@ -3,5 +3,5 @@
 - ``interface``: input and output of the engines
 - ``population``: NumPy arrays, without messages
 - ``virtual``: the state machines on a simulated network
-- ``launcher``: one process for each peer, started by ``zygote``; ``learner`` and ``peers`` run on real connections
+- ``launcher``: one process for each peer, started by ``zygote``, and one for the ``learner``
 """

@@ -8,10 +8,11 @@ import time
 
 import msgspec
 
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.processes import loopback_addresses
 from p2p_labeldp.engines.processes.supervisor import OnFact, conduct, handed_over
 from p2p_labeldp.updates.engines.interface import Trained, TrainedModel, UpdateStudy, specs_of
-from p2p_labeldp.updates.engines.learner import Order
+from p2p_labeldp.updates.engines.learner import HandedOver, Order
 
 
 def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Trained:
@@ -32,7 +33,10 @@ def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Traine
         on_fact=on_fact,
         simulated_period=min(study.terms.poll_seconds, study.terms.round_seconds) if study.simulated_clock else None,
     )
+    learner = handed_over(output.handed_over, HandedOver)
     return Trained(
+        keys=Keys(learner.identity),
+        manifest=learner.manifest,
         model=handed_over(output.handed_over, TrainedModel),
         facts=output.facts,
         messages=output.messages,

@@ -18,7 +18,7 @@ from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.updates.engines import virtual
 from p2p_labeldp.updates.engines.interface import ContributorSpec, FederationTerms, UpdateStudy
-from p2p_labeldp.updates.engines.peers import run_contributors
+from p2p_labeldp.updates.peer import run_contributors
 
 _decoder = msgspec.msgpack.Decoder(list[ContributorSpec])
 

@@ -23,6 +23,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.crypto.sealing import box_info, check_public
 from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
+from p2p_labeldp.protocol.manifest import UPDATES_KIND
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 from p2p_labeldp.updates.accounting.epsilon import Rounds
@@ -30,7 +31,7 @@ from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
 from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.separated import Separated
 
-KIND, OPENING_KIND = "federation", "federated round"
+KIND, OPENING_KIND = UPDATES_KIND, "federated round"
 _CONTRIBUTION = "contribution"
 MAX_DIMENSION = 48_000
 """Largest number of parameters. The shift and scale of as many features, nine bytes a number, still fit a manifest.

@@ -17,7 +17,8 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.updates.engines import launcher, virtual
 from p2p_labeldp.updates.engines.interface import TrainedModel, specs_of
 from p2p_labeldp.updates.engines.learner import Order
-from p2p_labeldp.updates.engines.peers import run_contributors
+from p2p_labeldp.updates.peer import run_contributors
+from p2p_labeldp.updates.protocol.manifest import open_federation
 from updates.engines.twelve_peers import LABELS, TERMS, local_run
 
 pytestmark = pytest.mark.processes
@@ -34,6 +35,7 @@ def test_processes_train_the_model_of_the_other_engines():
     assert [event.answers for event in heard if isinstance(event, Averaged)] == [len(LABELS)] * TERMS.rounds
     assert played.messages > 4 * len(LABELS) * TERMS.rounds  # two requests each, and their replies
     assert played.bytes > 0
+    assert open_federation(played.manifest, keys=played.keys, learner=played.keys.peer_id).manifest.rounds == 8
 
 
 def test_packed_peers_and_peers_without_a_seed_train_too():

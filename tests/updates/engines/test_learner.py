@@ -12,7 +12,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
-from p2p_labeldp.updates.engines.learner import _aggregator
+from p2p_labeldp.updates.learner import _aggregator
 from updates.engines.twelve_peers import TERMS
 
 KEYS = Keys(b"\x22" * 32)

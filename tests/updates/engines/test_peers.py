@@ -7,10 +7,11 @@ import pytest
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended, Outcome, Reason, Rejected
+from p2p_labeldp.network import peers
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import ManifestReply
-from p2p_labeldp.updates.engines import peers
 from p2p_labeldp.updates.engines.interface import specs_of
+from p2p_labeldp.updates.peer import run_contributors
 from p2p_labeldp.updates.protocol.manifest import sign_manifest
 from updates.engines.twelve_peers import TERMS, local_run
 
@@ -27,7 +28,7 @@ async def shown(monkeypatch, **changes):
     monkeypatch.setattr(peers, "fetch_manifest", fetched)
     recorded, stopped = [], asyncio.Event()
     specs = specs_of(local_run(), learner=Address(LEARNER.peer_id, "127.0.0.1", 1), ordinals=[0])
-    await asyncio.wait_for(peers.run_contributors(specs, recorded.append, stopped=stopped), 300.0)
+    await asyncio.wait_for(run_contributors(specs, recorded.append, stopped=stopped), 300.0)
     return recorded
 
 

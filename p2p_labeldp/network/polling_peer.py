@@ -1,0 +1,44 @@
+"""What ``run_peers`` needs to know about a peer that only sends requests to its learner, as in private updates."""
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.events import Name
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.machine import StateMachine
+
+NOWHERE = "not-listening", 1
+"""Placeholder address of a peer that accepts no connections."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PollingPeer(ABC):
+    """A peer without a server, which therefore needs no open port.
+
+    Args:
+        name: Name of the peer in events.
+        study: Whether it belongs to a local run.
+        store: Its state file; None saves nothing.
+        patience: Seconds to wait for the learner's manifest. Default: as long as a peer with a label waits.
+    """
+
+    name: Name
+    keys: Keys
+    learner: Address
+    study: bool = False
+    store: Store | None = None
+    patience: float | None = None
+
+    @abstractmethod
+    def machine(self, manifest: bytes) -> StateMachine:
+        """Returns the peer's state machine for a signed manifest.
+
+        Raises:
+            ProtocolError: The manifest is not valid, or belongs to the other pipeline.
+            ConfigurationError: It asks for something that this peer cannot do.
+        """
+
+    def finished(self, machine: StateMachine) -> None:  # noqa: B027  a peer without a state file has nothing to note
+        """Is called when the state machine has ended by itself."""

@@ -1,0 +1,158 @@
+"""Sets up the peers of private updates for ``run_peers``: deployed ones with a state file, and those of a local run.
+
+A deployed peer keeps its ledger in the state file that belongs to its key, as a peer with a label does. It is set up
+for updates before it contacts a learner, and cannot read any other manifest. So no learner can lead it into a round of
+labels, which would send its features.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
+from p2p_labeldp.network import key_state
+from p2p_labeldp.network.host import Sink
+from p2p_labeldp.network.peers import PATIENCE_SECONDS, run_peers
+from p2p_labeldp.network.polling_peer import PollingPeer
+from p2p_labeldp.network.shared_clock import SharedClock
+from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.stored_events import RunClosed
+from p2p_labeldp.randomness import Secret
+from p2p_labeldp.updates.engines.interface import ContributorSpec, computes_of
+from p2p_labeldp.updates.protocol.contributor import Contributor, PeerRandomness
+from p2p_labeldp.updates.protocol.manifest import open_federation
+from p2p_labeldp.updates.protocol.policy import UpdatePolicy
+
+
+@dataclass(frozen=True, kw_only=True)
+class UpdatePeer(PollingPeer):
+    """A deployed peer of private updates. The ``label_id`` of its example names its data in the ledger."""
+
+    example: Example
+    coins: PeerRandomness
+    policy: UpdatePolicy
+    enrolment: bytes = b""
+
+    @property
+    def ledger(self) -> UpdateLedger:
+        """All contributions in the state file."""
+        return UpdateLedger(() if self.store is None else self.store.contributions(), budget=self.policy.budget)
+
+    @property
+    def spent(self) -> float:
+        """Total epsilon of the example's reports, over all rounds and runs."""
+        return self.ledger.spent(self.example.label_id)
+
+    def machine(self, manifest: bytes) -> Contributor:
+        opened = open_federation(manifest, keys=self.keys, learner=self.learner.peer_id)
+        compute, dummy = computes_of(opened.manifest, self.example.features, self.example.label)
+        if self.store is not None and self.store.facts():
+            self.store.forget()  # the note that the last run is over
+        return Contributor(
+            opened=opened,
+            compute=compute,
+            dummy=dummy,
+            keys=self.keys,
+            randomness=self.coins,
+            learner=self.learner,
+            name=self.name,
+            data_id=self.example.label_id,
+            policy=self.policy,
+            ledger=self.ledger,
+            enrolment=self.enrolment,
+        )
+
+    def finished(self, machine: StateMachine) -> None:
+        ended = machine.outcome if isinstance(machine, Contributor) else None
+        if self.store is not None and ended is not None and ended.outcome is Outcome.REPORTED:
+            self.store(RunClosed(peer=self.name, at=ended.at, manifest=b""))
+
+    def last_outcome(self) -> Ended | None:
+        """Returns the outcome of the peer's last run, if it took part until the end."""
+        over = self.store is not None and any(isinstance(event, RunClosed) for event in self.store.facts())
+        return Ended(peer=self.name, outcome=Outcome.REPORTED) if over else None
+
+
+@contextmanager
+def opened(
+    example: Example,
+    label_space: LabelSpace,
+    *,
+    secret: bytes,
+    key: Path,
+    learner: Address,
+    policy: UpdatePolicy,
+    enrolment: bytes = b"",
+    state: str | Path | None = None,
+    new_state: bool = False,
+) -> Iterator[UpdatePeer]:
+    """Gives a deployed peer, and keeps its state file open meanwhile. See ``deployed_peers.opened``.
+
+    Raises:
+        ConfigurationError: The state file does not belong to the key, is in use, or has served for labels.
+    """
+    coins = Secret(secret)
+    keys = Keys(coins.identity())
+    if enrolment:
+        policy = replace(policy, enrolment_key=policy.enrolment_key or admission.signer_of(enrolment, keys)[0])
+    with closing(key_state.open_beside(key, peer_id=keys.peer_id.hex(), state=state, new_state=new_state)) as store:
+        if not all(isinstance(event, RunClosed) for event in store.facts()):
+            raise ConfigurationError(
+                "it has joined a round of labels, whose releases the limits of private updates do not count; use a"
+                " new key",
+                field="--key",
+            )
+        yield UpdatePeer(
+            name=keys.peer_id.hex(),
+            keys=keys,
+            learner=learner,
+            store=store,
+            example=example,
+            coins=coins,
+            policy=policy.pinned(classes=label_space.classes, features=len(example.features), learner=learner.peer_id),
+            enrolment=enrolment,
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class _LocalPeer(PollingPeer):
+    spec: ContributorSpec
+
+    def machine(self, manifest: bytes) -> Contributor:
+        run = open_federation(manifest, keys=self.keys, learner=self.learner.peer_id)
+        return self.spec.contributor(run, keys=self.keys)
+
+
+async def run_contributors(
+    specs: Sequence[ContributorSpec],
+    sink: Sink,
+    *,
+    stopped: asyncio.Event,
+    patience: float = PATIENCE_SECONDS,
+    opened: asyncio.Event | None = None,
+    clock: SharedClock | None = None,
+) -> None:
+    """Runs peers of a local run with ``run_peers``. They wait ``patience`` seconds for the learner to open its run.
+
+    ``sink`` gets their events, except the very frequent ``Exchanged`` events.
+    """
+
+    def forward(event: Event) -> None:
+        if not isinstance(event, Exchanged):
+            sink(event)
+
+    def peer(spec: ContributorSpec) -> _LocalPeer:
+        keys = Keys(spec.coins().identity())
+        return _LocalPeer(name=spec.ordinal, keys=keys, learner=spec.learner, study=True, patience=patience, spec=spec)
+
+    await run_peers(list(map(peer, specs)), forward, stopped=stopped, opened=opened, clock=clock)
