@@ -90,10 +90,12 @@ class Opened(Event, frozen=True, tag=True):
     """The learner opened the round. ``id`` is the first ``SHORT_ID`` hex digits of the learner's id.
 
     ``deadlines`` are the ends of the phases join, exchange, closing and report, in seconds after the opening.
+    ``gossip_period`` is in seconds too, and 0 in runs of earlier versions.
     """
 
     id: str
     deadlines: tuple[float, ...] = ()
+    gossip_period: float = 0.0
 
 
 class Joined(Event, frozen=True, tag=True):
@@ -106,7 +108,7 @@ class Joined(Event, frozen=True, tag=True):
 class Met(Event, frozen=True, tag=True):
     """The peer knows ``records`` members of its cluster from their valid peer records, itself included.
 
-    The event is recorded at each gossip exchange while peers join.
+    The event is recorded when gossip brings new records while peers join.
     """
 
     cluster: int
@@ -115,10 +117,20 @@ class Met(Event, frozen=True, tag=True):
 
 class Gathered(Event, frozen=True, tag=True):
     """Number of valid peer records that the peer holds for its cluster, counted half a gossip period before the join
-    deadline."""
+    deadline, or before an early roster."""
 
     cluster: int
     records: int
+
+
+class Surveyed(Event, frozen=True, tag=True):
+    """Before the rosters, ``knew_cluster`` members told the learner that they had all records of their cluster.
+
+    The last of them said so ``periods`` gossip periods after the quorum was there; None without a quorum.
+    """
+
+    knew_cluster: int
+    periods: float | None
 
 
 class Signed(Event, frozen=True, tag=True):
@@ -355,6 +367,7 @@ AnyFact: TypeAlias = (
     | Joined
     | Met
     | Gathered
+    | Surveyed
     | Signed
     | Listed
     | Committed

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.engines import table
+from p2p_labeldp.protocol.learner import gossip_survey
 from p2p_labeldp.protocol.learner.pools import POLLS_A_SECOND
 from p2p_labeldp.protocol.manifest import Deadlines
 
@@ -129,9 +130,13 @@ def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs:
         lossy=config.conditions.affect_messages,
         calls=calls,
     )
+    join = default.join + masking
+    if table.named(engine).has_virtual_network and config.network.discovery == "gossip" and config.exchange.quorum != 0:
+        # Joining ends when gossip has spread, so the deadline must not come first. For processes, see the launcher.
+        join = max(join, JOIN_SECONDS + gossip_survey.MAX_PERIODS * default.gossip_period)
     return Pace(
         gossip_period=default.gossip_period,
-        join=default.join + masking if given.join is None else given.join,
+        join=join if given.join is None else given.join,
         exchange=default.exchange + masking if given.exchange is None else given.exchange,
         closing=default.closing + masking if given.closing is None else given.closing,
         report=default.report + masking / 2 if given.report is None else given.report,

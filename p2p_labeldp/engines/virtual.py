@@ -188,6 +188,7 @@ class _Round:
             round_keys=parties.round_keys,
             rng=self._generator(_LEARNER),
             adversary=self._local.terms.adversary,
+            fan_out=self._local.terms.fan_out,
         )
         network.begin(collector, parties.learner)
         for peer in range(len(self._local)):
@@ -221,7 +222,7 @@ class _Round:
         self._without_manifest.remove(peer)
         spec, keys = self._cast.specs[peer], self._cast.rings[peer]
         self._network.begin(
-            of_study(spec, keys).peer(self._cast.opened),
+            of_study(spec, keys).peer(self._cast.opened, fan_out=reply.fan_out),
             Address(keys.peer_id, spec.host, spec.port),
             store=partial(self._store, peer) if self._local.conditions != _PERFECT else None,
             skew=reply.elapsed - self._network.now,

@@ -35,6 +35,9 @@ def check_supported(config: Config, engine: str) -> None:
     kind, has_peers = config.mechanism.kind, table.named(engine).has_peers
     if not table.named(engine).has_virtual_network:
         config.conditions.refuse()
+    if not has_peers:
+        config.network.refuse_gossip("on the population engine, whose peers send no messages")
+    check_discovery(config, quorum=config.exchange.quorum != 0)
     if has_peers and kind not in central_mechanisms.RUN_BY_PEERS:
         keys = " and ".join(map(repr, central_mechanisms.RUN_BY_PEERS))
         raise ConfigurationError(
@@ -64,6 +67,15 @@ def check_supported(config: Config, engine: str) -> None:
                 "limit or change --engine",
                 field=f"policy.{name}",
             )
+
+
+def check_discovery(config: Config, *, quorum: bool) -> None:
+    """Refuses the learner's shortcut in a round without a ``quorum``, whose peers gossip until the join deadline."""
+    if config.network.discovery == "learner" and not quorum:
+        raise ConfigurationError(
+            "'learner' given, but it has no effect without a quorum; set exchange.quorum, or leave it out",
+            field="network.discovery",
+        )
 
 
 def majority_notes(config: Config) -> list[str]:

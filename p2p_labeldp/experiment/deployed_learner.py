@@ -83,6 +83,7 @@ async def lead(
     resumed = learner.in_a_round(setup.store)
     if not resumed:
         config_checks.check_deployable(prepared.config)
+        config_checks.check_discovery(prepared.config, quorum=bool(parameters.quorum))
     if setup.proposal is not None and not resumed:
         opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
     events: list[Event] = []

@@ -16,7 +16,7 @@ from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.experiment.public_round import reading_of
 from p2p_labeldp.experiment.run_experiment import Run, versions
 from p2p_labeldp.protocol.round_outcome import Collected
-from p2p_labeldp.results import adversaries, round_guarantees, turnout
+from p2p_labeldp.results import adversaries, gossip_spread, round_guarantees, turnout
 from p2p_labeldp.results.result import Accuracy, Result
 from p2p_labeldp.results.statement import Engine, StatementInputs
 
@@ -43,6 +43,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         complete=collected.complete,
         unverified=not prepared.split.verified,
         verdict=verdict,
+        gossip=gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out),
     )
     return Run(
         result=result,

@@ -22,7 +22,7 @@ from p2p_labeldp.experiment import config_checks, preparation, run_round, traini
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
 from p2p_labeldp.mechanisms.kinds import OWN, Kind
-from p2p_labeldp.results import saved_model, statement
+from p2p_labeldp.results import gossip_spread, saved_model, statement
 from p2p_labeldp.results.central_mechanisms import AnyMechanism
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.run_directory import RunDirectory
@@ -114,6 +114,7 @@ def run(
     guarantees = guarantees_of(prepared, played.rosters, played.counted)
     ended = time.monotonic()
     flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
+    has_peers = engine_table.named(engine).has_peers
     result = Result(
         peers=len(prepared.study),
         outcomes=played.outcomes,
@@ -136,10 +137,11 @@ def run(
         notes=[*prepared.notes, *[kind.explanation] * (kind.key == OWN)],
         clock=config.network.clock if engine_table.named(engine).has_processes else None,
         conditions=played.conditions,
+        gossip=gossip_spread.of_events(played.facts, fan_out=prepared.study.terms.fan_out) if has_peers else None,
         verdict=training.held_out_verdict(prepared, model, played.noisy, flips),
     )
     too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())
-    can_fail = engine_table.named(engine).has_peers and not played.conditions
+    can_fail = has_peers and not played.conditions
     return Run(
         result=result,
         facts=played.facts if seed is not None else run_round.LazyEvents(partial(_shareable, played.facts)),

@@ -145,8 +145,11 @@ class PeerSetup:
             ledger=self.store.ledger(),
         )
 
-    def peer(self, opened: OpenedManifest) -> Peer:
-        """Creates the peer's state machine. If the state file has a log of this round, the peer resumes the round."""
+    def peer(self, opened: OpenedManifest, *, fan_out: int = 0) -> Peer:
+        """Creates the peer's state machine. If the state file has a log of this round, the peer resumes the round.
+
+        ``fan_out`` is that of the learner's ``ManifestReply``.
+        """
         kind = Peer if opened.manifest.masking is None else SummingPeer
         return kind.restore(
             () if self.store is None else self.store.facts(),
@@ -165,4 +168,5 @@ class PeerSetup:
             ledger=None if self.store is None else self.store.ledger(),
             enrolment=self.enrolment,
             state_id=self.state_id,
+            fan_out=fan_out,
         )

@@ -32,6 +32,7 @@ MAX_OFFER_RECORDS = 2048
 MAX_GROUP_BYTES = 1 << 16  # longest field with an item per member of a masked sum: 512 times 128 bytes
 MAX_EAGER_BYTES = 4096  # a smaller set of records is sent with the digest, which saves a message
 MAX_CONTACTS = 4  # peers named in one reply; few, because a malicious peer can name invalid ones
+MAX_FAN_OUT = 16  # gossip partners in a period; a limit, so that a learner cannot make peers flood each other
 
 Hash = Annotated[bytes, Meta(min_length=DIGEST_BYTES, max_length=DIGEST_BYTES)]
 Nonce = Annotated[bytes, Meta(min_length=NONCE_BYTES, max_length=NONCE_BYTES)]
@@ -78,10 +79,15 @@ class GetManifest(Message, frozen=True, tag="manifest?"):
 
 
 class ManifestReply(Message, frozen=True, tag="manifest"):
-    """The signed manifest, and the seconds since the round opened."""
+    """The signed manifest, and the seconds since the round opened.
+
+    ``fan_out`` is the number of gossip partners in each period, if the learner waits for gossip before it signs the
+    rosters. With 0, the message has the encoding of 0.2.0, whose peers could not read this field.
+    """
 
     manifest: Envelope
     elapsed: Seconds
+    fan_out: Annotated[int, Meta(ge=0, le=MAX_FAN_OUT)] = 0
 
 
 class CallBack(Message, frozen=True, tag="call me"):

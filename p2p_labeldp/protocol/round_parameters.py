@@ -17,9 +17,12 @@ _BY_STUDY: Any = "by study"  # stands for the default adversary until the other 
 class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     """Parameters of a round, before it has a key and an opening time.
 
-    The fields are those of ``Manifest``, except for ``adversary``. Only the rosters name it, so that peers of 0.2.0 can
-    read the manifest. By default it is ``curious`` in a local run and ``malicious`` in a deployment. None chooses the
-    rule of 0.2.0. Masked sums have no such rule, so with ``masking`` it is always None.
+    The fields are those of ``Manifest``, except for two. Only the rosters name ``adversary``, so that peers of 0.2.0
+    can read the manifest. By default it is ``curious`` in a local run and ``malicious`` in a deployment. None chooses
+    the rule of 0.2.0. Masked sums have no such rule, so with ``masking`` it is always None.
+
+    ``fan_out`` is not in the manifest either. It is the number of a peer's gossip partners in each period. With 0, the
+    learner does not wait for gossip, and sends the members' records with the rosters.
     """
 
     classes: tuple[str, ...]
@@ -35,6 +38,7 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     quorum: int = 0
     masking: Masking | None = None
     adversary: Adversary | None = _BY_STUDY
+    fan_out: int = 1
 
     def __post_init__(self) -> None:
         if self.masking is not None:
@@ -44,7 +48,8 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
 
     def published(self) -> dict[str, Any]:
         """Returns the fields that the manifest has too."""
-        return {name: value for name, value in msgspec.structs.asdict(self).items() if name != "adversary"}
+        fields = msgspec.structs.asdict(self)
+        return {name: value for name, value in fields.items() if name not in ("adversary", "fan_out")}
 
     def slowed(self, factor: float, *, joining: float = 1.0) -> RoundParameters:
         """Returns these parameters with every phase ``factor`` times as long, for a busy computer.

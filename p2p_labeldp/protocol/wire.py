@@ -5,7 +5,7 @@ from typing import TypeVar
 import msgspec
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, AnyMessage, GetManifest, GetRound, Message
+from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, AnyMessage, GetManifest, GetRound, ManifestReply, Message
 
 _encoder = msgspec.msgpack.Encoder()
 _decoder: msgspec.msgpack.Decoder[AnyMessage] = msgspec.msgpack.Decoder(AnyMessage)
@@ -19,6 +19,8 @@ def encode(message: Message) -> bytes:
         return _encoder.encode((message.__struct_config__.tag, message.host, message.port))
     if type(message) is GetRound and not message.enrolment:
         return _encoder.encode((message.__struct_config__.tag, message.run_id))
+    if type(message) is ManifestReply and not message.fan_out:  # and so does a peer of 0.2.0
+        return _encoder.encode((message.__struct_config__.tag, message.manifest, message.elapsed))
     return _encoder.encode(message)
 
 

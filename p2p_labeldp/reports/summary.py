@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.reports import explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.adversaries import LEARNER, Rule, ordered, rule_of
 from p2p_labeldp.results.result import Result, ViewResult
 
@@ -128,6 +129,11 @@ def privacy(result: Result) -> list[str]:
     if local is None or math.isinf(local.epsilon):
         return [alone, "There is no local epsilon: with the help of others, the learner can learn the labels."]
     return [alone, f"{the} local epsilon, which holds whatever all others do, {verb} {_at_delta(local)}."]
+
+
+def gossip(result: Result) -> list[str]:
+    """States how many peers knew their cluster when the rosters were signed; empty for a round without gossip."""
+    return [] if result.gossip is None else [gossip_spread.sentence(result.gossip)]
 
 
 def conditions(result: Result) -> list[str]:

@@ -7,6 +7,7 @@
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
 - ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
+- ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed
 - ``turnout``: who reported or fell silent and why clusters were lost, from the learner's events alone
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals
 - ``saved_model``: the fitted model of a user's table, and scores of new rows

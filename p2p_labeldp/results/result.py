@@ -28,6 +28,7 @@ import numpy.typing as npt
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Ended, Event, Name, Outcome
 from p2p_labeldp.results import json_text
+from p2p_labeldp.results.gossip_spread import GossipResult
 from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.verdict import Verdict
 
@@ -158,6 +159,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     out for mechanisms other than resampling, and in results of earlier versions."""
     turnout: Turnout | None = None
     """Who fell silent, which clusters were lost and how many labels may be spent; only from a real learner."""
+    gossip: GossipResult | None = None
+    """How many peers knew their whole cluster when the rosters were signed; left out if no peers gossiped."""
 
     @property
     def study(self) -> bool:

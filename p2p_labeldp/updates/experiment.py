@@ -110,6 +110,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     check_engine(engine)
     randomness.check_seed(seed)
     config.conditions.refuse()
+    config.network.refuse_gossip("on private updates")
     if config.exchange.adversary is not None:
         raise ConfigurationError("has no effect on private updates; leave it out", field="exchange.adversary")
     chosen, data = config.updates, config.data

@@ -51,7 +51,7 @@ def test_deadlines_are_the_ends_of_the_phases():
 
 def test_configured_lengths_are_kept():
     given = {"exchange": {"deadlines": {"exchange": 3.0, "report": 4}}, "network": {"gossip_period": 0.25}}
-    for engine, left_open in (("processes", (8.25, 8.0)), ("virtual", (8.25, 4.0))):
+    for engine, left_open in (("processes", (8.25, 8.0)), ("virtual", (13.5, 4.0))):
         chosen = configured(
             config.from_mapping({"data": {"name": "digits"}, **given}), peers=100, engine=engine, clusters=3
         )

@@ -192,7 +192,7 @@ async def test_a_peer_that_follows_the_page_gets_the_manifest_and_its_record_is_
     long = manifest.Deadlines(join=3000.0, exchange=3100.0, closing=3200.0, report=3300.0)
 
     async def given():
-        return terms(deadlines=long, quorum=1)
+        return terms(deadlines=long, quorum=1, fan_out=0)  # the learner signs as soon as it has the record
 
     port, own = free_ports(2)
     options = {"host": "127.0.0.1", "port": port, "announce": announced.set_result, "stopped": stopped}

@@ -20,9 +20,11 @@ from p2p_labeldp.randomness import Stream
 
 DEADLINES = Deadlines(join=10.0, exchange=16.0, closing=21.0, report=26.0)
 EARLY_ENDS = Deadlines(join=1.5, exchange=7.5, closing=9.5, report=10.0)  # about when phases end, if all are early
+_AFTER_GOSSIP = Deadlines(join=4.5, exchange=10.5, closing=12.5, report=13.0)  # the same if the learner awaits gossip
+_FAN_OUTS = 0, 1, 1, 2  # of a round with early endings; with 0, the learner hands out the records
 MINIMUM_SIZE = 3
 PEERS = 5, 15
-WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE = range(10, 16)  # separate random streams for each purpose
+WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE, _GOSSIP = range(10, 17)  # separate random streams for each purpose
 RELEASED = "released"
 ADVERSARIES: dict[str, Adversary | None] = {"curious": "curious", "malicious": "malicious", RELEASED: None}
 """The values of ``--adversary``, and the adversary that the rosters then name."""
@@ -106,6 +108,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
         study=True,
         quorum=peers if early_endings else 0,
         adversary=ADVERSARIES[adversary],
+        fan_out=generator(seed, _GOSSIP).choice(_FAN_OUTS) if early_endings else 1,
     )
     local = LocalRound(
         terms=parameters,
@@ -114,6 +117,6 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
         neighbours=topology.neighbours("random_regular", peers, degree=rng.choice((2, 3, 4)), seed=seed),
         seed=seed,
     )
-    expected = EARLY_ENDS if early_endings else DEADLINES
+    expected = DEADLINES if not early_endings else _AFTER_GOSSIP if parameters.fan_out else EARLY_ENDS
     faults = presets.draw(preset, rng, peers=peers, deadlines=expected, adversary=parameters.adversary)
     return Scenario(seed=seed, study=local, faults=faults)

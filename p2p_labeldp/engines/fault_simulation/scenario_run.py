@@ -166,7 +166,8 @@ class ScenarioRun:
             assert isinstance(reply, ManifestReply)
             if self.network.now < DEADLINES.join <= reply.elapsed:
                 late = reply.elapsed - self.network.now  # the rosters are signed, without this peer
-            machine, address = setup.peer(self.cast.opened), Address(self._ids[party], setup.host, setup.port)
+            machine = setup.peer(self.cast.opened, fan_out=reply.fan_out)
+            address = Address(self._ids[party], setup.host, setup.port)
             self._witness.started(self._ids[party])
         self._starts[party] = starts
         self._machines[party] = machine
@@ -203,6 +204,7 @@ class ScenarioRun:
             round_keys=self.cast.round_keys,
             rng=generator(self._scenario.seed, COLLECTOR),
             adversary=self.study.terms.adversary,
+            fan_out=self.study.terms.fan_out,
         )
 
     # -- called by the network -------------------------------------------------------------------------------------

@@ -1,8 +1,8 @@
 """Gossip of a peer: chooses partners, sends digests of its records and exchanges missing records.
 
-Each tick of a timer (``pace``) starts one or two push-pull exchanges. A peer without new records sends only one hash of
-its set, and a list of its records only if the hashes differ. All members need all peer records. Therefore their first
-exchanges are with the cluster's hubs.
+Each tick of a timer (``pace``) starts push-pull exchanges with ``fan_out`` partners. A peer without new records sends
+only one hash of its set, and a list of its records only if the hashes differ. All members need all peer records.
+Therefore their first exchanges are with the cluster's hubs.
 
 Under the agreed pool, gossip spreads only peer records. Everything here about *ready records* and the closing phase
 serves the rule of 0.2.0 (``legacy``), in which members learn by gossip who is ready.
@@ -67,6 +67,7 @@ class Dissemination:
         enough: Minimum size of a cluster. A peer that knows fewer members keeps asking other clusters.
         period: Seconds between exchanges at the normal pace.
         slow_until: Time until which the pace is slow.
+        fan_out: Number of partners in each period.
         on_news: Called with ``now`` when there are new records of the peer's cluster.
         on_roster: Called with another member's reply and ``now``, if it seems to have another roster or timetable.
         on_proof: Called with an unverified proof that the learner signed two rosters or timetables, and ``now``.
@@ -85,6 +86,7 @@ class Dissemination:
         enough: int,
         period: float,
         slow_until: float = 0.0,
+        fan_out: int = 1,
         rng: random.Random,
         on_news: Callable[[float], None],
         on_roster: Callable[[RosterReply, float], None],
@@ -108,6 +110,8 @@ class Dissemination:
         self._follow_ups = 0
         self._more_outsiders = 0
         self._enough = enough
+        self._fan_out = fan_out
+        self._max_pending = fan_out * MAX_PENDING[Topic.DIRECTORY]
         self._pace = Pace(machine=machine, rng=rng, period=period, slow_until=slow_until)
         self._rng = rng
         self._on_news = on_news
@@ -135,8 +139,8 @@ class Dissemination:
             self._pace.wait(now)
             return
         self._skipped_tick = False
-        if pending < MAX_PENDING[Topic.DIRECTORY]:
-            for to in self._directory_targets():
+        if pending < self._max_pending:
+            for to in dict.fromkeys(to for _ in range(self._fan_out) for to in self._directory_targets()):
                 self._open(to, Topic.DIRECTORY, now)
         self._pace.slow_down(now, allowed=len(self._directory.mates) >= self._enough)
 
@@ -301,7 +305,7 @@ class Dissemination:
         """Notes the peers that a reply names, and at once starts an exchange with a named member of this cluster. If
         there is none and this peer knows no other member, it asks a peer of another cluster."""
         self._other_clusters.heard(to, reply)
-        if self._pending[Topic.DIRECTORY] >= MAX_PENDING[Topic.DIRECTORY]:
+        if self._pending[Topic.DIRECTORY] >= self._max_pending:
             return
         named = self._other_clusters.next_of_ours() if self._follow_ups else None
         if named is not None:
@@ -340,7 +344,7 @@ class Dissemination:
         """Adds ``records``, then gossips with up to ``number`` random members that have not replied yet."""
         self.take_records(records, now)
         others = [entry for entry in self._directory.mates if entry.signer not in self.told_by | {self._me}]
-        free = MAX_PENDING[Topic.DIRECTORY] - self._pending[Topic.DIRECTORY]
+        free = self._max_pending - self._pending[Topic.DIRECTORY]
         for entry in self._rng.sample(others, max(0, min(number, free, len(others)))):
             self._open(address_of(entry), Topic.DIRECTORY, now)
 

@@ -3,8 +3,8 @@
 Each tick without new records doubles the pause, up to a few periods, and new records restore the normal pace. So there
 is almost no traffic once all members know all records, but a late peer still spreads its record quickly.
 
-If joining can end early, the learner sends the members' records with the roster. Then gossip is slow until shortly
-before the join deadline.
+A learner that does not wait for gossip sends the members' records with an early roster. In its rounds, gossip is slow
+until shortly before the join deadline.
 """
 
 import random

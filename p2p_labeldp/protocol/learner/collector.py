@@ -10,7 +10,8 @@ one report of each member of that pool, and replies with a signed receipt. A rep
     ACCEPTING   report deadline   the same, and Report in a cluster under the rule of 0.2.0
     ENDED
 
-With a ``quorum`` in the manifest, phases can end before their deadlines (``early_endings``).
+With a ``quorum`` in the manifest, phases can end before their deadlines (``early_endings``). Joining then ends
+when gossip has brought all members the records of their cluster (``gossip_survey``).
 
 After a restart it still has the addresses of peers, the rosters, pools and certificates, the reports and their
 receipts. It requests the peer records again, and gets the reaches with the next polls. If the join deadline has passed
@@ -30,9 +31,10 @@ from p2p_labeldp.events import SHORT_ID, Adversary, Event, Name, Opened, Pooled,
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.learner import early_endings
+from p2p_labeldp.protocol.learner import early_endings, gossip_survey
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
+from p2p_labeldp.protocol.learner.gossip_survey import GossipSurvey
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.learner.pools import Pools
@@ -100,6 +102,7 @@ class Collector(StateMachine):
         rng: Chooses the peers to ask for records.
         log: Stored events of this round before a restart, the oldest first.
         adversary: The adversary that the rosters name, where their members allow it (``rule_choice``).
+        fan_out: Number of gossip partners in each period, which it tells the peers. With 0 it does not wait for gossip.
     """
 
     def __init__(
@@ -112,6 +115,7 @@ class Collector(StateMachine):
         rng: random.Random,
         log: Iterable[Event] = (),
         adversary: Adversary | None = None,
+        fan_out: int = 0,
     ) -> None:
         super().__init__()
         self.state = CollectorState.GATHERING
@@ -135,6 +139,10 @@ class Collector(StateMachine):
             all_there=self._on_all_there,
             pool=adversary is not None,
         )
+        self._fan_out = fan_out
+        self._survey = GossipSurvey(
+            machine=self, records=self._records, opened=opened, rng=rng, finished=self._on_gossip_finished
+        )
         self._rules = RuleChoice(machine=self, adversary=adversary, tolerated_loss=opened.manifest.tolerated_loss)
         self._pools = Pools(machine=self, manifest=opened.manifest, keys=keys)
         self._unpooled: set[bytes] = set()  # members of rosters without an adversary that have not reported
@@ -145,7 +153,7 @@ class Collector(StateMachine):
         self._receipts: dict[bytes, tuple[bytes, Receipt]] = {}
         self._handlers = {
             "pull": self._discovery.on_pull,
-            "final pull": self._discovery.on_final_pull,
+            "final pull": self._on_final_pull,
             "join": self._on_join_deadline,
             early_endings.TIMETABLE_ALARM: self._early.on_timetable,
             "closing": self._on_closing_deadline,
@@ -198,7 +206,8 @@ class Collector(StateMachine):
     def _opening(self, at: float) -> Opened:
         d = self._deadlines
         ends = (d.join, d.exchange, d.closing, d.report)
-        return Opened(peer=self.name, at=at, id=self._keys.peer_id.hex()[:SHORT_ID], deadlines=ends)
+        short_id = self._keys.peer_id.hex()[:SHORT_ID]
+        return Opened(peer=self.name, at=at, id=short_id, deadlines=ends, gossip_period=self._period)
 
     def _recall(self, event: Event) -> None:
         match event:
@@ -229,11 +238,7 @@ class Collector(StateMachine):
         self.wake(now)  # a message may come in before the timer that is due
         match message:
             case GetManifest():
-                if self.state is CollectorState.GATHERING:
-                    self._rules.note(message, sender, now)
-                    self._discovery.note(Address(sender, message.host, message.port), now)
-                late = self.state is not CollectorState.GATHERING and sender not in self._cluster_of
-                reply: Message = ManifestReply(self.envelope, max(now, self._deadlines.join) if late else now)
+                reply: Message = self._reply_with_manifest(message, sender, now)
             case CallBack():
                 reply = self._discovery.call_back(Address(sender, message.host, message.port), now)
             case Push():
@@ -267,8 +272,25 @@ class Collector(StateMachine):
 
     # -- signing ---------------------------------------------------------------------------------------------------
 
+    def _reply_with_manifest(self, message: GetManifest, sender: bytes, now: float) -> Message:
+        """Admits a peer until the quorum is there. A later one is told a time at which joining is over."""
+        if self.state is not CollectorState.GATHERING:
+            late = sender not in self._cluster_of
+        elif not (late := self._survey.began is not None and not self._records.has(sender)):
+            self._rules.note(message, sender, now)
+            self._discovery.note(Address(sender, message.host, message.port), now)
+        elapsed = max(now, self._deadlines.join) if late else now
+        return ManifestReply(self.envelope, elapsed, self._fan_out if message.state else 0)
+
+    def _on_final_pull(self, now: float) -> None:
+        self._discovery.on_final_pull(now)
+        if self._fan_out:
+            self._survey.ask_all(now)
+
     def _on_join_deadline(self, now: float) -> None:
         self._discovery.end()
+        if self._fan_out:
+            self._survey.end(now)
         signed = []
         for cluster in sorted(self._records):
             entries = sorted(self._records.members(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
@@ -290,13 +312,27 @@ class Collector(StateMachine):
         self._go("rosters signed")
         if now < self._deadlines.join:
             known = self._records
-            self._early.begin([(self.rosters.get(cluster), known.members(cluster)) for cluster in known], now)
+            clusters = [(self.rosters.get(cluster), known.members(cluster)) for cluster in known]
+            self._early.begin(clusters, now, have_records=self._survey.complete if self._fan_out else ())
 
     def _on_all_there(self, now: float) -> None:
-        """Ends the join phase before its deadline, because all expected peers have joined."""
-        if self.state is CollectorState.GATHERING:
+        """Ends the join phase before its deadline, because all expected peers have joined, or lets gossip finish."""
+        if self.state is not CollectorState.GATHERING or self._survey.began is not None:
+            return
+        if self._fan_out:
+            self._survey.begin(now)
+            latest = now + gossip_survey.MAX_PERIODS * self._period
+            self.hasten_alarm("final pull", latest - self._period / 2)
+            self.hasten_alarm("join", latest)
+        else:
             self.clear_alarm("final pull")
             self.hasten_alarm("join", now)
+
+    def _on_gossip_finished(self, now: float) -> None:
+        """Signs the rosters in half a period, because a peer checks them only for members that it has known so long."""
+        if self._survey.began is not None:
+            self.clear_alarm("final pull")
+            self.hasten_alarm("join", now + self._period / 2)
 
     def _on_timetable(self, envelope: bytes, ends: Deadlines, now: float) -> None:
         """Stores the timetable. Reports are accepted once its exchange phase ends, because no peer reports earlier.

@@ -9,7 +9,7 @@ Against a malicious learner, calls begin with the roster. The members of such a 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from functools import partial
 
 import msgspec
@@ -59,7 +59,7 @@ class EarlyEndings:
         self._to_deliver: dict[Address, list[Message]] = {}  # for each member, the next message first
         self._unheard: set[Address] = set()  # members to which no message was sent yet
         self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
-        self._have_records: set[Address] = set()  # members that have just taken the records, but not yet the roster
+        self._have_records: set[Address] = set()  # members that have the records, but not yet the roster
         beat = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
         self._retries = Retries(machine, DELIVERY_ALARM, beat=beat, at_once=MAX_PENDING)
         self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
@@ -67,10 +67,16 @@ class EarlyEndings:
         self._untimed: set[Address] = set()  # members that need no timetable
         self._earlier: set[Address] = set()  # members under the rule of 0.2.0, who wait to be released
 
-    def begin(self, rosters: Iterable[tuple[ClusterRoster | None, list[PeerEntry]]], now: float) -> None:
-        """Sends each member its roster, signed at ``now``, and the peer records of its cluster.
+    def begin(
+        self,
+        rosters: Iterable[tuple[ClusterRoster | None, list[PeerEntry]]],
+        now: float,
+        *,
+        have_records: Collection[bytes] = (),
+    ) -> None:
+        """Sends each member its roster, signed at ``now``. The roster is None for a cluster with a single peer.
 
-        Some records may not have reached all members yet. The roster is None for a cluster with a single peer.
+        Members get the peer records of their cluster with it, except for those whose ids are in ``have_records``.
         """
         latest, minimum = self._opened.manifest.deadlines, self._opened.manifest.minimum_size
         self._began = now
@@ -88,6 +94,7 @@ class EarlyEndings:
             elif roster is not None and len(members) >= minimum:  # members of a smaller cluster refuse its roster
                 self._clusters.append((roster.plan.holding_minimum, members))
         self._unheard = set(self._to_deliver)
+        self._have_records = {member for member in self._to_deliver if member.peer_id in have_records}
         self._machine.set_alarm(TIMETABLE_ALARM, min(now + latest.exchange - latest.join, latest.join))
         self._deliver(self._to_deliver, now)
 

@@ -49,10 +49,8 @@ class JoinPhase:
 
     def on_gossip(self, now: float) -> None:
         """Gossips about peer records."""
-        peer, records = self._peer, len(self._peer.directory.mates)
-        if records != self._met:
-            self._met = records
-            peer.observe(Met(peer=peer.name, at=now, cluster=peer.cluster, records=records))
+        peer = self._peer
+        self._publish_count(now)
         self._gossip.tick_directory(now)
         if self._pending is not None:  # members that have the missing record gossip only rarely by now
             self._gossip.full_pace(now, within=peer.deadlines.closing - now)
@@ -60,8 +58,16 @@ class JoinPhase:
     def on_news(self, now: float) -> None:
         """Notes when new peer records arrived, and checks the roster again if it was waiting for records."""
         self._since.update(dict.fromkeys(self._peer.directory.mates.signers - self._since.keys(), now))
-        if self._pending is not None and self._peer.state is PeerState.COMMITTING:
+        if self._peer.state is PeerState.JOINING:
+            self._publish_count(now)
+        elif self._pending is not None and self._peer.state is PeerState.COMMITTING:
             self._try_to_commit(now)
+
+    def _publish_count(self, now: float) -> None:
+        peer, records = self._peer, len(self._peer.directory.mates)
+        if records != self._met:
+            self._met = records
+            peer.observe(Met(peer=peer.name, at=now, cluster=peer.cluster, records=records))
 
     def on_snapshot(self, now: float) -> None:
         """Stores the known members, half a gossip period before the join deadline. The roster must list them all."""

@@ -70,6 +70,7 @@ class Peer(Participant):
         past: Its last round from its log, if there is one.
         enrolment: Enrolment of this peer, for rounds that need one.
         state_id: The bytes of its state file's id that it has sent to the learner in ``GetManifest``.
+        fan_out: The number of gossip partners that the learner's ``ManifestReply`` names.
 
     Raises:
         ConfigurationError: The label is not in ``label_space``, or the peer restarts in the middle of a round with
@@ -98,6 +99,7 @@ class Peer(Participant):
         past: Past | None = None,
         enrolment: bytes = b"",
         state_id: bytes = b"",
+        fan_out: int = 0,
     ) -> None:
         pinned = (policy or Policy()).pinned(classes=label_space.classes, learner=learner.peer_id)
         self._policy_conflict = disagreement(opened, policy=pinned, dimension=len(example.features), study=study)
@@ -130,9 +132,9 @@ class Peer(Participant):
             sequence = past.sequence(round_id=opened.round_id, host=address.host, port=address.port, fresh=sequence)
         key = self._record_key()
         self._own = OwnRecord(self, address, sealing_key=key, sequence=sequence, ordinal=ordinal, enrolment=enrolment)
-        self._connect_phases()
+        self._connect_phases(fan_out)
 
-    def _connect_phases(self) -> None:
+    def _connect_phases(self, fan_out: int) -> None:
         self._gossip = Dissemination(
             machine=self,
             name=self.name,
@@ -143,7 +145,8 @@ class Peer(Participant):
             contacts=self._contacts,
             enough=self.opened.manifest.minimum_size,
             period=self.period,
-            slow_until=pace.slow_until(self.opened.manifest),
+            slow_until=0.0 if fan_out else pace.slow_until(self.opened.manifest),
+            fan_out=max(fan_out, 1),
             rng=self.rng,
             on_news=self._on_news,
             on_roster=self._on_other_roster,

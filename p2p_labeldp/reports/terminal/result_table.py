@@ -115,4 +115,4 @@ def _round(result: Result, title: str) -> list[str]:
         groups = f"{len(result.groups)} group{'s' * (len(result.groups) != 1)}"
         clusters = f"{len(result.sums)} cluster{'s' * (len(result.sums) != 1)}"
         lines.append(f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked")
-    return [*lines, *summary.conditions(result)]
+    return [*lines, *summary.gossip(result), *summary.conditions(result)]

@@ -40,7 +40,7 @@ SHOWN_BY = {
     "two_flips_after_a_restart": ("mixed", 24),
     "restart_forgets_the_ask": ("mixed", 299),
     "receipt_not_checked": ("mixed", 52),
-    "stopped_and_ready": ("stops", 1),
+    "stopped_and_ready": ("stops", 7),
     "timers_ring_after_messages": ("stops", 7),
     "learner_forgets_what_it_accepted": ("mixed", 114),
     "report_sealed_again_on_retry": ("mixed", 103),
@@ -422,7 +422,7 @@ def size_of_the_pool_not_checked(patch):
     lenient_about(patch, minimum=lambda _: 1)
 
 
-@pool_bug("it is not in its pool", first=269)
+@pool_bug("it is not in its pool", first=166)
 def own_place_not_checked(patch):
     lenient_about(patch, me=lambda given: given["selected"])
 
