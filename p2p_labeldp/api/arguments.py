@@ -68,7 +68,9 @@ def conditions_of(given: Mapping[str, float]) -> config.Conditions:
         raise ConfigurationError(f"{reprlib.repr(given)} given; use {{'message_loss': 0.1}}, say", field="conditions")
     for name, value in given.items():
         _check_number(f"conditions.{name}", value, "float")
-    section = {str(name): float(value) for name, value in given.items()}
+    section: dict[str, float] = {str(name): float(value) for name, value in given.items()}
+    if section.get("regions", 0.5).is_integer():
+        section["regions"] = int(section["regions"])
     return config.from_mapping({"data": {"name": "iris"}, "conditions": section}).conditions
 
 

@@ -119,7 +119,7 @@ def audit(
         honest: For ``masked_counts``, the number of honest members whose noise is in the sum. Default: the smallest
             number for which the guarantee holds.
         clock: ``simulated`` or ``real``, for the engine ``processes``.
-        conditions: ``message_loss`` and ``delay`` on the virtual engine, as in a configuration.
+        conditions: Message loss, delay and regions on the virtual engine, by their keys in ``[conditions]``.
         steps: Length of umbrella sampling; 0 turns it off.
         progress: Gets the state of the work as text, very often.
         adversary: ``curious``, the default, or ``malicious``: the rule that the peers of ``virtual`` or ``processes``
@@ -148,8 +148,11 @@ def audit(
     simulated = conditions_of(conditions or {})
     if not table.named(engine).has_virtual_network:
         simulated.refuse()
-    if simulated.leaving:
-        raise ConfigurationError("given, but an audit needs whole clusters; remove the key", field="conditions.leaving")
+    for name in ("leaving", "outage_share"):
+        if getattr(simulated, name):
+            raise ConfigurationError(
+                "given, but an audit needs whole clusters; remove the key", field=f"conditions.{name}"
+            )
     if config.Exchange(adversary=adversary).adversary is not None and not has_peers:
         raise ConfigurationError(
             f"{adversary!r} given, but only real peers follow a rule; add --engine virtual", field="exchange.adversary"

@@ -121,7 +121,7 @@ class Simulated(Tabular):
                 f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
             )
         if (rule := summary.rule(self.result)) is not None:
-            text += f"\n{rule}"
+            text += " ".join([f"\n{rule}", *summary.other_rules(self.result)])
         if self.result.claim:
             text += f"\nEpsilon is {self.result.claim}."
         if self.result.seed is not None:
@@ -178,7 +178,7 @@ def simulate(
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
         labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``.
-        conditions: ``message_loss``, ``delay`` and ``leaving`` on the virtual engine, as in a configuration.
+        conditions: Keys of ``[conditions]`` for the virtual engine, such as ``message_loss`` or ``outage_share``.
             ``result.conditions`` then has their effects.
         adversary: For resampling, the learner against which epsilon holds: ``curious`` or ``malicious``, as
             ``exchange.adversary``. Default: as ``data`` says, otherwise ``curious``.

@@ -67,7 +67,7 @@ def command(
         typer.Option(
             "--set",
             metavar="KEY=VALUE",
-            help="network.clock, exchange.adversary, conditions.message_loss or conditions.delay.",
+            help="network.clock, exchange.adversary, or the [conditions] of message loss, delay and regions.",
         ),
     ] = None,
     steps: measuring.Steps = 300_000,

@@ -27,10 +27,11 @@ class Rule(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Whole:
-    """A whole number from ``at_least`` to ``at_most``."""
+    """A whole number from ``at_least`` to ``at_most``. Errors name the ``unit``, if there is one."""
 
     at_least: int
     at_most: int = 10**9
+    unit: str = ""
 
     def text(self) -> str:
         return f"a whole number from {self.at_least} to {self.at_most}"
@@ -41,12 +42,16 @@ class Whole:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Real:
-    """A finite number within bounds; ``above`` and ``below`` are exclusive, ``at_least`` and ``at_most`` inclusive."""
+    """A finite number within bounds; ``above`` and ``below`` are exclusive, ``at_least`` and ``at_most`` inclusive.
+
+    Errors name the ``unit``, if there is one.
+    """
 
     at_least: float | None = None
     above: float | None = None
     at_most: float | None = None
     below: float | None = None
+    unit: str = ""
 
     def text(self) -> str:
         named = (("at least", self.at_least), ("above", self.above), ("at most", self.at_most), ("below", self.below))
@@ -145,11 +150,15 @@ class Field:
     section: type[Section] | None
     optional: bool
 
+    def with_unit(self, text: str) -> str:
+        """Returns ``text``, followed by the field's unit in brackets if it has one."""
+        return f"{text} ({self.rule.unit})" if isinstance(self.rule, Real | Whole) and self.rule.unit else text
+
     def check(self, name: str, value: Any) -> None:
         """Raises a one-line error about the field ``name`` if ``value`` is not allowed."""
         assert self.rule is not None
         if not (value is None and self.optional) and not self.rule.admits(value):
-            allowed = self.rule.text() + (", or none" if self.optional else "")
+            allowed = self.with_unit(self.rule.text()) + (", or none" if self.optional else "")
             raise ConfigurationError(f"{reprlib.repr(value)} given; it must be {allowed}", field=name)
 
 

@@ -4,6 +4,7 @@ A party is the index of a peer, ``LEARNER``, or ``STRANGER``. Times are in secon
 the round.
 """
 
+import math
 import random
 from typing import TypeAlias
 
@@ -62,6 +63,26 @@ class Partition(Fault, frozen=True, tag="partition"):
     one_way: bool
 
 
+class Outages(Fault, frozen=True, tag="outages"):
+    """Each peer is partitioned from all other parties for ``share`` of the time, independently of the other peers.
+
+    The outages have the mean length ``seconds``. They and the times between them are exponentially distributed.
+    """
+
+    share: float
+    seconds: float
+
+
+class Regions(Fault, frozen=True, tag="regions"):
+    """Messages between different regions take ``seconds`` longer.
+
+    The peers form ``count`` regions of equal size, in the order of their indices. All other parties are in the first.
+    """
+
+    count: int
+    seconds: float
+
+
 class Crash(Fault, frozen=True, tag="crash"):
     """A party crashes, as with ``kill -9``, at one of its effects: sending a request, or storing or logging an event.
 
@@ -111,13 +132,15 @@ class Lie(Fault, frozen=True, tag="lie"):
 
 
 AnyFault: TypeAlias = Latency | Loss | Duplication | Reordering | Partition | Crash | Stop | Skew | SlowDisk | Lie
+LinkFault: TypeAlias = AnyFault | Outages | Regions
+"""What a network takes: the faults of scenarios, and two that only ``[conditions]`` has."""
 
 
 class Links:
     """Delays, repeats and loses messages. The arguments are those of ``VirtualNetwork``."""
 
     def __init__(
-        self, rng: random.Random, latency: tuple[float, float], faults: list[AnyFault], ids: dict[int, bytes]
+        self, rng: random.Random, latency: tuple[float, float], faults: list[LinkFault], ids: dict[int, bytes]
     ) -> None:
         self._rng = rng
         self._least, self._spread = latency[0], latency[1] - latency[0]
@@ -130,6 +153,13 @@ class Links:
             for fault in faults
             if isinstance(fault, Partition)
         ]
+        peers = [ids[i] for i in sorted(ids) if i >= 0]
+        self._outages = next((fault for fault in faults if isinstance(fault, Outages)), None)
+        # When each peer was last looked at, and whether it was offline then.
+        self._last_seen = dict.fromkeys(peers if self._outages else (), (-math.inf, False))
+        regions = next((fault for fault in faults if isinstance(fault, Regions)), None)
+        self._region_delay = regions.seconds if regions else 0.0
+        self._region_of = {peer: i * regions.count // len(peers) for i, peer in enumerate(peers)} if regions else {}
 
     def arrivals(self) -> list[float]:
         """Draws the seconds after which a request and its duplicates arrive."""
@@ -155,8 +185,29 @@ class Links:
                 added += reordering.seconds * self._rng.random()
         return usual + min(added, MAX_LATENCY) if added else usual
 
+    def distance(self, sender: bytes, to: bytes) -> float:
+        """Returns the seconds that a message takes longer because the two parties are in different regions."""
+        regions = self._region_of
+        return self._region_delay if regions and regions.get(sender, 0) != regions.get(to, 0) else 0.0
+
+    def _offline(self, party: bytes, now: float) -> bool:
+        """Draws whether a party is in an outage. The times of successive calls must not decrease.
+
+        With exponential lengths, a peer is a Markov chain with two states. Its state now depends only on the state at
+        the last call, so the outages in between need not be drawn, however short they are.
+        """
+        if self._outages is None or party not in self._last_seen:
+            return False
+        share, (then, was_offline) = self._outages.share, self._last_seen[party]
+        memory = math.exp((then - now) / (self._outages.seconds * (1 - share)))
+        offline = self._rng.random() < share + (was_offline - share) * memory
+        self._last_seen[party] = now, offline
+        return offline
+
     def partitioned(self, sender: bytes, to: bytes, now: float) -> bool:
-        """Whether a partition keeps the messages of ``sender`` from ``to``."""
+        """Whether a partition or an outage keeps the messages of ``sender`` from ``to``."""
+        if self._outages and (self._offline(sender, now) or self._offline(to, now)):
+            return True
         for cut, sources, targets in self._partitions:
             if cut.start <= now < cut.start + cut.seconds and (
                 (sender in sources and to in targets) or (not cut.one_way and sender in targets and to in sources)
@@ -166,6 +217,6 @@ class Links:
 
     def lost(self, sender: bytes, to: bytes, now: float) -> bool:
         """Draws whether a message is lost."""
-        if not (self._partitions or self._losses):
-            return False  # most rounds have neither, and this is asked for every message
+        if not (self._partitions or self._losses or self._outages):
+            return False  # most rounds have none of them, and this is asked for every message
         return self.partitioned(sender, to, now) or any(self._rng.random() < loss for loss in self._losses)

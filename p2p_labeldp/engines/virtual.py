@@ -2,7 +2,7 @@
 
 The clock is virtual and jumps from event to event. The same seed gives the same events in the same order. Messages are
 passed as objects, not as bytes. The keys neither encrypt nor sign, which saves most of the time; only in-memory
-networks may create them. ``LocalRound.conditions`` adds message loss, delay and peers that leave.
+networks may create them. ``LocalRound.conditions`` adds message loss, delay, outages, regions and peers that leave.
 """
 
 import gc
@@ -20,7 +20,7 @@ from p2p_labeldp.config import Conditions
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.engines import phase_lengths
-from p2p_labeldp.engines.faults import MAX_LATENCY, AnyFault, Latency, Loss
+from p2p_labeldp.engines.faults import MAX_LATENCY, Latency, LinkFault, Loss, Outages, Regions
 from p2p_labeldp.engines.interface import (
     EngineResult,
     LocalRound,
@@ -46,7 +46,6 @@ from p2p_labeldp.randomness import Stream
 JOIN_SPREAD_SECONDS = 1.0  # all peers start within this time
 
 _MESSAGES, _LEARNER, _LEAVING = 0, 1, 20  # separate random streams
-_PERFECT = Conditions()
 
 
 class _TransparentKeys:
@@ -162,16 +161,26 @@ def play(study: LocalRound, *, latency: tuple[float, float] = DEFAULT_LATENCY) -
         return _Round(study, latency).play()
 
 
+def _faults_of(conditions: Conditions) -> Iterator[LinkFault]:
+    if conditions.message_loss:
+        yield Loss(probability=conditions.message_loss)
+    if conditions.delay:
+        yield Latency(law="exponential", seconds=conditions.delay)
+    if conditions.outage_share:
+        yield Outages(share=conditions.outage_share, seconds=conditions.outage_seconds)
+    if conditions.region_delay:
+        yield Regions(count=conditions.regions, seconds=conditions.region_delay)
+
+
 class _Round:
     """Starts the parties of a round, and stops the peers that leave."""
 
     def __init__(self, local: LocalRound, latency: tuple[float, float]) -> None:
         self._local, self._cast = local, cast(local)
         conditions, rng = local.conditions, self._generator(_LEAVING)
-        faults: list[AnyFault] = [Loss(probability=conditions.message_loss)] if conditions.message_loss else []
-        if conditions.delay:
-            faults.append(Latency(law="exponential", seconds=conditions.delay))
-        self._network = VirtualNetwork(rng=self._generator(_MESSAGES), latency=latency, faults=faults)
+        ids = {peer: keys.peer_id for peer, keys in enumerate(self._cast.rings)}
+        messages = self._generator(_MESSAGES)
+        self._network = VirtualNetwork(rng=messages, latency=latency, faults=_faults_of(conditions), places=ids)
         self._leaving = {peer for peer in range(len(local)) if rng.random() < conditions.leaving}
         self._without_manifest = set(range(len(local)))
         self._spent: set[int] = set()
@@ -224,7 +233,7 @@ class _Round:
         self._network.begin(
             of_study(spec, keys).peer(self._cast.opened, fan_out=reply.fan_out),
             Address(keys.peer_id, spec.host, spec.port),
-            store=partial(self._store, peer) if self._local.conditions != _PERFECT else None,
+            store=partial(self._store, peer),
             skew=reply.elapsed - self._network.now,
         )
 

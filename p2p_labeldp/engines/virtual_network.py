@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Protocol
 
-from p2p_labeldp.engines.faults import AnyFault, Links
+from p2p_labeldp.engines.faults import LinkFault, Links
 from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist, Send
@@ -110,7 +110,7 @@ class VirtualNetwork:
     Args:
         latency: Minimum and maximum seconds that a message takes in one direction, without faults.
         faults: Faults to inject. Only those of ``Links`` are used here.
-        places: Id of each party by its index, for partitions.
+        places: Id of each party by its index, for partitions, outages and regions.
     """
 
     def __init__(
@@ -118,7 +118,7 @@ class VirtualNetwork:
         *,
         rng: random.Random,
         latency: tuple[float, float] = DEFAULT_LATENCY,
-        faults: Iterable[AnyFault] = (),
+        faults: Iterable[LinkFault] = (),
         places: dict[int, bytes] | None = None,
         watcher: FaultWatcher | None = None,
     ) -> None:
@@ -328,6 +328,7 @@ class VirtualNetwork:
         self._transmit(request)
 
     def _finish_in(self, seconds: float, request: _Request, result: Message | str) -> None:
+        seconds += self._links.distance(request.to, request.sender)
         if self.now + seconds < request.expires:
             request.certain = True
             self.at(self.now + seconds, request.finish, result)
@@ -347,7 +348,8 @@ class VirtualNetwork:
     def _transmit(self, request: _Request) -> None:
         self.messages += request.counted
         in_time = False
-        for latency in self._links.arrivals():
+        for drawn in self._links.arrivals():
+            latency = drawn + self._links.distance(request.sender, request.to)
             if (message := self._carried(request.sender, request.to, request.message)) is not None:
                 request.message = message
                 self.at(self.now + latency, self._arrive, request)

@@ -1,4 +1,4 @@
-"""Counts what message loss, delay and leaving peers did to a round on the virtual engine."""
+"""Counts what ``[conditions]`` did to a round on the virtual engine."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.engines import table
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.events import Ended, Held, Listed, Name, Reason, Tallied
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -19,10 +20,10 @@ from p2p_labeldp.results.result import ConditionsResult
 
 
 def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | None:
-    """Returns the round's conditions and their effects; None if it had none."""
-    settings, reports = msgspec.structs.asdict(prepared.config.conditions), played.collected.reports
-    if not any(settings.values()):
+    """Returns the round's conditions and their effects; None unless it ran on the virtual engine."""
+    if not table.named(prepared.engine).has_virtual_network:
         return None
+    conditions, reports = prepared.config.conditions, played.collected.reports
     ends = {event.peer: event.reason or event.outcome for event in played.facts if isinstance(event, Ended)}
     left = {peer for peer, end in ends.items() if end is Reason.CRASHED}
     in_vain = Counter(
@@ -31,12 +32,14 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
     large_enough = np.flatnonzero(prepared.sizes >= prepared.study.terms.minimum_size).tolist()
     lost = sorted(set(large_enough).difference(report.cluster for report in reports))
     return ConditionsResult(
-        **settings,
+        **msgspec.structs.asdict(conditions),
         left=len(left),
         reports=len(reports),
         spent_without_report=dict(in_vain.most_common()),
         lost_clusters=lost,
         tolerated_loss_needed=_needed(prepared, played, lost, left) if lost else None,
+        outside_proof=conditions.affect_messages
+        and any(roster.adversary == "curious" for roster in played.collected.rosters),
     )
 
 

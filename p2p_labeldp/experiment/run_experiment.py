@@ -141,7 +141,7 @@ def run(
         verdict=training.held_out_verdict(prepared, model, played.noisy, flips),
     )
     too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())
-    can_fail = has_peers and not played.conditions
+    can_fail = has_peers and not config.conditions.affect_round
     return Run(
         result=result,
         facts=played.facts if seed is not None else run_round.LazyEvents(partial(_shareable, played.facts)),

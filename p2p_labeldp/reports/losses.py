@@ -5,6 +5,7 @@ The terminal, the report page, the dashboard and Python results show these lines
 
 from collections.abc import Sequence
 
+from p2p_labeldp.config import Conditions
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, tolerated_loss_for_all
 
@@ -43,22 +44,31 @@ def listed(ids: Sequence[int]) -> str:
 
 def _simulated(result: Result) -> list[str]:
     found = result.conditions
-    if found is None:
+    if found is None or (found.settings == Conditions() and not found.spent_without_report):
         return []
     why = ", ".join(f"{count:,} {reason}" for reason, count in found.spent_without_report.items())
     said = [
-        f"conditions: message loss {found.message_loss:g}, delay {found.delay:g} s, leaving {found.leaving:g};"
-        f" {found.left:,} left, and the learner has {found.reports:,} reports of {result.peers:,}",
+        f"conditions: {_described(found.settings)}; {found.left:,} left, and the learner has {found.reports:,} reports"
+        f" of {result.peers:,}",
         f"labels spent without a report: {sum(found.spent_without_report.values()):,}" + (why and f" ({why})"),
     ]
     if found.lost_clusters:
-        would = "would probably" if found.message_loss or found.delay else "would"  # other messages would be lost
+        would = "would probably" if found.settings.affect_messages else "would"  # other messages would be lost
         remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} {would} have saved them"
         if found.tolerated_loss_needed is None:
-            other = "longer exchange.deadlines" if found.message_loss or found.delay else "larger clusters"
+            other = "longer exchange.deadlines" if found.settings.affect_messages else "larger clusters"
             remedy = f"no tolerated loss would have saved them all; try {other}"
         said.append(f"lost clusters: {listed(found.lost_clusters)}; {remedy}")
     return said
+
+
+def _described(settings: Conditions) -> str:
+    text = f"message loss {settings.message_loss:g}, delay {settings.delay:g} s, leaving {settings.leaving:g}"
+    if settings.outage_share or settings.outage_seconds != Conditions().outage_seconds:
+        text += f", offline for {settings.outage_share:g} of the time in outages of {settings.outage_seconds:g} s"
+    if settings.regions > 1:
+        text += f", {settings.regions:,} regions with {settings.region_delay:g} s between them"
+    return text
 
 
 def _real(turnout: Turnout) -> list[str]:

@@ -42,6 +42,11 @@ def due(result: Result) -> list[Caution]:
             f"Epsilon against the learner is {places_up(learner.epsilon)}, above {LARGE_EPSILON:g}. This is a weak"
             " guarantee."
         )
+    if result.conditions is not None and result.conditions.outside_proof:
+        texts["outside-proof"] = (
+            "Calls between members could fail in this run. The proof for a learner that follows the protocol does not"
+            " cover that, so rely only on the local epsilon."
+        )
     if learner is not None and result.peers and learner.delta >= 1 / result.peers:
         texts["delta"] = (
             f"Delta is {digits_up(learner.delta)} ({one_in(learner.delta)}), which is not below 1 in"

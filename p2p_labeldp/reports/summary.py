@@ -23,6 +23,10 @@ _METHODS = {
 }
 """Plain name of a stored method that contains the key. The first match counts; every other method is a bound."""
 _BOUND = "upper bound"
+OUTSIDE_PROOF = (
+    "In this run, calls between members could fail, which that proof does not cover. So only the local epsilon is"
+    " proved here. With exchange.adversary=malicious, the proof holds on any network."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,7 +67,9 @@ def rule(result: Result) -> Rule | None:
 
 
 def other_rules(result: Result) -> list[str]:
-    """Says which clusters weaken the claim for the whole round; empty if all clusters have the same rule."""
+    """Says what weakens the claim of ``rule``: clusters with an older rule, or simulated calls that can fail."""
+    if result.conditions is not None and result.conditions.outside_proof:
+        return [OUTSIDE_PROOF]
     weakest = [cluster.id for cluster in result.clusters if rule_of(cluster.adversary) == rule(result)]
     if len(weakest) in (0, len(result.clusters)):
         return []
@@ -124,6 +130,8 @@ def privacy(result: Result) -> list[str]:
     whom = "learner alone" if followed is None else f"{followed.learner},"
     alone = f"{the} epsilon against the {whom} {verb} {_at_delta(learner)}."
     alone += f" Every epsilon here is {result.claim}." * bool(result.claim)
+    if result.conditions is not None and result.conditions.outside_proof:
+        alone += " This is not proved for a network on which calls can fail."
     if "curator" in views:
         return [alone, "There is no local epsilon: a trusted curator sees the true labels."]
     if local is None or math.isinf(local.epsilon):

@@ -25,6 +25,7 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.config import Conditions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Ended, Event, Name, Outcome
 from p2p_labeldp.results import json_text
@@ -92,11 +93,15 @@ class ReportedLabel(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
-    """The three settings of ``[conditions]``, and their effects. No number depends on a label."""
+    """The settings of ``[conditions]``, and their effects. No number depends on a label."""
 
     message_loss: float
     delay: float
     leaving: float
+    outage_share: float = 0.0
+    outage_seconds: float = Conditions().outage_seconds
+    regions: int = 1
+    region_delay: float = 0.0
     left: int
     """Number of peers that left."""
     reports: int
@@ -107,6 +112,14 @@ class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
     """Ids of the clusters without any report."""
     tolerated_loss_needed: float | None
     """Smallest tolerated loss, in hundredths, that would have saved all lost clusters; null if there is none."""
+    outside_proof: bool = False
+    """Whether these conditions can make calls between members fail in a round against a curious learner. The proof of
+    its epsilon assumes that they succeed, so only the local epsilon is proved for such a round."""
+
+    @property
+    def settings(self) -> Conditions:
+        """The settings without their effects."""
+        return Conditions(**{name: getattr(self, name) for name in Conditions.__struct_fields__})
 
 
 class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -153,7 +166,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """``simulated`` or ``real`` for a local run on the engine ``processes``; otherwise left out. Events have the times
     of this clock, but ``seconds`` is real time."""
     conditions: ConditionsResult | None = None
-    """Simulated message loss, delay and leaving peers, with their effects; left out if there were none."""
+    """The conditions of the network and their effects, in every run on the virtual engine; otherwise left out."""
     rule: str = ""
     """Sentences that name the weakest rule of the clusters, and say when epsilon holds and whether that is proved. Left
     out for mechanisms other than resampling, and in results of earlier versions."""

@@ -36,7 +36,8 @@ def test_stdout_has_only_the_json_object(capsys, engine):
     assert out.count("\n") == 1
     assert err == SEEDED + "\n"
     said = json.loads(out)
-    assert set(said) == {
+    assert ("conditions" in said) == (engine == "virtual")
+    assert set(said) - {"conditions"} == {
         "peers", "outcomes", "clusters", "views", "accuracy", "seconds", "messages", "bytes", "config_hash",
         "seed", "versions", "verdict", "rule", *["gossip"] * (engine != "population"),
     }  # fmt: skip

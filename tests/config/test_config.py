@@ -11,7 +11,18 @@ import msgspec
 import pytest
 
 from p2p_labeldp import config
-from p2p_labeldp.config import Config, Data, Mechanism, config_hash, from_mapping, load, reading, sections, updates
+from p2p_labeldp.config import (
+    Config,
+    Data,
+    Mechanism,
+    conditions,
+    config_hash,
+    from_mapping,
+    load,
+    reading,
+    sections,
+    updates,
+)
 from p2p_labeldp.errors import ConfigurationError
 
 BASE = {"data": {"name": "breast-cancer"}}
@@ -233,7 +244,7 @@ def test_hash_depends_only_on_the_meaning():
 
 
 def test_every_field_of_every_section_has_a_docstring():
-    body = [node for module in (sections, updates) for node in ast.parse(inspect.getsource(module)).body]
+    body = [node for module in (sections, conditions, updates) for node in ast.parse(inspect.getsource(module)).body]
     found = [n for n in body if isinstance(n, ast.ClassDef) and any("Section" in ast.unparse(b) for b in n.bases)]
     assert len(found) == 13
     for section in found:

@@ -1,8 +1,11 @@
 """``[conditions]`` acts on the virtual engine, explains its effects, and is refused elsewhere."""
 
+import io
 import json
+import random
 import statistics
 from dataclasses import replace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -13,10 +16,14 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.faults import Links
+from p2p_labeldp.engines.faults import LEARNER, Links, Outages, Regions
+from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Ended, Joined, Outcome
-from p2p_labeldp.reports import summary
+from p2p_labeldp.events import Accepted, Ended, Joined, Outcome
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.reports import result_warnings, summary
+from p2p_labeldp.reports.dashboard.final_result import closing_of
+from p2p_labeldp.reports.terminal import result_table
 
 SMALL = ["data.peers=60", "clusters.count=2", "clusters.minimum_size=10"]
 
@@ -30,10 +37,91 @@ def options(*settings):
 
 
 def test_conditions_of_zero_change_neither_the_hash_nor_the_result():
-    zeros = [f"conditions.{name}=0" for name in Conditions.__struct_fields__]
+    zeros = [f"conditions.{name}=0" for name in ("message_loss", "delay", "leaving", "outage_share", "region_delay")]
     assert b"conditions" not in config.canonical_json(config.load("iris", zeros))
     assert config.config_hash(config.load("iris", ["conditions.delay=0.1"])) != config.config_hash(config.load("iris"))
-    assert run(*zeros).result.conditions is None
+    result = run(*zeros).result
+    assert (result.conditions.settings, result.conditions.reports) == (Conditions(), 60)
+    assert summary.conditions(result) == summary.other_rules(result) == []
+
+
+def test_every_virtual_run_has_its_conditions_in_the_json_and_no_other_run(capsys):
+    found = {}
+    for engine in ("virtual", "population"):
+        assert main(["run", "--engine", engine, "--json", *options(*SMALL)]) == 0
+        found[engine] = json.loads(capsys.readouterr().out).get("conditions")
+    assert found["population"] is None
+    assert found["virtual"].keys() >= set(Conditions.__struct_fields__)
+    assert (found["virtual"]["outage_share"], found["virtual"]["reports"]) == (0, 60)
+
+
+def test_labels_are_counted_as_spent_on_a_perfect_network_too(round_of):
+    assert virtual.play(round_of(seed=2, sizes=(8,))).spent == set(range(8))
+
+
+def test_outages_have_the_configured_share_and_length_and_spare_the_learner():
+    """Of about 3,000 outages. Each tolerance is five standard errors or more: the test fails for 1 seed in 1e6."""
+    links = Links(random.Random(0), (0, 0), [Outages(share=0.3, seconds=2.0)], {LEARNER: b"learner", 0: b"peer"})
+    times = np.arange(0, 20_000, 0.05)
+    offline = np.array([links.lost(*[b"learner", b"peer"][:: 1 - i % 2 * 2], now) for i, now in enumerate(times)])
+    assert offline.mean() == pytest.approx(0.3, abs=0.03)
+    assert 0.05 * offline.sum() / np.count_nonzero(offline[1:] > offline[:-1]) == pytest.approx(2.0, abs=0.25)
+    assert not any(links.lost(b"learner", b"stranger", now) for now in range(20_000, 21_000))
+
+
+def test_peers_come_back_after_short_outages_but_long_ones_cost_reports():
+    settings = "conditions.outage_share=0.2", "mechanism.tolerated_loss=0.4"
+    short, long = (run(*settings, f"conditions.outage_seconds={seconds}").result for seconds in (0.2, 10_000))
+    assert short.conditions.reports > 55 > long.conditions.reports > 0
+    assert "offline for 0.2 of the time in outages of 0.2 s" in summary.conditions(short)[0]
+
+
+def test_the_delay_between_regions_is_added_to_requests_and_to_replies():
+    ids = {LEARNER: b"learner", 0: b"0", 1: b"1", 2: b"2", 3: b"3"}
+    faults, took = [Regions(count=2, seconds=0.25)], {}
+    network = VirtualNetwork(rng=random.Random(0), latency=(0, 0), faults=faults, places=ids)
+    for party in ids.values():
+        echo = Mock(effects=list, wake_at=lambda: None, receive=lambda message, sender, now: message)
+        network.begin(echo, Address(party, "host", 1))
+    for way in ((0, 1), (2, 3), (1, 2), (3, 0), (0, LEARNER), (3, LEARNER)):
+        network.call(ids[way[0]], ids[way[1]], "echo", lambda reply, way=way: took.update({way: network.now}))
+    network.run(until=1)
+    assert took == {(0, 1): 0, (2, 3): 0, (1, 2): 0.5, (3, 0): 0.5, (0, LEARNER): 0, (3, LEARNER): 0.5}
+
+
+def test_regions_slow_a_round_down(round_of):
+    local = round_of(seed=2, sizes=(8,))
+    near, far = (
+        min(event.at for event in virtual.play(one).facts if isinstance(event, Accepted))
+        for one in (local, replace(local, conditions=Conditions(regions=2, region_delay=0.3)))
+    )
+    assert far > near + 0.6
+
+
+def test_an_audit_refuses_outages():
+    with pytest.raises(ConfigurationError, match=r"conditions.outage_share: .* an audit needs"):
+        p2p_labeldp.audit(cluster_size=8, engine="virtual", conditions={"outage_share": 0.1})
+
+
+@pytest.mark.parametrize(
+    ("settings", "outside"),
+    [
+        (["conditions.outage_share=0.1"], True),
+        (["conditions.regions=2", "conditions.region_delay=0.1"], True),
+        (["conditions.message_loss=0.1"], True),
+        (["conditions.leaving=0.1"], False),
+        (["conditions.outage_share=0.1", "exchange.adversary=malicious"], False),
+        (["conditions.outage_share=0.1", "mechanism.kind=masked_counts"], False),
+    ],
+)
+def test_a_result_says_if_the_proof_does_not_cover_its_conditions(settings, outside):
+    result, printed = run("data.peers=24", *settings).result, io.StringIO()
+    result_table.show(result, title="", file=printed)
+    assert result.conditions.outside_proof is outside
+    assert ("only the local epsilon is proved here" in " ".join(printed.getvalue().split())) is outside
+    assert ("not proved" in summary.privacy(result)[0]) is outside
+    assert (summary.OUTSIDE_PROOF in closing_of(result)["remarks"]) is outside
+    assert ("outside-proof" in [caution.code for caution in result_warnings.due(result)]) is outside
 
 
 def test_requests_and_replies_are_lost_and_delayed_as_configured(round_of, monkeypatch):
@@ -106,6 +194,12 @@ def test_simulate_takes_conditions_for_a_users_arrays():
         ({"loss": 0.1}, "conditions.loss: .*message_loss"),
         ({"leaving": 1}, "conditions.leaving: 1.0 given"),
         ({"delay": "long"}, "conditions.delay: 'long' given"),
+        ({"burst": 1}, r"The keys are message_loss \(probability\), delay \(seconds\), .* region_delay \(seconds\)"),
+        ({"delay": 200}, r"conditions.delay: 200.0 given; .* at most 10 \(seconds\)"),
+        ({"outage_share": 20}, r"conditions.outage_share: 20.0 given; .* below 1 \(share of the time\)"),
+        ({"regions": 2.5}, "conditions.regions: 2.5 given; it must be a whole number"),
+        ({"regions": 2}, "conditions.regions: 2 given, but .* engine='virtual'"),
+        ({"region_delay": 0.1}, "conditions.region_delay: 0.1 given, but .* set conditions.regions to 2"),
         (0.1, "conditions: 0.1 given"),
         ({"delay": 0.1}, "conditions.delay: 0.1 given, but .* engine='virtual'"),
     ],
@@ -131,6 +225,7 @@ def test_simulate_names_a_wrong_condition(given, said):
 )
 def test_other_engines_and_deployed_parties_refuse_each_key_by_name(command, key, capsys, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    assert main([*command.format(port=free_ports(1)[0]).split(), *options(f"conditions.{key}=0.1")]) == 2
-    assert f"conditions.{key}: 0.1 given" in capsys.readouterr().err
+    value = 2 if key == "regions" else 0.1
+    assert main([*command.format(port=free_ports(1)[0]).split(), *options(f"conditions.{key}={value}")]) == 2
+    assert f"conditions.{key}: {value} given" in capsys.readouterr().err
     assert list(tmp_path.iterdir()) == []

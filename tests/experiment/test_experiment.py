@@ -36,7 +36,7 @@ def run_small(*overrides, engine="population", seed=0):
 
 def timeless(result):
     """Returns the result without the values that depend on the clock or the network."""
-    return msgspec.structs.replace(result, seconds={}, messages=None, bytes=None, gossip=None)
+    return msgspec.structs.replace(result, seconds={}, conditions=None, messages=None, bytes=None, gossip=None)
 
 
 def test_the_engines_agree_on_transcript_reports_and_accuracy_for_ten_seeds():

@@ -1,0 +1,66 @@
+"""The section ``[conditions]``: what goes wrong on the simulated network of the virtual engine."""
+
+from typing import Annotated
+
+import msgspec
+
+from p2p_labeldp.config.fields import Real, Section, Whole
+from p2p_labeldp.errors import ConfigurationError
+
+
+class Conditions(Section, frozen=True, kw_only=True):
+    """Message loss, delay, outages, regions and peers that leave, for a round on the virtual engine. All other engines
+    and deployed parties refuse these keys."""
+
+    message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
+    """Probability that a request is lost, and also that a reply is lost, at least 0 and below 1. Default 0."""
+
+    delay: Annotated[float, Real(at_least=0, at_most=10, unit="seconds")] = 0.0
+    """Mean seconds that are added to each message's way, exponentially distributed, 0 to 10. Default 0."""
+
+    leaving: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
+    """Probability that a peer stops when it has accepted its roster, the worst moment for the others. It does not
+    return. At least 0 and below 1. Default 0."""
+
+    outage_share: Annotated[float, Real(at_least=0, below=1, unit="share of the time")] = 0.0
+    """Share of the time for which each peer is offline, at least 0 and below 1. During an outage the peer keeps
+    running, but all messages from it and to it are lost. The learner has no outages. Default 0."""
+
+    outage_seconds: Annotated[float, Real(at_least=0.001, at_most=86400, unit="seconds")] = 10.0
+    """Mean length of an outage in seconds, exponentially distributed, 0.001 to 86,400. Default 10, about the time that
+    a device needs to change its network."""
+
+    regions: Annotated[int, Whole(at_least=1, at_most=1000, unit="number of regions")] = 1
+    """Number of regions, 1 to 1,000. The peers are divided evenly among them, whatever their cluster, and the learner
+    is in the first. Default 1."""
+
+    region_delay: Annotated[float, Real(at_least=0, at_most=10, unit="seconds")] = 0.0
+    """Seconds that are added to the way of each message between two regions, 0 to 10. It needs at least two regions.
+    Default 0."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if self.region_delay and self.regions == 1:
+            raise ConfigurationError(
+                f"{self.region_delay:g} given, but there is only one region; set conditions.regions to 2 or more",
+                field="conditions.region_delay",
+            )
+
+    @property
+    def affect_messages(self) -> bool:
+        """Whether messages are lost or delayed."""
+        return bool(self.message_loss or self.delay or self.outage_share or self.region_delay)
+
+    @property
+    def affect_round(self) -> bool:
+        """Whether anything goes wrong: messages are lost or delayed, or peers leave."""
+        return self.affect_messages or bool(self.leaving)
+
+    def refuse(self) -> None:
+        """Raises an error that names the first key which is set. Called wherever the keys would have no effect."""
+        for field in msgspec.structs.fields(self):
+            if (value := getattr(self, field.name)) != field.default:
+                raise ConfigurationError(
+                    f"{value:g} given, but only run, simulate and audit take it, with --engine virtual; remove the key",
+                    field=f"conditions.{field.name}",
+                )
