@@ -1,16 +1,20 @@
 """``federate``: trains a model in rounds of private updates."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import overrides_of, own_errors
+from p2p_labeldp.api.arguments import Default, in_python, overrides_of, own_errors
+from p2p_labeldp.api.federated_model import FederatedModel
 from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.api.seeds import seed_of
+from p2p_labeldp.config.public_features import given_updates
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.updates import experiment
+from p2p_labeldp.updates import experiment, given_rows, table_settings, table_split
 from p2p_labeldp.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.updates.result import FederatedResult
 
@@ -46,26 +50,93 @@ class Federated(Tabular):
         )
 
 
+_SEED = Default(0)
+_DATA = "updates"
+
+
 @own_errors
 def federate(
     *,
-    data: str = "updates",
+    data: str = _DATA,
     engine: str = "population",
-    seed: int = 0,
+    seed: int | None = _SEED,
     settings: Mapping[str, Any] | None = None,
-) -> Federated:
+    X: Any = None,
+    y: Any = None,
+    classes: Sequence[Any] | None = None,
+    public: tuple[Any, Any] | None = None,
+) -> Any:
     """Trains a model in rounds of private updates, and states what they guarantee.
+
+    With your own rows, features and labels are both protected, except in a fifth of the rows. These are held out, and
+    give the classes, categories, scales and the verdict. Which rows they are depends on their positions and on a stored
+    secret, so give the rows in the same order each time.
 
     Args:
         data: A configuration, by its name or path.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
-        seed: Seed of all random choices.
-        settings: Values of the configuration by their keys: ``{"updates.rounds": 10}``.
+        seed: Seed of all random choices. It is for tests, because it protects no row. Default: none for your own rows,
+            and 0 for a built-in data set.
+        settings: Values of the configuration by their keys: ``{"updates.central_epsilon": 1}``.
+        X: Your own features, as numbers of shape (n, d) or as a data frame.
+        y: Their labels, shape (n,).
+        classes: The classes. Default: those of the unprotected rows.
+        public: Features and labels that need no protection, as a pair. No row of ``X`` is then held out.
+
+    Returns:
+        A ``FederatedModel``, which predicts. A seeded run on a built-in data set gives a ``Federated`` instead, which
+        has baselines from all rows.
 
     Raises:
         ConfigurationError: A value is out of range, or a key is unknown.
     """
-    prepared = experiment.prepare(configs.load(data, overrides_of(settings)), engine=engine, seed=seed)
+    overrides, own, values = overrides_of(settings), None, None
+    if X is None:
+        for name, value in (("y", y), ("classes", classes), ("public", public)):
+            if value is not None:
+                raise ConfigurationError("given without X; add X, or leave it out", field=name)
+        config = configs.load(data, overrides)
+    else:
+        config = _config_for_rows(data, overrides, y=y, public=public)
+    if config.data.csv is not None:
+        table_settings.refuse_unused(overrides)
+        seed = None if seed is _SEED else seed
+    seed = seed_of(seed)
+    if X is not None:
+        share = table_split.share_of(config, has_public=public is not None)
+        own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed)
+    given = given_updates(overrides, source=data if X is None else None)
+    prepared = experiment.prepare(config, engine=engine, seed=seed, given=given, own=own)
+    if prepared.own is None and seed is not None:
+        return _with_baselines(prepared)
+    experiment.refuse_masks(config)
+    played = experiment.play(prepared)
+    return FederatedModel.of(
+        experiment.finish(prepared, played),
+        classes=values,
+        notes=[in_python(note) for note in prepared.notes],
+        warnings=prepared.warnings,
+        keys=played.keys,
+        manifest=played.manifest,
+    )
+
+
+def _config_for_rows(data: str, overrides: list[str], *, y: Any, public: Any) -> configs.Config:
+    if y is None:
+        raise ConfigurationError("missing; X needs the label of each row", field="y")
+    if data != _DATA:
+        raise ConfigurationError("given together with X; leave one of them out", field="data")
+    if public is not None and not (isinstance(public, tuple | list) and len(public) == 2):
+        raise ConfigurationError("a pair of features and labels is needed", field="public")
+    for key in (override.partition("=")[0] for override in overrides):
+        if key == table_split.PUBLIC_TABLE or (
+            key.startswith("data.") and key not in ("data.test_share", "data.peers")
+        ):
+            raise ConfigurationError(f"{key} applies to files; with X, use classes= and public=", field="settings")
+    return configs.from_mapping({"data": {"csv": "X", "label": "y"}}, overrides)
+
+
+def _with_baselines(prepared: experiment.Prepared) -> Federated:
     done = experiment.conclude(prepared, experiment.play(prepared))
     accountant = Accountant()
     if (masked := prepared.masked) is not None:

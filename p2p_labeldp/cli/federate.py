@@ -2,30 +2,42 @@
 
 from __future__ import annotations
 
+import json
 import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
+from dataclasses import dataclass, replace
 from typing import IO, TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp import config
+from p2p_labeldp.api.arguments import Default
 from p2p_labeldp.cli.options import data_source, measuring
+from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
 from p2p_labeldp.cli.output import answers, next_commands
-from p2p_labeldp.engines import table
+from p2p_labeldp.config.public_features import given_updates
+from p2p_labeldp.engines import table as engines
 from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.events import Averaged, Event
 
 if TYPE_CHECKING:
+    from p2p_labeldp.updates.engines.interface import Trained
+    from p2p_labeldp.updates.experiment import Prepared
     from p2p_labeldp.updates.result import FederatedResult
+    from p2p_labeldp.updates.shared_result import SharedResult
 
 HELP = """\
 Every peer holds one example and decides at random in each round whether it takes part. If so, it computes an update of
 the model, privatises the update's direction and norm, and sends it encrypted. The learner shrinks large updates, adds
 them up, divides by the expected number of updates, adds Gaussian noise and changes the model.
+
+With a table of your own, features and labels are both protected, and there is no seed unless you give one. A fifth of
+the rows is held out and not protected: classes, categories, scales and the verdict come from these rows alone, or from
+--public-table. The number of rounds and the step are chosen from the size of the table. --out saves the model for
+`predict`, `verify` and `report`.
 
 By default each peer is a process. The other engines run the same rounds in memory or as arrays; the same seed gives the
 same model.
@@ -42,6 +54,7 @@ Examples:
 
 \b
     p2p-labeldp federate
+    p2p-labeldp federate patients.csv --label diagnosis --engine population --out runs/private
     p2p-labeldp federate updates --engine population --json
     p2p-labeldp federate digits --engine virtual --set data.peers=200 --set updates.central_epsilon=8
     p2p-labeldp federate --engine population --set updates.sigma=0.05
@@ -51,11 +64,37 @@ Examples:
 DEFAULT = "updates"
 STUDY = "seeded run: no privacy for these examples"
 _MASKED = ("federate", "masked-updates", "--engine", "population")
+_TABLE_OPTIONS = "csv label classes leave_out keep separator decimal encoding read sheet epsilon"
+_SHORTCUTS = {"updates.central_epsilon": "--epsilon", "updates.public_table": "--public-table"}
+_NO_SEED = Default(0)
 
 
+def _seed_if_given(context: typer.Context, value: int) -> int:
+    """Tells the default from the same number on the command line, because a table has no seed unless one is given."""
+    source = context.get_parameter_source("seed")
+    return _NO_SEED if source is not None and source.name == "DEFAULT" else value
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _TableOptions(data_source.TableOptions):
+    label: Annotated[str | None, typer.Option(metavar="COLUMN", help="The column that the model predicts.")] = None
+    classes: Annotated[
+        str | None, typer.Option(metavar="A,B", help="Label classes. Default: those of the held-out rows.")
+    ] = None
+    epsilon: Annotated[
+        float | None, typer.Option(metavar="E", help="Target of the central epsilon. Default: as configured, or 2.")
+    ] = None
+
+
+@grouped("table", _TableOptions, after={"quiet": _TABLE_OPTIONS})
 def command(
     configuration: Annotated[
-        str | None, typer.Argument(metavar="[NAME|PATH]", help=f"What to run. Default: {DEFAULT}.", show_default=False)
+        str | None,
+        typer.Argument(
+            metavar="[NAME|PATH|TABLE]",
+            help=f"What to run: a configuration, or a table such as patients.xlsx. Default: {DEFAULT}.",
+            show_default=False,
+        ),
     ] = None,
     engine: Annotated[
         str,
@@ -64,41 +103,122 @@ def command(
             help="How to run the rounds: one process per peer, in memory, or as arrays.",
         ),
     ] = "processes",
-    seed: measuring.Seed = 0,
+    seed: Annotated[
+        int,
+        typer.Option(
+            metavar="N",
+            help="Seed of all random choices, 0 to 2^64 - 1. Default: 0; with a table none.",
+            show_default=False,
+            callback=_seed_if_given,
+        ),
+    ] = _NO_SEED,
     overrides: data_source.Overrides = None,
     data_dir: data_source.DataDir = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
     quiet: answers.Quiet = False,
+    public_table: Annotated[
+        str | None, typer.Option(metavar="FILE", help="A table that needs no protection, in place of held-out rows.")
+    ] = None,
+    out: Annotated[
+        str | None, typer.Option(metavar="DIR", help="Save model, guarantee and result in a new or empty directory.")
+    ] = None,
+    *,
+    table: _TableOptions,
 ) -> None:
-    chosen = config.load(configuration or DEFAULT, overrides or [])  # first, so that its errors appear at once
+    shortcuts = {
+        key: value for key, value in zip(_SHORTCUTS, (table.epsilon, public_table), strict=True) if value is not None
+    }
+    changes = [*(overrides or []), *(f"{key}={_literal(value)}" for key, value in shortcuts.items())]
+    options = {key: _SHORTCUTS[key] for key in shortcuts}
+    with renaming_field(options):  # first, so that errors of the configuration appear at once
+        source = replace(table, epsilon=None).subject(
+            configuration or (None if table.csv else DEFAULT),
+            seed=None if seed is _NO_SEED else seed,
+            overrides=changes,
+        )
 
-    from p2p_labeldp.updates import experiment, result
+    from p2p_labeldp.cli.output import progress, table_notes
+    from p2p_labeldp.data.user_tables import UnsettledTable
+    from p2p_labeldp.results import run_directory
+    from p2p_labeldp.updates import experiment, saved_run, table_settings
 
-    with renaming_field(data_source.OF_ROUNDS):
-        prepared = experiment.prepare(chosen, engine=engine, seed=seed, data_directory=data_dir)
+    chosen, given = source.config, given_updates(changes, source=source.file)
+    with run_directory.claimed(out) if out is not None else nullcontext() as directory:
+        with renaming_field({**source.options, **options}):
+            if chosen.data.csv is not None:
+                table_settings.refuse_unused(changes)
+            if out is not None:
+                experiment.refuse_masks(chosen)
+            try:
+                prepared = experiment.prepare(
+                    chosen, engine=engine, seed=source.seed, data_directory=data_dir, given=given
+                )
+            except UnsettledTable as exc:
+                raise table_notes.unsettled(exc) from exc
+        trained = _played(prepared, quiet=quiet)
+        done = None
+        if prepared.own is not None or directory is not None:
+            with progress.long_step("testing the model", say=not quiet):
+                done = experiment.finish(prepared, trained)
+            if directory is not None:
+                saved_run.save(done, directory, keys=trained.keys, manifest=trained.manifest)
+    if done is not None and prepared.own is not None:
+        _print_shared(done.result, as_json=as_json)
+    else:
+        _print_seeded(experiment.conclude(prepared, trained), title=source.title, as_json=as_json)
+    if missed := missed_deadlines(trained.facts):
+        raise none_reported(missed, real_clock=engines.named(engine).has_processes and chosen.network.clock == "real")
+    if out is not None and not (as_json and quiet):
+        typer.echo(next_commands.for_saved_run(out, table=chosen.data.csv), err=as_json)
+    elif prepared.own is not None and not as_json:
+        typer.echo("nothing was saved; to keep the model and the guarantee of a run, add --out DIR")
+
+
+def _literal(value: float | str) -> str:
+    """Returns a value as ``--set`` takes it. A path is quoted, so that it is never read as a number."""
+    return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else str(value)
+
+
+def _played(prepared: Prepared, *, quiet: bool) -> Trained:
+    """Prints notes and warnings, and runs the rounds."""
+    from p2p_labeldp.updates import experiment
+
+    for note in prepared.notes:
+        typer.echo(f"note: {note}", err=True)
     for warning in prepared.warnings:
         typer.echo(f"warning: {warning}", err=True)
-    planned = prepared.planned
     if quiet:
-        trained = experiment.play(prepared)
-    else:
-        typer.echo(
-            f"{planned.population} peers, {planned.rounds} rounds of about {planned.expected_cohort:.3g} each, on the"
-            f" {engine} engine" + f", with the {chosen.network.clock} clock" * table.named(engine).has_processes,
-            err=True,
-        )
-        with watching(sys.stderr, rounds=planned.rounds) as on_event:
-            trained = experiment.play(prepared, on_fact=on_event)
-    done = experiment.conclude(prepared, trained)
+        return experiment.play(prepared)
+    planned, engine = prepared.planned, prepared.engine
+    cohort = f"{planned.expected_cohort:.3g}" if planned.expected_cohort < 999 else f"{planned.expected_cohort:.0f}"
+    typer.echo(
+        f"{planned.population} peers, {planned.rounds} rounds of about {cohort} each, on the {engine} engine"
+        + f", with the {prepared.config.network.clock} clock" * engines.named(engine).has_processes,
+        err=True,
+    )
+    with watching(sys.stderr, rounds=planned.rounds) as on_event:
+        return experiment.play(prepared, on_fact=on_event)
+
+
+def _print_shared(result: SharedResult, *, as_json: bool) -> None:
+    from p2p_labeldp.reports import updates_summary
+    from p2p_labeldp.updates import shared_result
+
+    if as_json and result.seed is not None:
+        typer.echo(f"{STUDY} (seed {result.seed} determines every update)", err=True)
+    typer.echo(shared_result.to_json(result) if as_json else "\n".join(updates_summary.lines(result)))
+
+
+def _print_seeded(done: FederatedResult, *, title: str, as_json: bool) -> None:
+    from p2p_labeldp.updates import result
+
     if as_json:
-        typer.echo(f"{STUDY} (seed {seed} determines every update)", err=True)
+        typer.echo(f"{STUDY} (seed {done.seed} determines every update)", err=True)
         typer.echo(result.to_json(done))
     else:
-        typer.echo("\n".join(told(done, title=f"{configuration or DEFAULT} on the {engine} engine")))
+        typer.echo("\n".join(told(done, title=f"{title} on the {done.engine} engine")))
         if done.masks is None:
             typer.echo(next_commands.formatted({"hide the updates from the learner": _MASKED}))
-    if missed := missed_deadlines(trained.facts):
-        raise none_reported(missed, real_clock=done.clock == "real")
 
 
 @contextmanager

@@ -19,8 +19,9 @@ if TYPE_CHECKING:
     from p2p_labeldp.results.saved_model import SavedModel
 
 HELP = """\
-DIR is the directory that `run TABLE --label COLUMN --out DIR` wrote. FILE is a table of any kind that `run` reads. It
-needs the columns that the model uses, in any order, and no label. Its texts are read as those of the first table were.
+DIR is the directory that `run TABLE --label COLUMN --out DIR` wrote, or `federate` in the same way. FILE is a table of
+any kind that `run` reads. It needs the columns that the model uses, in any order, and no label. Its texts are read as
+those of the first table were.
 
 The output is the same table with further columns: the predicted class, and a score for each class, from 0 to 1. Sort by
 a score to see the likeliest rows first. With two classes a score is a risk, and a rare class is predicted above a
@@ -56,7 +57,7 @@ def command(
     choices = table.choices()
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):
         rows = user_tables.read(file, choices=choices, label=[column.name for column in model.reading.columns])
-        found = model.reading.apply(rows, decimal=table.decimal)
+        found = model.reading.apply(rows, decimal=table.decimal, others=model.knows_others)
         text = scored(rows, found, model)
     for note in (*rows.notes, *(finding.text for finding in found.findings)):
         typer.echo(f"note: {note}", err=True)
@@ -99,8 +100,13 @@ def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
 
 def worth(directory: str) -> list[str]:
     """Returns a warning if the saved run judged its model to be of little or no use, otherwise an empty list."""
-    from p2p_labeldp.results import result
+    from p2p_labeldp.results import pipelines, result
     from p2p_labeldp.results.verdict import Usefulness
 
-    verdict = result.from_json((Path(directory) / "result.json").read_bytes()).verdict
+    if pipelines.is_of_updates(directory):
+        from p2p_labeldp.updates import statement
+
+        verdict = statement.result_in(directory).verdict
+    else:
+        verdict = result.from_json((Path(directory) / "result.json").read_bytes()).verdict
     return [] if verdict is None or verdict.usefulness is Usefulness.USEFUL else [f"this model is {verdict.sentence}"]

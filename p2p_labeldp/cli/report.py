@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.errors import refusing_path
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.plots import Band
 
 HELP = """\
-DIR is a directory that `run --out` or `learner --out` wrote. The report shows what was run, what each adversary can
-learn about a label, how the round went, the accuracy of the model, and warnings.
+DIR is a directory that `run --out`, `federate --out` or `learner --out` wrote. The report shows what was run, what each
+adversary can learn about a label, how the round went, the accuracy of the model, and warnings.
 
 You can share the report. It contains only totals: no peer's label, and not who requested whose label. It is a single
 file that loads nothing from the network and can be printed.
@@ -44,6 +44,29 @@ def command(
         bool, typer.Option("--json", help="Print the page's path and the warnings as one JSON object.")
     ] = False,
 ) -> None:
+    from p2p_labeldp.results import pipelines
+
+    of_updates = [pipelines.is_of_updates(directory) and Path(directory).is_dir() for directory in directories]
+    if any(of_updates) and not all(of_updates):
+        raise ConfigurationError(
+            f"{directories[of_updates.index(True)]!r} is a run of private updates and"
+            f" {directories[of_updates.index(False)]!r} is not; write a page for each",
+            field="DIR",
+        )
+    html, warnings = _of_updates(directories) if all(of_updates) else _of_labels(directories)
+    target = Path(directories[0]) / NAME if out is None else Path(out)
+    _write(target, html)
+    if as_json:
+        stated = [{"run": name, "code": code, "text": text} for name, code, text in warnings]
+        typer.echo(json.dumps({"page": str(target), "warnings": stated}))
+        return
+    typer.echo(str(target))
+    for warning in warnings:
+        typer.echo(": ".join(warning))
+
+
+def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, str, str]]]:
+    """Returns the page of rounds of labels, and the run, code and text of each warning."""
     from p2p_labeldp.reports import result_warnings
     from p2p_labeldp.reports.html import page
     from p2p_labeldp.results import saved_run
@@ -52,16 +75,19 @@ def command(
     measured = [
         _measured(Path(directory), run.result.config_hash) for directory, run in zip(directories, runs, strict=True)
     ]
-    target = Path(directories[0]) / NAME if out is None else Path(out)
-    _write(target, page.render(runs, measured))
-    warnings = [(run.name, caution) for run in runs for caution in result_warnings.due(run.result)]
-    if as_json:
-        stated = [{"run": name, "code": caution.code, "text": caution.text} for name, caution in warnings]
-        typer.echo(json.dumps({"page": str(target), "warnings": stated}))
-        return
-    typer.echo(str(target))
-    for name, caution in warnings:
-        typer.echo(f"{name}: {caution.code}: {caution.text}")
+    warnings = [(run.name, one.code, one.text) for run in runs for one in result_warnings.due(run.result)]
+    return page.render(runs, measured), warnings
+
+
+def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, str, str]]]:
+    """Like ``_of_labels``, for runs of private updates."""
+    from p2p_labeldp.reports import updates_summary
+    from p2p_labeldp.reports.html import updates_page
+    from p2p_labeldp.updates import statement
+
+    runs = [(Path(directory).resolve().name, statement.result_in(directory)) for directory in directories]
+    warnings = [(name, *one) for name, result in runs for one in updates_summary.warnings(result).items()]
+    return updates_page.render(runs), warnings
 
 
 def _measured(directory: Path, config_hash: str) -> Sequence[Band]:

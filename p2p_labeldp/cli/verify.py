@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.output.answers import printable
+from p2p_labeldp.cli.output.answers import printable, refuse_given
 from p2p_labeldp.network.options import peer_id
+
+if TYPE_CHECKING:
+    from p2p_labeldp.updates.statement import UpdateVerification
 
 HELP = """\
 The command computes every number again, checks the signature, and compares the guarantee with the files of the run:
@@ -22,6 +25,9 @@ DIR is a directory that `run --out` or `learner --out` wrote, or only the file g
 to its peers. A peer adds --receipt with its state file. The command then also checks that the peer's report is counted,
 in which cluster, and that its label was flipped as stated. The file alone does not prove how large that cluster was;
 a line says so. If the label was released more than once, the command prints the total epsilon of all releases.
+
+For private updates, as `federate --out` saves them, it computes the central epsilon and the limit of the local one
+again, and compares the statement with the files and the signed manifest.
 
 Without --learner-key, the signer is only the one that the file names.
 
@@ -46,11 +52,18 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print the checks as one JSON object.")] = False,
 ) -> int:
     from p2p_labeldp.network import store
-    from p2p_labeldp.results import statement
+    from p2p_labeldp.results import pipelines, statement
 
     learner = None if learner_key is None else peer_id(learner_key, field="--learner-key").hex()
-    peer_receipt = None if receipt is None else store.read_receipt(Path(receipt))
-    verdict = statement.verify(directory, learner=learner, receipt=peer_receipt)
+    verdict: statement.Verification | UpdateVerification
+    if pipelines.is_of_updates(directory, file=statement.content.NAME):
+        from p2p_labeldp.updates.statement import verify
+
+        refuse_given({"receipt": receipt}, "given, but private updates have no receipts; leave it out")
+        verdict = verify(directory, learner=learner)
+    else:
+        peer_receipt = None if receipt is None else store.read_receipt(Path(receipt))
+        verdict = statement.verify(directory, learner=learner, receipt=peer_receipt)
     if as_json:
         checks = [{"check": check.name, "status": check.status.value, "text": check.text} for check in verdict.checks]
         found = {"holds": verdict.holds, "learner": verdict.statement.learner, "checks": checks}

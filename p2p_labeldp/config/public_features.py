@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from p2p_labeldp.config import text_files
-from p2p_labeldp.config.reading import locate
+from p2p_labeldp.config.reading import given_keys, locate
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.updates import Updates
 from p2p_labeldp.errors import ConfigurationError
@@ -26,6 +26,12 @@ def asks_for_updates(config: Config, overrides: Sequence[str] = (), *, source: s
         or any(key.startswith("updates.") and value not in ("none", "null") for key, _, value in changes)
         or (source is not None and _has_section(locate(source)))
     )
+
+
+def given_updates(overrides: Sequence[str] = (), *, source: str | None = None) -> frozenset[str]:
+    """Returns the keys of ``updates`` that the user gave. A key that ``--set`` removes is given too: as its default."""
+    names = (override.partition("=")[0].strip().partition(".") for override in overrides)
+    return given_keys("updates", source) | {key for section, _, key in names if section == "updates"}
 
 
 def _has_section(file: Path) -> bool:

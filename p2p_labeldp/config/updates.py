@@ -14,6 +14,9 @@ class Updates(Section, frozen=True, kw_only=True):
     """Settings for rounds of private updates.
 
     N is the number of peers in the data. Each peer decides at random in each round whether it takes part.
+
+    The defaults below are those for a built-in data set. For a user's table, ``rounds``, ``sampling_rate``,
+    ``learning_rate`` and ``budget`` are chosen from its numbers of rows and features, unless they are given.
     """
 
     model: Annotated[str, Text()] = "logistic_regression"
@@ -86,3 +89,7 @@ class Updates(Section, frozen=True, kw_only=True):
     """Whether peers add the noise themselves and sum under masks, so that the central guarantee holds against the
     learner too. Single updates are then not randomized. ``mechanism.tolerated_loss`` and ``mechanism.colluding_share``
     apply. Default false, because peer processes cannot run this."""
+
+    public_table: Annotated[str | None, Text()] = None
+    """Path of a table that needs no protection, with the columns of ``data.csv`` and their labels. Classes, categories,
+    scales and the accuracy are then taken from it, and no row is held out. Default: held-out rows serve for this."""

@@ -61,6 +61,14 @@ def sorted_rows(table: UserTable) -> _Integers:
     return order
 
 
+def position_words(count: int) -> npt.NDArray[np.uint64]:
+    """Returns a secret 64-bit word for each of ``count`` positions, for a table whose features are private too.
+
+    The words depend on no cell and no column. So all runs on one file hold out the same rows, whatever the label is.
+    """
+    return keyed_stream.random_words(keyed_stream.generator(hmac.digest(_secret(), b"positions", "sha256")), count)
+
+
 def _distinct(column: _Integers) -> int:
     return int(np.count_nonzero(np.diff(np.sort(column))))
 

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import platform
 import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from functools import cache, partial
-from importlib import metadata
+from functools import partial
 from typing import Any
 
-from p2p_labeldp._version import __version__
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
@@ -28,9 +25,7 @@ from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import StatementInputs
 from p2p_labeldp.results.statement.event_summary import tells_who_asked_whom
-
-_VERSIONED = ("numpy", "scipy", "scikit-learn", "networkx", "msgspec", "cryptography", "pynacl", "aiohttp")
-_version_of = cache(metadata.version)  # each lookup searches the disk
+from p2p_labeldp.results.versions import versions as versions
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -185,12 +180,6 @@ def save_run(done: Run, directory: RunDirectory) -> None:
         return model | statement.files(digest, result=result, config=config, noisy=noisy, basis=done.basis, model=model)
 
     directory.write(result=result, facts=done.facts, noisy=noisy, config=config, more=more)
-
-
-def versions() -> dict[str, str]:
-    """Returns the versions of the software that a result depends on."""
-    found = {name.replace("-", "_"): _version_of(name) for name in _VERSIONED}
-    return {"p2p_labeldp": __version__, "python": platform.python_version(), **found}
 
 
 def _shareable(events: Iterable[Event]) -> Iterator[Event]:

@@ -32,6 +32,8 @@ from p2p_labeldp.results.result import NoisyReports
 COLUMNS, MODEL = "columns.json", "model.npz"
 VERSION = 2
 """Format version of both files. A change of their meaning needs a new one. Version 1 has no terms or calibration."""
+UPDATES_VERSION = 3
+"""Format version of a model from private updates. Earlier programs must refuse it, because they would not clip rows."""
 MAX_BYTES = 4 << 30
 """Maximum size of the unpacked arrays. A random forest of half a million rows needs a tenth of it."""
 _BLOCK = 10_000  # rows that are scored at once
@@ -45,7 +47,8 @@ class SavedModel:
     """A fitted model, and how the columns of its table were read.
 
     ``arrays`` has the ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
-    reported; and the fitted parameters. A risk model has ``risk_*``, and can have ``term_*``.
+    reported; and the fitted parameters. A risk model has ``risk_*``, and can have ``term_*``. A model from private
+    updates has ``longest``, the norm to which standardised rows are clipped.
     """
 
     reading: TableReading
@@ -57,6 +60,11 @@ class SavedModel:
         if "risk_slope" not in self.arrays:
             return None
         return Calibration(**{one.name: self.arrays[f"risk_{one.name}"].item() for one in fields(Calibration)})
+
+    @property
+    def knows_others(self) -> bool:
+        """Whether it scores unknown categories, as none of the known ones. Its protected rows were read in this way."""
+        return "longest" in self.arrays
 
     @property
     def rule(self) -> str:
@@ -82,6 +90,8 @@ class SavedModel:
         for start in range(0, len(features), _BLOCK):
             block = slice(start, start + _BLOCK)
             rows = (features[block] - arrays["mean"]) / arrays["scale"]
+            if "longest" in arrays:
+                rows *= (arrays["longest"] / np.maximum(np.hypot.reduce(abs(rows), axis=1), arrays["longest"]))[:, None]
             if "term_knots" in arrays:
                 rows = Terms(*(arrays[f"term_{one.name}"] for one in fields(Terms)))(rows)
             scores[block, arrays["present"]] = _KINDS[kind](rows, arrays)
@@ -106,8 +116,13 @@ def files(model: Any, noisy: NoisyReports, reading: TableReading) -> dict[str, s
         arrays |= {f"term_{name}": value for name, value in asdict(scaler.func).items()}
     if hasattr(model, "calibration_"):
         arrays |= {f"risk_{name}": value for name, value in asdict(model.calibration_).items()}
-    packed = io.BytesIO()
-    np.savez_compressed(packed, **arrays)
+    return files_of(SavedModel(reading=reading, arrays=arrays))
+
+
+def files_of(model: SavedModel) -> dict[str, str | bytes]:
+    """Returns the content of ``columns.json`` and ``model.npz`` for a model that is given as arrays, by file name."""
+    packed, reading = io.BytesIO(), model.reading
+    np.savez_compressed(packed, **model.arrays)  # type: ignore[arg-type]  # no array is named like a keyword
     return {COLUMNS: msgspec.json.format(msgspec.json.encode(reading)).decode() + "\n", MODEL: packed.getvalue()}
 
 
@@ -130,7 +145,7 @@ def load(directory: str | Path) -> SavedModel:
                 raise ValueError(f"{MODEL} is larger than {MAX_BYTES >> 30} GiB")
         with np.load(folder / MODEL, allow_pickle=False) as archive:
             arrays = {name: archive[name] for name in archive.files}
-        later = max(int(arrays["version"]), reading.version) > VERSION
+        later = max(int(arrays["version"]), reading.version) > (UPDATES_VERSION if "longest" in arrays else VERSION)
         fits = len(arrays["mean"]) == len(reading.features) and str(arrays["kind"]) in _KINDS
         model = SavedModel(reading=reading, arrays=arrays)
         if fits and not later:  # one row shows whether the arrays fit each other

@@ -25,7 +25,7 @@ Labels = npt.NDArray[np.integer[Any]]
 SMALL_SKILL = 0.2
 """Skill below which a model is hardly useful. Skill is balanced accuracy, scaled from 0 (guessing) to 1 (perfect)."""
 FEW_ROWS = 5  # held-out rows, below which the hits of a rare class are mostly chance
-_USEFUL_AUC, _USEFUL_LOW = 0.7, 0.6  # a useful AUC and its lower limit: conventions, no measure of clinical benefit
+USEFUL_AUC, _USEFUL_LOW = 0.7, 0.6  # a useful AUC and its lower limit: conventions, no measure of clinical benefit
 _CHANCE = 3.72  # standard errors above 1/2 that the AUC of shuffled labels exceeds in one of 10,000 tables
 
 
@@ -131,7 +131,7 @@ def _by_ranking(risk: RiskFigures, names: Sequence[str], rows: npt.NDArray[np.in
     """Rates a model whose AUC is significantly above 1/2, and gives the reason."""
     auc, other = risk.auc, names[1 - names.index(risk.case)]
     reason = f"a row with {risk.case!r} ranks above a row with {other!r} in {100 * auc.value:.0f} of 100 pairs"
-    if auc.value < _USEFUL_AUC:
+    if auc.value < USEFUL_AUC:
         return Usefulness.HARDLY, reason
     error = math.sqrt((rows.sum() + 1) / (12 * rows.prod()))  # of the AUC of shuffled labels
     if auc.low <= _USEFUL_LOW or auc.value < 0.5 + _CHANCE * error:

@@ -8,7 +8,11 @@
 - ``reconstruction_attack``: adversaries that reconstruct updates
 - ``protocol``: messages and state machines of learner and peers
 - ``engines``: three ways to run the rounds
-- ``result``: accuracy and guarantees of a run
+- ``table_split``, ``given_rows``: divide a user's table or arrays into ``public_rows`` and protected rows
+- ``table_settings``: settings for a table, from its numbers of rows and features
+- ``result``: accuracy and guarantees of a seeded run on a built-in data set
+- ``shared_result``, ``advice``: model, verdict and guarantees of any run, in a form that may be shared
+- ``saved_run``, ``statement``: the files of a run, and its signed guarantee
 
 Every class and function raises ``ConfigurationError`` for a number outside its range.
 """

@@ -6,9 +6,11 @@ against its own adversary.
 """
 
 import hashlib
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
+from typing import NamedTuple
 
+import msgspec
 import numpy as np
 
 from p2p_labeldp import randomness
@@ -20,7 +22,8 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
-from p2p_labeldp.updates import guarantees, masking
+from p2p_labeldp.results.statement import Engine
+from p2p_labeldp.updates import guarantees, masking, table_settings, table_split
 from p2p_labeldp.updates.accounting.epsilon import (
     PeerLedger,
     Rounds,
@@ -38,7 +41,10 @@ from p2p_labeldp.updates.mechanisms.separated import Separated
 from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.regression import Model
 from p2p_labeldp.updates.protocol.manifest import LARGEST_PARAMETER, MAX_DIMENSION
+from p2p_labeldp.updates.public_rows import PublicRows
 from p2p_labeldp.updates.result import Accuracy, FederatedResult
+from p2p_labeldp.updates.shared_result import Finished, finished
+from p2p_labeldp.updates.table_split import TableSplit
 
 ENGINES = table.ENGINES
 ROUND_SECONDS, ROUND_SECONDS_A_PEER = 60.0, 0.3
@@ -62,6 +68,7 @@ class Prepared:
         shrunk_share: Worst-case probability that a report is clipped to the norm ``projection``.
         study: Input of the engines.
         masked: With ``updates.masked``, what the peers run in place of ``mechanism``.
+        own: The user's table; None for a built-in data set.
     """
 
     config: Config
@@ -74,6 +81,23 @@ class Prepared:
     shrunk_share: float
     study: UpdateStudy
     masked: MaskedAverage | None = None
+    own: TableSplit | None = None
+
+    @property
+    def public(self) -> PublicRows:
+        """The unprotected rows, and the encoding that was taken from them."""
+        if self.own is not None:
+            return self.own.public
+        split, terms = self.split, self.study.terms
+        rows = PublicRows.of_arrays(
+            split.test_features, split.test_labels, classes=terms.classes, source="held-out rows"
+        )
+        return msgspec.structs.replace(rows, shift=terms.shift, scale=terms.scale)
+
+    @property
+    def notes(self) -> list[str]:
+        """Lines for the screen on how a user's table was read. None of them depends on a protected cell."""
+        return [] if self.own is None else self.own.notes
 
     @property
     def warnings(self) -> list[str]:
@@ -95,39 +119,117 @@ class Prepared:
         return found
 
 
-def prepare(config: Config, *, engine: str, seed: int, data_directory: str | None = None) -> Prepared:
+def prepare(
+    config: Config,
+    *,
+    engine: str,
+    seed: int | None,
+    data_directory: str | None = None,
+    given: Collection[str] = (),
+    own: TableSplit | None = None,
+) -> Prepared:
     """Checks and computes everything before the first round. Starts nothing.
 
     Args:
         config: Configuration; the sections ``data``, ``network`` and ``updates`` are used.
         engine: One of ``ENGINES``.
-        seed: Seed of the run, 0 to 2^64 - 1.
+        seed: Seed of the run, 0 to 2^64 - 1; None takes secrets from the operating system.
         data_directory: As for ``datasets.load``.
+        given: Keys of ``updates`` that the user gave. For a table, ``table_settings`` chooses the others.
+        own: A user's table, in place of the configured data.
 
     Raises:
         ConfigurationError: The configuration is impossible.
     """
     check_engine(engine)
-    randomness.check_seed(seed)
+    if seed is not None:
+        randomness.check_seed(seed)
     config.conditions.refuse()
     config.network.refuse_gossip("on private updates")
     if config.exchange.adversary is not None:
         raise ConfigurationError("has no effect on private updates; leave it out", field="exchange.adversary")
-    chosen, data = config.updates, config.data
-    if data.name is None:
-        raise ConfigurationError("given, but private updates need a data set; set data.name instead", field="data.csv")
-    split = datasets.load(
-        data.name,
-        seed=seed,
-        test_share=data.test_share,
-        peers=data.peers,
-        directory=data_directory,
-        verify=data.verify,
+    data = config.data
+    if own is None and data.name is not None:
+        if config.updates.public_table is not None:
+            raise ConfigurationError("given without a table of your own; leave it out", field=table_split.PUBLIC_TABLE)
+        split = datasets.load(
+            data.name,
+            seed=PUBLIC_SEED if seed is None else seed,  # the rows of these data sets are public
+            test_share=data.test_share,
+            peers=data.peers,
+            directory=data_directory,
+            verify=data.verify,
+        )
+        require_held_out(split, by="training with private updates")
+        shift, spread = split.test_features.mean(axis=0), split.test_features.std(axis=0)
+        encoding = tuple(shift.tolist()), tuple(np.where(spread > 0, spread, 1.0).tolist())
+    else:
+        refuse_masks(config)
+        own = own or table_split.of_config(config, seed=seed)
+        split, encoding = own.split(data.peers), (own.public.shift, own.public.scale)
+        config = table_settings.chosen(config, rows=len(split.train_labels), public=own.public, given=given)
+    plan = _plan(config, split.label_space.classes, *encoding, peers=len(split.train_labels), engine=engine)
+    masked = None
+    if config.updates.masked:
+        masked = masking.average_of(config, plan.rounds, dimension=plan.model.dimension, sigma=plan.noise.sigma)
+    return Prepared(
+        config=config,
+        engine=engine,
+        split=split,
+        model=plan.model,
+        mechanism=plan.mechanism,
+        planned=plan.rounds,
+        noise=plan.noise,
+        shrunk_share=0.0 if config.updates.masked else shrunk_share(plan.mechanism, plan.rounds.projection),
+        masked=masked,
+        own=own,
+        study=UpdateStudy(
+            terms=plan.terms,
+            features=split.train_features,
+            labels=split.train_labels.astype(np.int64),
+            seed=seed,
+            budget=config.updates.budget,
+            peers_per_process=config.network.peers_per_process,
+            simulated_clock=config.network.clock == "simulated",
+        ),
     )
-    require_held_out(split, by="training with private updates")
-    peers, features = split.train_features.shape
+
+
+def refuse_masks(config: Config) -> None:
+    """Raises ``ConfigurationError`` for ``updates.masked``, which is a simulation with a seed and saves no model."""
+    if config.updates.masked:
+        raise ConfigurationError(
+            "is only simulated on built-in data sets, and saves no model; leave it out", field="updates.masked"
+        )
+
+
+def terms_for(config: Config, public: PublicRows, *, peers: int, engine: str = "processes") -> FederationTerms:
+    """Returns the public parameters of a run for a learner that has no protected row. The same input gives the same."""
+    refuse_masks(config)
+    return _plan(config, public.reading.classes, public.shift, public.scale, peers=peers, engine=engine).terms
+
+
+class _Plan(NamedTuple):
+    terms: FederationTerms
+    model: Model
+    mechanism: Separated
+    rounds: Rounds
+    noise: SideBySide
+
+
+def _plan(
+    config: Config,
+    classes: tuple[str, ...],
+    shift: tuple[float, ...],
+    scale: tuple[float, ...],
+    *,
+    peers: int,
+    engine: str,
+) -> _Plan:
+    """Plans mechanism and noise. It sees no protected row."""
+    chosen = config.updates
     with renaming_field({"model": "updates.model"}):
-        model = regression.build(chosen.model, features=features, classes=len(split.label_space))
+        model = regression.build(chosen.model, features=len(shift), classes=len(classes))
     if table.named(engine).has_peers and model.dimension > MAX_DIMENSION:
         raise ConfigurationError(
             f"{chosen.model} has {model.dimension} parameters here, but peers can send at most {MAX_DIMENSION}; use a "
@@ -156,13 +258,12 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
                 f"the other settings result in {value:g}; the maximum is {LARGEST_PARAMETER:g}",
                 field=f"updates.{name}",
             )
-    shift, spread = split.test_features.mean(axis=0), split.test_features.std(axis=0)  # these rows are public
     busy = table.named(engine).has_processes
     parameters = FederationTerms(
         model=chosen.model,
-        classes=split.label_space.classes,
-        shift=tuple(shift.tolist()),
-        scale=tuple(np.where(spread > 0, spread, 1.0).tolist()),
+        classes=classes,
+        shift=shift,
+        scale=scale,
         population=peers,
         sampling_rate=chosen.sampling_rate,
         rounds=chosen.rounds,
@@ -181,29 +282,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     )
     with renaming_field({"sigma": "updates.sigma"}):
         parameters.manifest(run_key=bytes(32), opened=0.0).average.check_reports(peers)
-    masked = None
-    if chosen.masked:
-        masked = masking.average_of(config, planned, dimension=model.dimension, sigma=noise.sigma)
-    return Prepared(
-        config=config,
-        engine=engine,
-        split=split,
-        model=model,
-        mechanism=mechanism,
-        planned=planned,
-        noise=noise,
-        shrunk_share=0.0 if chosen.masked else shrunk_share(mechanism, planned.projection),
-        masked=masked,
-        study=UpdateStudy(
-            terms=parameters,
-            features=split.train_features,
-            labels=split.train_labels.astype(np.int64),
-            seed=seed,
-            budget=chosen.budget,
-            peers_per_process=config.network.peers_per_process,
-            simulated_clock=config.network.clock == "simulated",
-        ),
-    )
+    return _Plan(parameters, model, mechanism, planned, noise)
 
 
 def _noise(planned: Rounds, chosen: Updates) -> SideBySide:
@@ -236,7 +315,12 @@ def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event
 
 
 def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
-    """Computes accuracy and guarantees of a finished run."""
+    """Computes accuracy and guarantees of a finished run that has a seed and a built-in data set.
+
+    This result has baselines from all rows, and the size of each cohort. So any other run is refused, and has a
+    ``shared_result`` instead.
+    """
+    _require_public_data(prepared)
     assert prepared.study.seed is not None
     chosen = prepared.config.updates
     central = guarantees.central(prepared.planned, prepared.noise, chosen=chosen)
@@ -283,7 +367,16 @@ def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
 def run(config: Config, *, engine: str, seed: int, data_directory: str | None = None) -> FederatedResult:
     """Prepares a run, executes its rounds and returns the result; see :func:`prepare`."""
     prepared = prepare(config, engine=engine, seed=seed, data_directory=data_directory)
+    _require_public_data(prepared)
     return conclude(prepared, play(prepared))
+
+
+def _require_public_data(prepared: Prepared) -> None:
+    if prepared.own is not None or prepared.study.seed is None:
+        raise ConfigurationError(
+            "this result would reveal protected rows; use `federate`, or a seed and data.name",
+            field="seed" if prepared.own is None else "data.csv",
+        )
 
 
 def accuracy(prepared: Prepared, parameters: Vector) -> float:
@@ -300,3 +393,10 @@ def non_private(prepared: Prepared) -> Vector:
         total = sum((peers.update(i, parameters) for i in peers.cohort(number)), np.zeros_like(parameters))
         parameters = peers.manifest.step(parameters, total / prepared.planned.expected_cohort)
     return parameters
+
+
+def finish(prepared: Prepared, played: Trained) -> Finished:
+    """Returns the model and the result of a finished run, in the form that may be shared."""
+    study, engine = prepared.study, Engine(prepared.engine)
+    refuse_masks(prepared.config)
+    return finished(prepared.config, prepared.public, study.terms, played.model, engine=engine, seed=study.seed)

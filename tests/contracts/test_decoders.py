@@ -59,6 +59,8 @@ READ_ELSEWHERE = {
     "engines/tasks.py": "tasks and results on the user's own Dask cluster; tests/engines/test_tasks.py",
     "experiment/public_round.py": "the file that deploy wrote for its learner; tests/experiment/test_public_round.py",
     "results/saved_run.py": "a run's own directory; tests/cli/test_report.py",
+    "results/pipelines.py": "one key of a run's own directory; tests/cli/test_federate_with_table.py",
+    "updates/statement.py": "a run's own directory; tests/cli/test_federate_with_table.py",
     "results/saved_model.py": "a run's own directory; tests/results/test_saved_model.py",
     "updates/engines/learner.py": "the launcher's order, from a pipe of its own",
     "updates/protocol/masked_rounds.py": "the virtual learner's openings; tests/updates/engines/test_masked.py",

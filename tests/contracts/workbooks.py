@@ -68,6 +68,8 @@ def _excel(sheets, how):
 
 def _excel_cell(column, line, value):
     place = (chr(64 + column // 26) if column > 25 else "") + chr(65 + column % 26) + str(line)
+    if isinstance(value, bool):
+        return f'<c r="{place}" t="b"><v>{value:d}</v></c>'
     if isinstance(value, float):  # style 3 only prints a percent sign after the number
         return f'<c r="{place}" s="{1 + line % 2 if isinstance(value, Percent) else line % 2 * 3}"><v>{value}</v></c>'
     style = int(isinstance(value, PercentText))

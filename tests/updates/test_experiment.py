@@ -164,6 +164,6 @@ def test_a_model_too_large_for_messages_is_for_the_population_engine(monkeypatch
     assert prepared().model.dimension == 31
 
 
-def test_a_population_without_a_seed_is_refused():
+def test_seeded_peers_without_a_seed_are_refused():
     with pytest.raises(ConfigurationError, match=r"^seed: "):
-        population.play(dataclasses.replace(prepared().study, seed=None))
+        population.SeededPeers(dataclasses.replace(prepared().study, seed=None))

@@ -12,11 +12,15 @@ _SHARD_PEERS = 100  # in one suggested container; few containers fit the memory 
 _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
 
 
-def for_saved_run(directory: str, *, claimed: bool = False) -> str:
-    """Returns lines that say how to check and show a saved run. A ``claimed`` guarantee cannot be checked."""
+def for_saved_run(directory: str, *, claimed: bool = False, table: str | None = None) -> str:
+    """Returns lines that say how to check and show a saved run, and how to score a ``table`` with it.
+
+    A ``claimed`` guarantee cannot be checked.
+    """
     path = _argument(directory)
     check = {} if claimed else {"check the saved run": ["verify", path]}
-    return formatted({**check, "write a page about it": ["report", path]})
+    use = {} if table is None else {"predict": ["predict", path, _argument(table)]}
+    return formatted({**check, "write a page about it": ["report", path], **use})
 
 
 def for_configuration(configuration: str, settings: Sequence[str], *, peers: int) -> str:

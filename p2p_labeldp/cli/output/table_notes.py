@@ -26,7 +26,7 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
         with progress.long_step("reading the table", say=say):
             table = experiment.own_table(config)
     except UnsettledTable as exc:
-        raise _unsettled(exc) from exc
+        raise unsettled(exc) from exc
     assert table is not None
     _print_notes(table.findings, local=say)
     split = experiment.split_of(config, seed=seed)
@@ -55,7 +55,7 @@ def _print_notes(findings: Iterable[Finding], *, local: bool) -> None:
             typer.echo(f"{LOCAL}: {finding.text}", err=True)
 
 
-def _unsettled(exc: UnsettledTable) -> ConfigurationError:
+def unsettled(exc: UnsettledTable) -> ConfigurationError:
     """Prints the notes of a table with open questions, and returns the error to raise.
 
     A single question becomes the error's text. Several questions are printed, and the error gives their number.

@@ -10,6 +10,7 @@ The file is read as text, a conversion is chosen for each column, and the column
 - ``column_readings`` and ``table_reading``: these decisions as a record that can be saved and applied to new rows
 - ``disclosure_warnings``: what the table may reveal
 - ``table``: combines these steps
+- ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined
 
 A guarantee is of no use if the table was misread. So every changed value gets a note, and every ambiguity becomes a
 question to the user.

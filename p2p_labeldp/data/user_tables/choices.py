@@ -101,8 +101,11 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
     return rows.visible(), [question]
 
 
-def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
-    """Parses ``--read`` options, such as ``age:999=`` or ``ward:category``, and groups them by column."""
+def column_choices(read: Iterable[str], rows: Rows, *, absent: bool = False) -> dict[str, ColumnChoice]:
+    """Parses ``--read`` options, such as ``age:999=`` or ``ward:category``, and groups them by column.
+
+    A text that no row has is an error, unless it may be ``absent`` because these rows are only a part of the table.
+    """
     found: dict[str, ColumnChoice] = {}
     for entry in read:
         # Names and texts can contain both signs, so the table decides where an option is split.
@@ -118,9 +121,9 @@ def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
         parts = _splits(what, "=")
         text, reading = next((pair for pair in reversed(parts) if pair[0] and pair[0] in texts), parts[-1])
         meant = [text] if text in texts else [other for other in texts if normalised(other) == normalised(text)]
-        if not meant:
+        if not meant and not absent:
             raise ConfigurationError(f"{entry!r} given; no row has {text!r} in column {name!r}", field=READ)
-        choice.texts.update(dict.fromkeys(meant, reading.strip()))
+        choice.texts.update(dict.fromkeys(meant or [text], reading.strip()))
     return found
 
 

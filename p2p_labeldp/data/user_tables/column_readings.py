@@ -174,12 +174,16 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         found = [place.get(text, missing if is_missing(text) else loose.get(normalised(text), -1)) for text in meant]
         return np.array(found, dtype=np.int64)
 
-    def columns(self, cells: Cells) -> list[Floats]:
-        """One-hot encodes the column, with one array per feature. Cells of an unseen category become ``UNKNOWN``."""
+    def columns(self, cells: Cells, *, others: bool = False) -> list[Floats]:
+        """One-hot encodes the column, with one array per feature. Cells of an unseen category become ``UNKNOWN``.
+
+        With ``others`` they are none of the categories instead: all zeros, or 0.5 if two categories share a feature.
+        """
         places = self.places(cells)
         first = 1 if len(self.categories) == 2 else 0
+        unseen = first / 2 if others else UNKNOWN
         return [
-            np.where(places < 0, UNKNOWN, (places == i).astype(np.float64))[cells.codes]
+            np.where(places < 0, unseen, (places == i).astype(np.float64))[cells.codes]
             for i in range(first, len(self.categories))
         ]
 

@@ -10,17 +10,26 @@ import io
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables.encodings import encoding_of
+from p2p_labeldp.data.user_tables.encodings import encoding_of, text_of
 from p2p_labeldp.data.user_tables.file_kinds import content
 from p2p_labeldp.data.user_tables.findings import table_error
-from p2p_labeldp.data.user_tables.records import Part, Record, check_size
+from p2p_labeldp.data.user_tables.records import Body, Part, Record, check_size
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.table_layout import SAMPLE, Header, Known, header_of, table_of
+from p2p_labeldp.data.user_tables.table_layout import (
+    MOST_ABOVE,
+    SAMPLE,
+    Header,
+    Known,
+    header_of,
+    names_found,
+    table_of,
+)
 from p2p_labeldp.errors import ConfigurationError
 
 SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
@@ -75,6 +84,37 @@ def parse(
         notes=notes,
         unnamed_columns=found.unnamed_columns(header),
     )
+
+
+def body_of(data: bytes, *, encoding: str | None, separator: str | None, label: str) -> Body:
+    """Parses a delimited text file without examining its rows.
+
+    The header is the first line that names the column ``label``, and the separator is the one that gives it the most
+    fields. If no line does, the first line is returned as the header, so that the caller can list its names.
+    """
+    lines = list(io.StringIO(text_of(data, encoding), newline=""))
+    starts = list(islice((i for i, line in enumerate(lines) if _CONTENT.search(line)), MOST_ABOVE))
+    if not starts:
+        raise table_error("the file is empty; a header line and one row for each person are needed")
+    groups = [[separator]] if separator else [list(SEPARATORS), [" "]]
+    tries = ((start, _widest(lines[start : start + MOST_ABOVE], group)) for group in groups for start in starts)
+    named = ((start, one) for start, (one, names) in tries if len(names) > 1 and names_found(names, label))
+    start, chosen = next(named, None) or (starts[0], _widest(lines[starts[0] :][:MOST_ABOVE], groups[0])[0])
+    parts = _parts(iter(lines[start:]), chosen, start)
+    (header, *records), ends = next(parts)
+    for more, _ in parts:
+        records += more
+        check_size(len(records), len(header))
+    return Body(header=header, line=int(ends[0]), records=records, separator=chosen)
+
+
+def _widest(lines: list[str], separators: Sequence[str]) -> tuple[str, Record]:
+    """Returns the separator that splits the first record of the lines into the most fields, and these fields."""
+    records: dict[str, Record] = dict.fromkeys(separators, ())
+    for one in separators:
+        with suppress(csv.Error):
+            records[one] = next(csv.reader(lines, delimiter=one, skipinitialspace=True))
+    return max(records.items(), key=lambda item: len(item[1]))
 
 
 def _lines(data: bytes, encoding: str) -> Iterator[str]:

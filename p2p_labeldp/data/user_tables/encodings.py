@@ -52,6 +52,25 @@ def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
     return name, [f"read as {name}, because the file is not UTF-8; if names look wrong, use --encoding"]
 
 
+def text_of(data: bytes, given: str | None) -> str:
+    """Decodes a file so that no line affects how another is read, and never refuses a byte.
+
+    Unless the user has ``given`` an encoding or the first bytes show one, a line is UTF-8, or else Windows-1252.
+    """
+    marked = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
+    wide = "utf-16-le" if data[1:2] == b"\0" else "utf-16-be" if data[:1] == b"\0" else None
+    if name := marked or wide if given is None else _checked(b"", given):
+        return data.decode(name, errors="replace")
+    return "".join(map(_line_of, data.splitlines(keepends=True)))
+
+
+def _line_of(line: bytes) -> str:
+    try:
+        return line.decode()
+    except UnicodeDecodeError:
+        return line.decode("cp1252", errors="replace")
+
+
 def _check_damage(data: bytes) -> None:
     """Refuses a file that is UTF-8 except for a few bytes. In another encoding, all its accents would be wrong."""
     letters = _LETTER.findall(data)

@@ -37,6 +37,21 @@ class Records:
     ragged: list[tuple[int, Record]] = field(default_factory=list)
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Body:
+    """The header of a file, the ``line`` on which it ends, and all records below it, none of which was examined.
+
+    ``hidden_rows`` are indices of ``records``, and ``hidden_columns`` are places in the header.
+    """
+
+    header: Record
+    line: int
+    records: list[Record]
+    separator: str = ""
+    hidden_rows: Sequence[int] = ()
+    hidden_columns: Sequence[int] = ()
+
+
 def collected(parts: Iterable[Part], width: int) -> Records:
     """Collects batches of records of ``width`` fields into columns. Small batches are fast: they fit the CPU cache."""
     encoders = [Encoder() for _ in range(width)]

@@ -70,7 +70,10 @@ class Rows:
 
     def visible(self) -> Rows:
         """Returns the table without its hidden rows."""
-        kept = np.delete(np.arange(len(self)), list(self.hidden_rows))
+        return self.taken(np.delete(np.arange(len(self)), list(self.hidden_rows)))
+
+    def taken(self, kept: npt.NDArray[np.int64]) -> Rows:
+        """Returns the rows with these indices, in this order. None of them counts as hidden."""
         lines = None if self.lines is None else np.asarray(self.lines)[kept].tolist()
         return replace(self, columns=[column.rows(kept) for column in self.columns], lines=lines, hidden_rows=())
 

@@ -220,7 +220,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     Raises:
         ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
     """
-    cells = [_text(one) for one in np.asarray(labels, dtype=object).ravel().tolist()]
+    cells = [cell_text(one) for one in np.asarray(labels, dtype=object).ravel().tolist()]
     if hasattr(features, "toarray"):
         raise ConfigurationError("a sparse matrix given; use X.toarray()", field="X")
     rows = rows_of(features) if hasattr(features, "columns") else None
@@ -233,10 +233,8 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         raise ConfigurationError(f"shapes {shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y")
     with renaming_field({FIELD: "X", READ: "X", label_column.FIELD: "y", label_column.CLASSES: "y"}):
         if rows is not None:
-            kinds = zip(rows.names, getattr(features, "dtypes", ()), strict=False)
-            read = tuple(f"{name}:category" for name, kind in kinds if str(kind).lower().startswith(_CATEGORICAL))
             label = unique([*rows.names, "y"])[0][-1]  # a feature can be called y
-            choices = Choices(classes=classes, decimal=".", read=read)
+            choices = Choices(classes=classes, decimal=".", read=category_options(features))
             return _settled(_examine(rows, Cells.of(cells), label=label, choices=choices))
         indices, label_space, notes = label_column.labels(cells, name="y", classes=classes)
     if not (np.abs(table) < MAX_NUMBER).all():
@@ -251,14 +249,20 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     )
 
 
+def category_options(frame: Any) -> tuple[str, ...]:
+    """Returns the ``--read`` options that make a data frame's categorical columns categories."""
+    kinds = zip(unique([str(name) for name in frame.columns])[0], getattr(frame, "dtypes", ()), strict=False)
+    return tuple(f"{name}:category" for name, kind in kinds if str(kind).lower().startswith(_CATEGORICAL))
+
+
 def rows_of(frame: Any) -> Rows:
     """Converts a data frame to a table of texts, so that it is read like a file. Each column keeps its own type."""
     series = [one for _, one in frame.items()] if hasattr(frame, "items") else [frame[name] for name in frame.columns]
-    columns = [Cells.of(map(_text, one.to_list() if hasattr(one, "to_list") else one)) for one in series]
+    columns = [Cells.of(map(cell_text, one.to_list() if hasattr(one, "to_list") else one)) for one in series]
     return Rows(names=unique([str(name) for name in frame.columns])[0], columns=columns, separator=";", notes=[])
 
 
-def _text(value: object) -> str:
+def cell_text(value: object) -> str:
     """Converts a value to the text of a cell. None, NaN, and the NA and NaT of pandas become an empty text."""
     text = str(value).strip()
     return "" if text == "<NA>" or (text in ("None", "nan", "NaN", "NaT") and not isinstance(value, str)) else text

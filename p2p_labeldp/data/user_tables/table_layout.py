@@ -57,15 +57,18 @@ class Table:
         return next((count for count, place in enumerate(self.places) if header.names[place]), len(self.places))
 
 
-def header_of(records: Sequence[tuple[int, Record]], width: int, label: Known = None) -> Header:
+def header_of(
+    records: Sequence[tuple[int, Record]], width: int, label: Known = None, *, place: int | None = None
+) -> Header:
     """Finds the header among the first non-empty records, given with their lines. Most have ``width`` fields.
 
     Only the records with the most names of ``label`` count. The header is the first that looks like column names,
-    unless a fuller one follows: then the first is a title. If none looks like names, it is the first of them.
+    unless a fuller one follows: then the first is a title. If none looks like names, it is the first of them. A
+    caller that knows which record is the header gives its ``place``.
     """
     check_size(0, width)
     cells = [[" ".join(_text(cell).split()) for cell in record] for _, record in records[: MOST_ABOVE + 1]]
-    place = _header_place(cells, width, label)
+    place = _header_place(cells, width, label) if place is None else place
     names = cells[place]
     if names and all(number(name, "") for name in names if name):
         raise table_error(f"the first line holds numbers ({', '.join(names[:3])}, ...) and no names; add a header line")

@@ -65,12 +65,13 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
         """Names of the features, in the order of the model's inputs."""
         return tuple(name for column in self.columns for name in column.features)
 
-    def apply(self, rows: Rows, *, decimal: str | None = None) -> NewRows:
+    def apply(self, rows: Rows, *, decimal: str | None = None, others: bool = False) -> NewRows:
         """Converts new rows to features, by the same rules as the training table.
 
         Args:
             rows: Another table. Its columns can have another order, and there can be more of them.
             decimal: Decimal sign of ``rows``. Default: the sign that its numbers show.
+            others: Whether an unknown category counts as none of the known ones. Default: its row is not converted.
 
         Raises:
             ConfigurationError: Columns are missing, or the table is ambiguous (``UnsettledTable``).
@@ -100,7 +101,10 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
                 values, more = known_numbers(column, rules)
                 findings += [replace(finding, text=without_options(finding.text), answer=()) for finding in more]
             else:
-                values = rules.columns(cells)
+                values = rules.columns(cells, others=others)
+                if others and (unseen := rules.places(cells)[cells.codes] < 0).any():
+                    text = f"{rules.name!r} has none of the known categories in {rows.places(unseen)}"
+                    findings.append(Finding(text=text, column=rules.name, kind="other category"))
             unknown = values[0] == UNKNOWN
             for code in np.unique(cells.codes[unknown])[:MAX_NAMED].tolist():
                 why = _why(cells.texts[code], rules.unit if isinstance(rules, NumberColumn) else None, name in numbers)

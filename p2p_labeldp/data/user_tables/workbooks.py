@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from itertools import compress, islice
 from typing import TYPE_CHECKING, Any
@@ -16,7 +16,7 @@ from p2p_labeldp.data.user_tables.cells import Percent
 from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.hidden_cells import FAULTY, hidden_in
-from p2p_labeldp.data.user_tables.records import Part, check_size
+from p2p_labeldp.data.user_tables.records import Body, Part, check_size
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.sheet_surveys import Survey, surveys
 from p2p_labeldp.data.user_tables.table_layout import SAMPLE, Known, header_of, names_found, table_of
@@ -39,6 +39,36 @@ def read_workbook(content: Content, *, sheet: str | None, label: Known, classes:
 
     ``sheet`` can be None if only one sheet has a table, or if one has the most columns of ``label``.
     """
+    with _opened(content, sheet, label) as (found, survey, notes):
+        rows = _table(content, found, label, classes, survey)
+        return replace(rows, notes=[*notes, *rows.notes])
+
+
+def body_of(content: Content, *, sheet: str | None, label: str) -> Body:
+    """Reads a sheet without examining its rows. The header is the first row that names the column ``label``."""
+    with _opened(content, sheet, label) as (found, survey, _):
+        if found.start is None or found.end is None:
+            raise ConfigurationError(f"sheet {found.name!r} is empty; choose the one with the table", field=SHEET)
+        height, width = (last + 1 for last in found.end)
+        first = width - found.width
+        records = [row for part, _ in _parts(found, (survey or Survey()).percent, first, []) for row in part]
+    top = found.start[0]
+    place = next((i for i, row in enumerate(records[: top + SAMPLE]) if names_found(row, label)), top)
+    hidden = hidden_in(content.data, found.name, height=height, width=width)
+    return Body(
+        header=records[place],
+        line=place + 1,
+        records=records[place + 1 :],
+        hidden_rows=() if hidden is None else np.flatnonzero(hidden.rows[place + 1 :]).tolist(),
+        hidden_columns=() if hidden is None else np.flatnonzero(hidden.columns[first:]).tolist(),
+    )
+
+
+@contextmanager
+def _opened(
+    content: Content, sheet: str | None, label: Known
+) -> Iterator[tuple[CalamineSheet, Survey | None, list[str]]]:
+    """Yields the chosen sheet, its survey and notes, and turns the library's errors into ``ConfigurationError``."""
     from python_calamine import CalamineError, CalamineWorkbook, PasswordError
 
     surveyed: dict[str, Survey] = {}
@@ -49,8 +79,7 @@ def read_workbook(content: Content, *, sheet: str | None, label: Known, classes:
     try:
         book = CalamineWorkbook.from_filelike(io.BytesIO(content.data))
         found, notes = _sheet(book, sheet, label)
-        rows = _table(content, found, label, classes, surveyed.get(found.name))
-        return replace(rows, notes=[*notes, *rows.notes])
+        yield found, surveyed.get(found.name), notes
     except PasswordError as exc:
         raise table_error(f"{content.name!r} is protected by a password; save a copy without one") from exc
     except CalamineError as exc:

@@ -8,9 +8,10 @@ message.
 """
 
 import json
+from collections.abc import Callable
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any, Literal
+from typing import Any, Literal, TypeVar
 
 import msgspec
 
@@ -29,6 +30,7 @@ NAME = "guarantee.json"
 KIND = "guarantee"
 MAX_BYTES = 64 << 20
 """Maximum size of the file: enough for the receipts' digests of a million peers."""
+_S = TypeVar("_S")
 
 
 class Engine(StrEnum):
@@ -144,11 +146,15 @@ class Stated:
         Raises:
             AuthenticationFailed: The signature does not match the key and the statement.
         """
-        if self.public is None or self.signature is None:
-            return None
-        payload = canonical(self.statement)
-        signed = b"".join((bytes([envelope.VERSION]), self.public, self.signature, payload))
-        return envelope.open(signed, KIND, max_bytes=len(signed)).peer_id
+        return signer_of(_plain(self.statement), self.public, self.signature)
+
+
+def signer_of(fields: Any, public: bytes | None, signature: bytes | None) -> bytes | None:
+    """Like ``Stated.signer``, for a statement of any pipeline whose ``fields`` are given as plain JSON values."""
+    if public is None or signature is None:
+        return None
+    signed = b"".join((bytes([envelope.VERSION]), public, signature, _canonical(fields)))
+    return envelope.open(signed, KIND, max_bytes=len(signed)).peer_id
 
 
 def canonical(statement: Statement) -> bytes:
@@ -158,12 +164,17 @@ def canonical(statement: Statement) -> bytes:
 
 def to_file(statement: Statement, keys: Keys | None) -> str:
     """Returns the text of ``guarantee.json``, signed if there are keys."""
+    return signed_text(_plain(statement), keys)
+
+
+def signed_text(fields: Any, keys: Keys | None) -> str:
+    """Like ``to_file``, for a statement of any pipeline whose ``fields`` are given as plain JSON values."""
     public = signature = None
     if keys is not None:
-        signed = keys.sign(KIND, canonical(statement))
+        signed = keys.sign(KIND, _canonical(fields))
         public = signed[1 : 1 + PUBLIC_BYTES].hex()
         signature = signed[1 + PUBLIC_BYTES : envelope.OVERHEAD_BYTES].hex()
-    document = {"statement": _plain(statement), "public": public, "signature": signature}
+    document = {"statement": fields, "public": public, "signature": signature}
     return json.dumps(document, indent=2, allow_nan=False) + "\n"
 
 
@@ -173,12 +184,21 @@ def from_file(data: bytes) -> Stated:
     Raises:
         ConfigurationError: The data is not a statement.
     """
+    statement, public, signature = parsed(data, Statement, _plain)
+    return Stated(statement=statement, public=public, signature=signature)
+
+
+def parsed(data: bytes, kind: type[_S], plain: Callable[[_S], Any]) -> tuple[_S, bytes | None, bytes | None]:
+    """Like ``from_file``, for a statement of any ``kind``, which ``plain`` converts to JSON values.
+
+    Returns the statement, the key and the signature.
+    """
     try:
         document = json.loads(data, object_pairs_hook=_once_each, parse_constant=_no_number)
         if not isinstance(document, dict) or set(document) != {"statement", "public", "signature"}:
             raise ConfigurationError("the keys statement, public and signature are needed", field=NAME)
-        statement = msgspec.convert(document["statement"], Statement, strict=False)  # so that "inf" is a number
-        if canonical(statement) != _canonical(document["statement"]):
+        statement = msgspec.convert(document["statement"], kind, strict=False)  # so that "inf" is a number
+        if _canonical(plain(statement)) != _canonical(document["statement"]):
             raise ConfigurationError(
                 "has keys or values that are not part of the format of a guarantee statement", field=NAME
             )
@@ -193,7 +213,7 @@ def from_file(data: bytes) -> Stated:
         raise ConfigurationError("has a signature without a key, or a key without a signature", field=NAME)
     if public is not None and (len(public), len(signature or b"")) != (PUBLIC_BYTES, SIGNATURE_BYTES):
         raise ConfigurationError("has a key or signature of the wrong length", field=NAME)
-    return Stated(statement=statement, public=public, signature=signature)
+    return statement, public, signature
 
 
 def _canonical(value: Any) -> bytes:

@@ -5,10 +5,11 @@ whether the learner deleted what it must delete.
 """
 
 import math
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Protocol
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
 from p2p_labeldp.network.store import KeptReceipt
@@ -70,7 +71,7 @@ def _checks(
     stated: Stated, directory: Path | None, *, learner: str | None, receipt: KeptReceipt | None
 ) -> Iterator[Check]:
     statement = stated.statement
-    yield _signature(stated, learner=learner, receipt=receipt)
+    yield signature_check(statement, stated.signer, learner=learner, receipt=receipt)
     yield from recalculation.checks(statement)
     yield from _rule(statement, alone=directory is None)
     if directory is None:
@@ -116,10 +117,22 @@ def _rule(statement: Statement, *, alone: bool) -> Iterator[Check]:
         yield passed(name, text)
 
 
-def _signature(stated: Stated, *, learner: str | None, receipt: KeptReceipt | None) -> Check:
-    name, statement = "signature", stated.statement
+class _Signed(Protocol):
+    @property
+    def learner(self) -> str | None: ...
+    @property
+    def unsigned_because(self) -> str | None: ...
+    @property
+    def engine(self) -> content.Engine: ...
+
+
+def signature_check(
+    statement: _Signed, verified: Callable[[], bytes | None], *, learner: str | None, receipt: KeptReceipt | None = None
+) -> Check:
+    """Checks who signed a statement of either pipeline. ``verified`` verifies the signature and returns the signer."""
+    name = "signature"
     try:
-        signer = stated.signer()
+        signer = verified()
     except AuthenticationFailed as exc:
         return failed(name, cause(exc))
     if (None if signer is None else signer.hex()) != statement.learner:

@@ -3,41 +3,39 @@
 The random numbers that decide which peers take part are drawn together. Each selected peer then computes and privatises
 its update with the same random numbers as on the other engines. So a seed gives exactly the same model on all engines,
 and the cost of a round grows with the number of selected peers.
+
+Without a seed, all random numbers come from streams that are keyed by one secret of the operating system, which is
+never stored. A seed drawn at random would not do: it has 64 bits, and NumPy's generators can be reconstructed from
+their output.
 """
 
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.randomness import Replay
+from p2p_labeldp.randomness import Replay, keyed_stream
 from p2p_labeldp.updates.accounting.epsilon import PeerLedger
 from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy, compute_of
 from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.protocol.manifest import FederationManifest
 
 MANY = 2**62
+_BATCH_NUMBERS = 1 << 20  # entries of the updates that are privatised at once
 
 
-class SeededPeers:
-    """Computes which peers of a seeded run are sampled, and their updates, without their state machines."""
+class _Peers:
+    """Computes the updates of all peers without their state machines. A subclass makes the random choices."""
 
     def __init__(self, local: UpdateStudy) -> None:
-        if local.seed is None:
-            raise ConfigurationError(
-                "missing; set a seed for the population engine, or use another engine", field="seed"
-            )
-        self.local, self.seed, self.model = local, local.seed, local.terms.built()
+        self.local, self.model = local, local.terms.built()
         self.manifest = local.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
-
-    def cohort(self, number: int) -> list[int]:
-        """Returns the peers that are sampled in a round."""
-        words = randomness.bulk_sampling_words(self.seed, 0, len(self.local), number)
-        return list(map(int, np.flatnonzero(sampled(words, self.manifest))))
+        self._mechanism = self.manifest.mechanism
 
     def update(self, ordinal: int, parameters: Vector) -> Vector:
         """Returns a peer's clipped update. If it is not finite, the peer uses zeros: staying away would reveal that."""
@@ -48,24 +46,62 @@ class SeededPeers:
             return 0.0 * parameters
 
 
+class SeededPeers(_Peers):
+    """Computes which peers of a seeded run are sampled, and their updates, without their state machines."""
+
+    def __init__(self, local: UpdateStudy) -> None:
+        if local.seed is None:
+            raise ConfigurationError("missing; masked updates and the baseline need a seed", field="seed")
+        super().__init__(local)
+        self.seed = local.seed
+
+    def cohort(self, number: int) -> list[int]:
+        """Returns the peers that are sampled in a round."""
+        words = randomness.bulk_sampling_words(self.seed, 0, len(self.local), number)
+        return list(map(int, np.flatnonzero(sampled(words, self.manifest))))
+
+    def _reports(self, cohort: list[int], parameters: Vector, number: int) -> Iterator[Vector]:
+        for ordinal in cohort:
+            rng = Replay(self.seed, ordinal).update_generator(round_id=b"", number=number)
+            yield self._mechanism.privatise(self.update(ordinal, parameters), rng)
+
+    def _noise(self, number: int) -> np.random.Generator:
+        return Replay(self.seed, 0).noise_generator(round_id=b"", number=number, reports=b"")
+
+
+class _SecretPeers(_Peers):
+    """Makes the random choices of all peers and of the learner from one secret, with a stream for each purpose."""
+
+    def __init__(self, local: UpdateStudy) -> None:
+        super().__init__(local)
+        self._secret = randomness.secure()
+
+    def cohort(self, number: int) -> list[int]:
+        rng = self._secret.update_generator(round_id=b"sampling %d" % number, number=number)
+        return list(map(int, np.flatnonzero(sampled(keyed_stream.random_words(rng, len(self.local)), self.manifest))))
+
+    def _reports(self, cohort: list[int], parameters: Vector, number: int) -> Iterator[Vector]:
+        rng = self._secret.update_generator(round_id=b"reports %d" % number, number=number)
+        size = max(1, _BATCH_NUMBERS // len(parameters))
+        for start in range(0, len(cohort), size):
+            updates = np.array([self.update(ordinal, parameters) for ordinal in cohort[start : start + size]])
+            yield from self._mechanism.privatise_many(updates, rng)
+
+    def _noise(self, number: int) -> np.random.Generator:
+        return self._secret.noise_generator(round_id=b"%d" % number, number=number, reports=b"")
+
+
 def play(study: UpdateStudy) -> Trained:
-    """Runs all rounds. The run needs a seed, because this engine has no peers that hold secrets."""
-    began, peers = time.monotonic(), SeededPeers(study)
+    """Runs all rounds."""
+    began, peers = time.monotonic(), _SecretPeers(study) if study.seed is None else SeededPeers(study)
     manifest, parameters = peers.manifest, peers.model.initial(PUBLIC_SEED)
-    mechanism, average = manifest.mechanism, manifest.average
-    counts = np.zeros(len(study), dtype=np.int64)
-    affordable = PeerLedger(epsilon=mechanism.epsilon, budget=study.budget).affordable
+    average, counts = manifest.average, np.zeros(len(study), dtype=np.int64)
+    affordable = PeerLedger(epsilon=manifest.mechanism.epsilon, budget=study.budget).affordable
     most = MANY if affordable is None else affordable  # a budget below the epsilon of one report allows none
     cohorts = []
-
-    def report(ordinal: int, number: int) -> Vector:
-        rng = Replay(peers.seed, ordinal).update_generator(round_id=b"", number=number)
-        return mechanism.privatise(peers.update(ordinal, parameters), rng)
-
     for number in range(manifest.rounds):
         cohort = [ordinal for ordinal in peers.cohort(number) if counts[ordinal] < most]
-        noise = Replay(peers.seed, 0).noise_generator(round_id=b"", number=number, reports=b"")
-        released = average.release((report(i, number) for i in cohort), noise)
+        released = average.release(peers._reports(cohort, parameters, number), peers._noise(number))
         parameters = manifest.step(parameters, released)
         counts[cohort] += 1
         cohorts.append(len(cohort))

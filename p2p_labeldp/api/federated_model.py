@@ -1,0 +1,120 @@
+"""The model that private updates trained on a user's rows, and the conversion of these rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease, UpdateRounds
+from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.arguments import own_errors
+from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.user_tables.column_readings import Floats
+from p2p_labeldp.data.user_tables.table import rows_of
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.reports import updates_summary
+from p2p_labeldp.results import run_directory
+from p2p_labeldp.updates import given_rows, saved_run
+from p2p_labeldp.updates.shared_result import Finished, SharedResult
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False, eq=False)
+class FederatedModel(Tabular):
+    """A model from rounds of private updates, with its guarantees. ``frame()`` has a row for each adversary.
+
+    Args:
+        run: The finished run. It holds no protected row.
+        classes_: The classes, in the order of the columns of ``predict_proba``.
+        accountant: Privacy cost of the rounds, for data sets that differ in one label. It counts as many reports as a
+            peer may send. The central guarantee in ``result`` is for data sets that differ by one peer.
+        notes: Which rows are not protected, and how the columns were read.
+        warnings: Warnings about settings that harm accuracy or privacy.
+    """
+
+    run: Finished
+    classes_: npt.NDArray[Any]
+    accountant: Accountant
+    notes: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
+    _keys: Keys | None = None
+    _manifest: bytes | None = None
+
+    @classmethod
+    def of(
+        cls,
+        run: Finished,
+        *,
+        classes: Sequence[Any] | None = None,
+        notes: Sequence[str] = (),
+        warnings: Sequence[str] = (),
+        keys: Keys | None = None,
+        manifest: bytes | None = None,
+    ) -> FederatedModel:
+        """Wraps a finished run. ``classes`` are the values that ``predict`` returns, by default their texts.
+
+        ``save`` signs with the learner's ``keys``, and adds its signed ``manifest``.
+        """
+        accountant, result, seeded = Accountant(), run.result, run.result.seed is not None
+        noise, epsilon, reports = result.central.noise_multiplier, result.local.epsilon_report, result.local.reports
+        if reports and noise > 0:
+            rate, rounds = run.terms.sampling_rate, run.terms.rounds
+            models = NoisySteps(noise_multiplier=noise, sampling_probability=rate, steps=rounds)
+            accountant.record(UpdateRounds(models=models, report_epsilon=epsilon, reports=reports), seeded=seeded)
+        elif reports:  # only the noise in the reports protects against readers of the models
+            accountant.record(PureRelease(mechanism="updates", level=epsilon, times=reports), seeded=seeded)
+        values = np.array(run.model.reading.classes if classes is None else classes)
+        model = cls(run=run, classes_=values, accountant=accountant, notes=tuple(notes), warnings=tuple(warnings))
+        return replace(model, _keys=keys, _manifest=manifest)
+
+    @property
+    def result(self) -> SharedResult:
+        """Verdict and guarantees, as ``result.json`` has them."""
+        return self.run.result
+
+    @own_errors
+    def predict_proba(self, X: Any) -> Floats:
+        """Returns a score for each class, shape (n, K). With two classes, scores are risks.
+
+        A data frame is read like the one that trained the model, and its columns are found by name.
+        """
+        model = self.run.model
+        if hasattr(X, "columns") and not given_rows.is_of_array(model.reading):
+            with renaming_field({"data.csv": "X"}):
+                found = model.reading.apply(rows_of(X), decimal=".", others=True)
+            if found.problems:
+                raise ConfigurationError(f"{found.problems[0]}; correct or remove these rows", field="X")
+            return model.scores(found.features)
+        return model.scores(given_rows.filled(given_rows.numbers(X, "X"), model.reading))
+
+    def predict(self, X: Any) -> npt.NDArray[Any]:
+        """Returns the class of each row. A rare class of two is predicted above a threshold that finds its cases."""
+        return np.asarray(self.classes_[self.run.model.predicted(self.predict_proba(X))])
+
+    def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
+        """Returns the accuracy on true labels. It reads them, so the result is not private."""
+        predicted, labels = self.predict(X), np.asarray(y).ravel()
+        if len(labels) != len(predicted):
+            raise ConfigurationError(f"{len(labels)} labels given; X has {len(predicted)} rows", field="y")
+        return float(np.average(predicted == labels, weights=sample_weight))
+
+    @own_errors
+    def save(self, directory: str | Path) -> None:
+        """Writes a new or empty directory, which the commands ``predict``, ``verify`` and ``report`` read."""
+        with renaming_field({"--out": "directory"}), run_directory.claimed(directory) as claimed:
+            saved_run.save(self.run, claimed, keys=self._keys, manifest=self._manifest)
+
+    def _rows(self) -> list[dict[str, Any]]:
+        central, local = self.result.central, self.result.local
+        return [
+            {"view": "models", "epsilon": central.epsilon, "delta": central.delta, "method": central.method},
+            {"view": "learner", "epsilon": local.epsilon, "delta": 0.0, "method": "limit of the reports"},
+        ]
+
+    def __repr__(self) -> str:
+        return "\n".join(updates_summary.lines(self.result))

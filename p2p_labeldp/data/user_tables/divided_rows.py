@@ -1,0 +1,135 @@
+"""Divides the rows of a file into held-out and protected ones, before any cell is examined.
+
+The ordinary reader looks at all rows to find the encoding, the separator, and lines such as totals. If features are
+private, that is a leak: one protected cell could change how the others are read, or how many rows there are. So here
+the header alone gives the form of the file, the position of a row decides whether it is held out, and only the held-out
+rows are examined further. A protected row is read by rules that look at no other row, and it is never left out.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TypeAlias
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables import csv_reader, table_files
+from p2p_labeldp.data.user_tables.choices import Choices, chosen_rows
+from p2p_labeldp.data.user_tables.file_kinds import content
+from p2p_labeldp.data.user_tables.findings import UnsettledTable, table_error
+from p2p_labeldp.data.user_tables.records import Body, Record, collected
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table import MIN_ROWS
+from p2p_labeldp.data.user_tables.table_layout import SAMPLE, header_of, table_of, unique
+from p2p_labeldp.errors import ConfigurationError
+
+_Positions: TypeAlias = npt.NDArray[np.int64]
+Words: TypeAlias = Callable[[int], npt.NDArray[np.uint64]]
+"""Returns a random 64-bit word for each of so many positions. The rows with the smallest words are held out."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Divided:
+    """The ``held_out`` rows in the order of the file, if there are any, and the shuffled ``protected`` rows."""
+
+    held_out: Rows | None
+    protected: Rows
+
+
+def positions(present: _Positions, *, share: float, words: Words) -> tuple[_Positions, _Positions]:
+    """Divides the positions that are ``present``. Returns the held-out ones sorted, and the others shuffled.
+
+    The shuffle matters because tables are often sorted by their label, and a peer's number is not secret.
+    """
+    order = present[np.argsort(words(int(present.max(initial=0)) + 1)[present], kind="stable")]
+    count = math.ceil(len(order) * share)
+    if (share and count < MIN_ROWS) or len(order) - count < 2:
+        raise ConfigurationError(
+            f"{share:g} of {len(order)} rows holds out {count} and leaves {len(order) - count}; at least"
+            f" {MIN_ROWS} held-out and 2 protected rows are needed, so change this share or use more rows",
+            field="data.test_share",
+        )
+    return np.sort(order[:count]), order[count:]
+
+
+def read(path: str | Path, *, label: str, choices: Choices, share: float, words: Words) -> Divided:
+    """Reads a file of any kind, and holds out a ``share`` of its rows.
+
+    Raises:
+        ConfigurationError: The file is no table, or has too few rows.
+    """
+    found = content(path, member=choices.sheet)
+    if found.kind == "text":
+        body = csv_reader.body_of(found.data, encoding=choices.encoding, separator=choices.separator, label=label)
+    elif found.kind == "workbook":
+        from p2p_labeldp.data.user_tables.workbooks import body_of
+
+        body = body_of(found, sheet=choices.sheet, label=label)
+    else:  # such a file states its columns, and has no lines other than rows
+        return of_rows(table_files.read(path, choices=choices), share=share, words=words)
+    return _of_body(body, label=label, choices=choices, share=share, words=words)
+
+
+def of_rows(rows: Rows, *, share: float, words: Words) -> Divided:
+    """Holds out a ``share`` of rows that are known to be rows, such as those of a data frame."""
+    held_out, protected = positions(np.arange(len(rows)), share=share, words=words)
+    return Divided(held_out=rows.taken(held_out) if len(held_out) else None, protected=rows.taken(protected))
+
+
+def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: Words) -> Divided:
+    present = np.array([i for i, one in enumerate(body.records) if any(map(_has_value, one))], dtype=np.int64)
+    if not len(present):
+        raise table_error("the file has a header and no rows; each person needs one row")
+    held_out, protected = positions(_shown(body, present, choices), share=share, words=words)
+    # Records are counted, not lines, because a line break within a protected cell would change the later numbers.
+    lines, records = held_out + body.line + 1, [body.records[i] for i in held_out.tolist()]
+    sample = [(body.line, body.header), *zip(lines[:SAMPLE].tolist(), records, strict=False)]
+    header = header_of(sample, len(body.header), label, place=0)
+    rows, names = None, unique([name or f"column {place + 1}" for place, name in enumerate(header.names)])[0]
+    if records:
+        separator = csv_reader.SEPARATORS.get(body.separator, "space")
+        found = table_of([(records, lines)], header, separator=separator, classes=choices.classes or ())
+        hidden = {place + len(names) - len(body.header) for place in body.hidden_columns}
+        rows = Rows(
+            names=found.names,
+            columns=found.columns,
+            lines=found.lines.tolist(),
+            separator=body.separator,
+            notes=found.notes,
+            unnamed_columns=found.unnamed_columns(header),
+            hidden_columns=tuple(name for name, at in zip(found.names, found.places, strict=True) if at in hidden),
+        )
+    fitted = [_fitted(body.records[i], len(names)) for i in protected.tolist()]
+    columns = collected([(fitted, protected)], len(names)).columns
+    return Divided(held_out=rows, protected=Rows(names=names, columns=columns, separator=body.separator, notes=[]))
+
+
+def _shown(body: Body, present: _Positions, choices: Choices) -> _Positions:
+    """Returns the positions of the rows that take part. If a workbook hides some, the user must say whether they do."""
+    if not body.hidden_rows:
+        return present
+    lines = (present + body.line + 1).tolist()
+    marks = Rows(names=[""], columns=[[""] * len(lines)], separator="", notes=[], lines=lines)  # type: ignore[list-item]
+    hidden = np.flatnonzero(np.isin(present, body.hidden_rows)).tolist()
+    shown, findings = chosen_rows(replace(marks, hidden_rows=hidden), choices)
+    if any(finding.open for finding in findings):
+        raise UnsettledTable(findings)
+    return np.array(shown.lines, dtype=np.int64) - body.line - 1
+
+
+def _has_value(cell: object) -> bool:
+    return bool(str(cell).strip())
+
+
+def _fitted(record: Record, width: int) -> Sequence[object]:
+    """Returns a protected record with ``width`` fields. If its fields cannot be matched to columns, all are empty."""
+    if len(record) > width and not any(map(_has_value, record[width:])):
+        record = record[:width]
+    elif len(record) == width + 1:
+        record = record[1:]  # R writes the name of the row first
+    # True equals 1, so a column would store both under the text of the one that comes first.
+    return [str(cell) if isinstance(cell, bool) else cell for cell in record] if len(record) == width else [""] * width

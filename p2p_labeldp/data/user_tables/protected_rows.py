@@ -1,0 +1,111 @@
+"""Finds the rules for a table's columns in unprotected rows, and applies them to protected rows.
+
+A protected cell must not show in anything but its own row's features. So it causes no note, no question and no error,
+and what cannot be read gets a fixed value: a number counts as missing, an unknown category as none of the known ones,
+and an unknown or empty label as the most frequent class of the unprotected rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+import msgspec
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.choices import READ, Choices, ColumnChoice, check_column, column_choices
+from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, ColumnReading, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, saved_notes
+from p2p_labeldp.data.user_tables.label_column import FIELD
+from p2p_labeldp.data.user_tables.records import check_features
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.spellings import normalised
+from p2p_labeldp.data.user_tables.table import UserTable, look_at
+from p2p_labeldp.data.user_tables.table_reading import TableReading
+from p2p_labeldp.errors import ConfigurationError
+
+_ABOUT_LABELS = ("classes", "no label", "rare class", "disclosure")
+"""Kinds of notes that are true of a round of labels only, where features are public and labels are flipped."""
+
+
+def examined(rows: Rows, *, label: str, choices: Choices) -> UserTable:
+    """Reads unprotected rows as a table. Its ``reading`` also has the user's ``--read`` for texts that they lack.
+
+    Raises:
+        ConfigurationError: The rows are ambiguous (``UnsettledTable``), or have no column of this name.
+    """
+    label, given = check_column(label, rows, FIELD), column_choices(choices.read, rows, absent=True)
+    numbering = [name for name in _row_numbers(rows) if name != label and name not in choices.keep]
+    known = replace(choices, read=_present(given, rows), leave_out=(*choices.leave_out, *numbering))
+    found = look_at(rows, label=label, choices=known)
+    findings = [
+        replace(one, text=one.text.replace(": features are public", ""))
+        for one in found.findings
+        if one.open or one.kind not in _ABOUT_LABELS
+    ]
+    findings += [Finding(text=f"left out {name!r}: it numbers the rows", kind="left out") for name in numbering]
+    if found.table is None or found.table.reading is None:
+        raise UnsettledTable(findings)
+    columns = tuple(_with_texts(one, given.get(one.name, ColumnChoice()).texts) for one in found.table.reading.columns)
+    reading = msgspec.structs.replace(found.table.reading, columns=columns)
+    return replace(found.table, reading=reading, findings=tuple(findings), notes=saved_notes(findings))
+
+
+def _present(given: Mapping[str, ColumnChoice], rows: Rows) -> tuple[str, ...]:
+    """Returns the ``--read`` options that apply to these rows. The ordinary reader refuses a text that no row has."""
+    kinds = [f"{name}:{choice.kind}" for name, choice in given.items() if choice.kind]
+    texts = [(name, *pair) for name, choice in given.items() for pair in choice.texts.items()]
+    return (*kinds, *(f"{name}:{text}={meant}" for name, text, meant in texts if text in rows.column(name).texts))
+
+
+def _row_numbers(rows: Rows) -> list[str]:
+    """Finds columns that count the lines. In a sample of rows their values have gaps, and look like measurements."""
+    lines = range(len(rows)) if rows.lines is None else rows.lines
+    return [
+        name
+        for name, cells in zip(rows.names, rows.columns, strict=True)
+        if all(text.isdecimal() and len(text) < 20 for text in cells.texts)
+        and len({int(text) - line for text, line in zip(cells, lines, strict=True)}) == 1
+    ]
+
+
+def _with_texts(column: ColumnReading, texts: Mapping[str, str]) -> ColumnReading:
+    further = {text: meant for text, meant in texts.items() if text not in column.texts}
+    if not further:
+        return column
+    if not isinstance(column, NumberColumn):
+        return msgspec.structs.replace(column, texts={**column.texts, **further})
+    numbers = dict(column.texts)
+    for text, meant in further.items():
+        [value] = NumberColumn(name=column.name, decimal="").values(Cells.of([meant])).tolist()
+        if value == UNKNOWN:
+            raise ConfigurationError(f"{meant!r} given for column {column.name!r}; a number is needed", field=READ)
+        numbers[text] = None if np.isnan(value) else value
+    return msgspec.structs.replace(column, texts=numbers)
+
+
+def features_of(rows: Rows, reading: TableReading) -> Floats:
+    """Returns finite features for every row, shape (n, d). A row's features depend on no other row."""
+    check_features(len(rows), len(reading.features), "use fewer rows, or leave columns out")
+    features: list[Floats] = []
+    for rules in reading.columns:
+        cells = rows.column(check_column(rules.name, rows, "data.csv"))
+        if isinstance(rules, NumberColumn):
+            values = rules.values(cells)
+            features += rules.columns(cells, np.where(np.isfinite(values), values, np.nan))
+        else:
+            features += rules.columns(cells, others=True)
+    return np.stack(features, axis=1)
+
+
+def labels_of(rows: Rows, reading: TableReading, *, choices: Choices, otherwise: int) -> npt.NDArray[np.uint8]:
+    """Returns the index of each row's class, shape (n,). A row without one of the classes gets ``otherwise``."""
+    name = check_column(reading.label, rows, FIELD)
+    # The options are parsed without the cells, so that a protected text cannot decide where an option is split.
+    given = column_choices(choices.read, rows.taken(np.arange(0)), absent=True).get(name, ColumnChoice())
+    meant = {normalised(text): normalised(one) for text, one in given.texts.items()}
+    index, cells = {normalised(one): i for i, one in enumerate(reading.classes)}, rows.column(name)
+    places = [index.get(meant.get(text, text), otherwise) for text in map(normalised, cells.texts)]
+    return np.array(places, dtype=np.uint8)[cells.codes]

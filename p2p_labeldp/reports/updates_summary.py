@@ -1,0 +1,84 @@
+"""The result of private updates in plain words, for the terminal, for Python and for the report page."""
+
+import math
+
+from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, SharedResult
+
+_WEAK = 5.0  # the epsilon above which the report page calls a guarantee weak
+
+
+def usefulness(result: SharedResult) -> str:
+    """Says in one sentence whether the model is of use, or why that is not known."""
+    if result.verdict is None:
+        return f"The model was not tested, because the {result.source} have no labels."
+    return f"The model is {result.verdict.sentence}."
+
+
+def figures(result: SharedResult) -> list[tuple[str, str]]:
+    """Returns the name and value of each figure on the unprotected rows."""
+    if (verdict := result.verdict) is None:
+        return []
+    always = sum(one.rows for one in verdict.classes if one.label == verdict.commonest) / result.unprotected
+    accuracy = "accuracy", f"{result.accuracy:.3f}; always predicting {verdict.commonest!r} gets {always:.3f}"
+    if (risk := verdict.risk) is None:
+        return [accuracy]
+    case, other = sorted(verdict.classes, key=lambda one: one.label != risk.case)
+    flagged = f"{case.found} of {case.rows} {case.label!r}, {other.rows - other.found} of {other.rows} {other.label!r}"
+    return [("AUC", str(risk.auc)), accuracy, ("flagged", f"{flagged}, above a risk of {100 * risk.threshold:g} %")]
+
+
+def guarantees(result: SharedResult) -> list[tuple[str, str]]:
+    """Returns the central and the local guarantee, rounded up, each with its adversary."""
+    central, local = result.central, result.local
+    reports = f"a peer sends at most {local.reports} report{'s' * (local.reports != 1)} at {local.epsilon_report:g}"
+    return [
+        (
+            "central",
+            f"epsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)}, against {CENTRAL_ADVERSARY}",
+        ),
+        ("local", f"epsilon {places_up(local.epsilon)} at delta 0, against {LOCAL_ADVERSARY}: {reports}"),
+    ]
+
+
+def unprotected(result: SharedResult) -> str:
+    """Says which rows the guarantees do not cover."""
+    return f"The {result.unprotected:,} {result.source} are not protected."
+
+
+def warnings(result: SharedResult) -> dict[str, str]:
+    """Returns what a reader of the result must not overlook, by a code that stays when a sentence is reworded."""
+    central, local = result.central, result.local
+    found = {}
+    if result.seed is not None:
+        found["seeded"] = f"no privacy: anyone who knows seed {result.seed} can compute every update"
+    if math.isinf(central.epsilon):
+        found["no-noise"] = (
+            "the learner added no noise, so only the local epsilon protects against readers of the model"
+        )
+    elif central.reduced:
+        found["reduced-noise"] = f"the noise is less than a central epsilon of {central.target_epsilon:g} requires"
+    if local.epsilon > _WEAK:
+        found["weak-local"] = f"a local epsilon of {local.epsilon:g} is weak, so the peers have to trust the learner"
+    if not result.complete:
+        found["incomplete"] = f"the run ended early, after {result.rounds} rounds"
+    return found
+
+
+def lines(result: SharedResult) -> list[str]:
+    """Formats the result for a terminal."""
+    advice = [] if result.verdict is None else [f"what would help: {one}" for one in result.verdict.advice]
+    heading = "the guarantee" + " without a seed" * (result.seed is not None)
+    return [
+        usefulness(result),
+        *(f"{name:<10}{text}" for name, text in figures(result)),
+        *advice,
+        "",
+        f"{heading}, for the features and the label of each of {result.peers:,} peers",
+        *(f"{name:<10}{text}" for name, text in guarantees(result)),
+        unprotected(result),
+        *(f"warning: {text}" for text in warnings(result).values()),
+        "",
+        f"{result.model.replace('_', ' ')} with {result.dimension} parameters after {result.rounds} rounds, digest"
+        f" {result.parameters_digest[:16]}",
+    ]

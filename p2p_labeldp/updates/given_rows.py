@@ -1,0 +1,114 @@
+"""Like ``table_split``, for rows that a program gives as an array or a data frame."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from p2p_labeldp.data.user_tables import Choices, TableReading, divided_rows, label_column, protected_rows
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.spellings import normalised
+from p2p_labeldp.data.user_tables.table import category_options, cell_text, rows_of
+from p2p_labeldp.data.user_tables.table_layout import unique
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.updates import table_split
+from p2p_labeldp.updates.public_rows import PublicRows, Source
+from p2p_labeldp.updates.table_split import TableSplit
+
+
+def split(
+    given: Any, y: Any, *, public: tuple[Any, Any] | None, classes: Sequence[Any] | None, share: float, seed: int | None
+) -> tuple[TableSplit, list[Any]]:
+    """Holds out a ``share`` of the rows, or takes the ``public`` features and labels in their place.
+
+    Returns the rows, and the classes as the values that the caller uses for them.
+
+    Raises:
+        ConfigurationError: The shapes do not match, or the unprotected rows are ambiguous or too few.
+    """
+    is_frame = hasattr(given, "columns")
+    table, labels = _checked(given, y, is_frame, "X")
+    held_out, order = divided_rows.positions(np.arange(len(labels)), share=share, words=table_split.words_of(seed))
+    source: Source = "held-out rows" if public is None else "public rows"
+    if public is None:
+        known, known_labels = _taken(table, held_out), labels[held_out]
+    else:
+        known, known_labels = _checked(*public, is_frame, "public")
+    names = None if classes is None else tuple(map(cell_text, classes))
+    choices = Choices(classes=names, decimal=".", read=category_options(given) if is_frame else ())
+    if is_frame:
+        label = unique([*table.names, "y"])[0][-1]  # a feature can be called y
+        rows = _labelled(known, known_labels, label), _labelled(table.taken(order), labels[order], label)
+        found = table_split.of_rows(*rows, label=label, choices=choices, source=source)
+    else:
+        found = _of_arrays(known, known_labels, table[order], labels[order], choices, source)
+    values = {normalised(cell_text(one)): one for one in (known_labels.tolist() if classes is None else classes)}
+    return found, [values[normalised(name)] for name in found.public.reading.classes]
+
+
+def _checked(given: Any, y: Any, is_frame: bool, field: str) -> tuple[Any, Any]:
+    """Returns features as ``Rows`` or as numbers, and labels as objects, so that no label changes another's type."""
+    if is_frame and not hasattr(given, "columns"):
+        raise ConfigurationError("a data frame is needed, because X is one", field=field)
+    table, labels = rows_of(given) if is_frame else numbers(given, field), np.asarray(y, dtype=object).ravel()
+    if (is_frame and not len(given.columns)) or len(table) != len(labels):
+        raise ConfigurationError(
+            f"{len(given)} rows and {len(labels)} labels given; each row needs a label", field=field
+        )
+    return table, labels
+
+
+def _taken(table: Any, rows: Any) -> Any:
+    return replace(table.taken(rows), lines=(rows + 1).tolist()) if isinstance(table, Rows) else table[rows]
+
+
+def _labelled(rows: Rows, labels: Any, name: str) -> Rows:
+    return replace(rows, names=[*rows.names, name], columns=[*rows.columns, Cells.of(map(cell_text, labels))])
+
+
+def _of_arrays(
+    known: Floats, known_labels: Any, features: Floats, labels: Any, choices: Choices, source: Source
+) -> TableSplit:
+    with table_split.naming(source, len(known)):
+        indices, space, _ = label_column.labels(list(map(cell_text, known_labels)), name="y", classes=choices.classes)
+    public = PublicRows.of_arrays(known[indices >= 0], indices[indices >= 0], classes=space.classes, source=source)
+    rows = Rows(names=["y"], columns=[Cells.of(map(cell_text, labels))], separator="", notes=[])
+    encoded = protected_rows.labels_of(rows, public.reading, choices=choices, otherwise=public.commonest)
+    return TableSplit(public=public, features=filled(features, public.reading), labels=encoded)
+
+
+def numbers(given: Any, field: str) -> Floats:
+    """Returns ``X`` as an array of shape (n, d), or raises ``ConfigurationError`` about the argument ``field``."""
+    if hasattr(given, "toarray"):
+        raise ConfigurationError("a sparse matrix given; use X.toarray()", field=field)
+    try:
+        table = np.asarray(given, dtype=np.float64)
+    except (TypeError, ValueError, OverflowError):
+        # The cause would quote the cell.
+        raise ConfigurationError(
+            "numbers are needed; give a data frame if some columns have text", field=field
+        ) from None
+    if table.ndim != 2 or not table.shape[1]:
+        raise ConfigurationError(f"shape {table.shape} given; (rows, features) is needed", field=field)
+    return table
+
+
+def is_of_array(reading: TableReading) -> bool:
+    """Returns whether a reading was made for an array, whose columns have no names of their own."""
+    return all(isinstance(one, NumberColumn) and one.range is None for one in reading.columns)
+
+
+def filled(features: Floats, reading: TableReading) -> Floats:
+    """Returns the features of an array, with the public median in place of each value that is not finite."""
+    if not is_of_array(reading):
+        raise ConfigurationError("an array given, but the model was trained on named columns; give a frame", field="X")
+    if features.shape[1] != len(reading.columns):
+        raise ConfigurationError(f"{features.shape[1]} features given; {len(reading.columns)} are needed", field="X")
+    medians = [one.median for one in reading.columns if isinstance(one, NumberColumn)]
+    return np.where(np.abs(features) < MAX_NUMBER, features, medians)

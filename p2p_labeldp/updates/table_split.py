@@ -1,0 +1,148 @@
+"""Turns a user's table into public rows and encoded protected rows, one for each peer.
+
+Which rows are held out depends only on their positions and on a secret in the user's state directory. The secret is
+kept because held-out rows are not protected: with a new one, every run would expose another fifth of the table. Since
+nobody else knows it, the held-out rows are a uniform sample even if the table is sorted by a protected column.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, fields, replace
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp import randomness
+from p2p_labeldp.config import Config
+from p2p_labeldp.data import row_order, user_tables
+from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.user_tables import Choices, UnsettledTable, divided_rows, protected_rows
+from p2p_labeldp.data.user_tables.column_readings import Floats
+from p2p_labeldp.data.user_tables.divided_rows import Words
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.randomness import Stream
+from p2p_labeldp.updates.public_rows import PublicRows, Source
+
+PUBLIC_TABLE = "updates.public_table"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class TableSplit:
+    """A table that is ready for private updates.
+
+    Args:
+        public: The unprotected rows, and the encoding that was taken from them.
+        features: Finite features of the protected rows, in a random order, shape (n, d).
+        labels: Their classes as indices, shape (n,).
+        remarks: How the unprotected rows were read, for the screen. They can name lines.
+    """
+
+    public: PublicRows
+    features: Floats
+    labels: npt.NDArray[np.uint8]
+    remarks: tuple[str, ...] = ()
+
+    @property
+    def notes(self) -> list[str]:
+        """Lines for the screen. None of them depends on a protected cell."""
+        commonest = self.public.reading.classes[self.public.commonest]
+        fixed = (
+            f"The {len(self.labels):,} protected rows are not checked, so that no note can reveal a cell. An unreadable"
+            " number counts as missing, an unknown category as none of the known ones, and an empty or unknown label as"
+            f" {commonest!r}. The command `look` shows such cells, and lines such as totals, to the table's owner."
+        )
+        return [self.public.declaration, *self.remarks, fixed]
+
+    def split(self, peers: int | None) -> Split:
+        """Returns the rows of the first ``peers`` peers, by default all, with the public rows for testing."""
+        if peers is not None and peers > len(self.labels):
+            available = f"2 to {len(self.labels)} protected rows are available"
+            raise ConfigurationError(f"{peers} given; {available}", field="data.peers")
+        return Split(
+            train_features=self.features[:peers],
+            train_labels=self.labels[:peers],
+            test_features=np.array(self.public.features),
+            test_labels=np.array(self.public.labels, dtype=np.uint8),
+            label_space=self.public.reading.label_space,
+            name=user_tables.NAME,
+            feature_names=self.public.reading.features,
+        )
+
+
+def words_of(seed: int | None) -> Words:
+    """Returns the source of the random words that order the rows: the seed, or else the user's stored secret."""
+    if seed is None:
+        return row_order.position_words
+    return lambda count: randomness.words(seed, Stream.DATA, 0, count)[:, 0]
+
+
+def share_of(config: Config, *, has_public: bool) -> float:
+    """Returns the share of rows to hold out. With a public table it is 0, and every row is protected."""
+    share, field = config.data.test_share, "data.test_share"
+    if has_public and share not in (0, type(config.data)(name="any").test_share):
+        raise ConfigurationError(
+            f"{share:g} given, but a public table replaces held-out rows; leave it out", field=field
+        )
+    if not has_public and share == 0:
+        raise ConfigurationError(
+            "0 given, but classes, categories and scales must come from unprotected rows; hold some out, or name a"
+            f" public table with {PUBLIC_TABLE}",
+            field=field,
+        )
+    return 0.0 if has_public else share
+
+
+def of_config(config: Config, *, seed: int | None) -> TableSplit:
+    """Reads the table ``data.csv``, and the public table if the configuration names one.
+
+    Raises:
+        ConfigurationError: A file is no table, or the unprotected rows are ambiguous or too few.
+    """
+    data, public = config.data, config.updates.public_table
+    assert data.csv is not None
+    assert data.label is not None
+    choices = Choices(**{option.name: getattr(data, option.name) for option in fields(Choices)})
+    share = share_of(config, has_public=public is not None)
+    rows = divided_rows.read(data.csv, label=data.label, choices=choices, share=share, words=words_of(seed))
+    if public is None:
+        assert rows.held_out is not None
+        return of_rows(rows.held_out, rows.protected, label=data.label, choices=choices, source="held-out rows")
+    with renaming_field({"data.csv": PUBLIC_TABLE}):
+        given = user_tables.read(public, choices=choices, label=data.label)
+    with suppress(OSError):
+        if os.path.samefile(public, data.csv):
+            raise ConfigurationError("is the protected table itself; name another one", field=PUBLIC_TABLE)
+    return of_rows(given, rows.protected, label=data.label, choices=choices, source="public rows")
+
+
+def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, source: Source) -> TableSplit:
+    """Takes the encoding from the ``public`` rows, and applies it to the ``protected`` ones."""
+    with naming(source, len(public)):
+        table = protected_rows.examined(public, label=label, choices=choices)
+    found = PublicRows.of_examined(table, source)
+    return TableSplit(
+        public=found,
+        features=protected_rows.features_of(protected, found.reading),
+        labels=protected_rows.labels_of(protected, found.reading, choices=choices, otherwise=found.commonest),
+        remarks=tuple(f"in the {source}: {finding.text}" for finding in table.findings),
+    )
+
+
+@contextmanager
+def naming(source: Source, count: int) -> Iterator[None]:
+    """Makes errors about cells say that only the unprotected rows were examined."""
+    where = f"in the {count:,} {source}"
+    try:
+        yield
+    except UnsettledTable as exc:
+        raise UnsettledTable(replace(one, text=f"{where}: {one.text}") for one in exc.findings) from exc
+    except ConfigurationError as exc:
+        problem = str(exc).removeprefix(f"{exc.field}: ")
+        if exc.field not in ("data.csv", "data.label") or problem.startswith("no column '"):
+            raise
+        remedy = ", so name them with --classes or hold out more rows" * ("two classes or more" in problem)
+        raise ConfigurationError(f"{where}: {problem}{remedy}", field=exc.field) from exc
