@@ -232,6 +232,8 @@ MODULES = {
     "reports.words": "reports.explanations",
     "results.ordered_views": "results.adversaries",
     "results.site_views": "results.adversaries",
+    "sites.site_round": "legacy.sites.site_round",
+    "sites.votes": "legacy.sites.votes",
     "statement": "results.statement",
     "statement.accountant": "results.statement.recalculation",
     "statement.checks": "results.statement.check_result",
@@ -352,6 +354,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "studies": {"ARGUMENTS": "api.arguments"},
     "updates.engines.learner": dict.fromkeys(("LINGER_SECONDS", "serve"), "updates.learner"),
     "updates.peer": {"NOWHERE": "network.polling_peer"},
+    "sites.learner_round": {"LearnerRound": "legacy.sites.learner_round"},
 }
 """Moved definitions, as {former module: {name: new module}}. If a definition was also renamed, ``:NEW_NAME`` follows
 the new module."""

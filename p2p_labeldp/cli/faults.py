@@ -25,6 +25,10 @@ mixed draws from all other kinds, and any from all.
 --adversary chooses the rule of the rounds. A curious learner never has the faults of split. released is the rule of
 version 0.2.0, which fails against them: its peers can be made to count different members.
 
+With --sites, each scenario is a study among so many sites with 1 to 12 rows each, and with up to three attempts. Its
+learner can also forge votes and open further rounds, and byzantine stands for a malicious relay. Each study runs a
+second time with other labels and selections, to check that the learner sees no difference before a certificate.
+
 Examples:
 
 \b
@@ -33,6 +37,7 @@ Examples:
     p2p-labeldp faults --seed 285 --faults any --only 0,2   # two of its faults
     p2p-labeldp faults --faults split --adversary malicious --scenarios 100
     p2p-labeldp faults --mechanism masked_counts --scenarios 20
+    p2p-labeldp faults --sites 6 --scenarios 100
 """
 
 MAX_SCENARIOS = 10**6
@@ -71,6 +76,9 @@ def command(
             show_default=False,
         ),
     ] = None,
+    sites: Annotated[
+        int | None, typer.Option(metavar="N", help="Run studies among so many sites, 3 to 64.", show_default=False)
+    ] = None,
 ) -> int:
     check_integer(scenarios, "--scenarios", least=1, most=MAX_SCENARIOS)
 
@@ -91,7 +99,7 @@ def command(
         )
     kind = Kind(mechanism=mechanism, early_endings=early_endings)
     if scenarios == 1:
-        scenario = search.draw(seed, faults, adversary=adversary, **kind)
+        scenario = search.drawing(faults, adversary=adversary, sites=sites, **kind)(seed)
         if only is not None:
             scenario = search.only(scenario, _indices(only))
         verdict = search.play(scenario)
@@ -101,7 +109,7 @@ def command(
         lines, broken = _lines(verdict, failure), bool(verdict.broken)
     else:
         with renaming_field({"dask": "--dask"}), progress.long_step(f"running {scenarios:,} scenarios"):
-            found = search.search(seed, faults, scenarios, dask=dask, adversary=adversary, **kind)
+            found = search.search(seed, faults, scenarios, dask=dask, adversary=adversary, sites=sites, **kind)
         record = {**msgspec.to_builtins(found), "failed": found.failed}
         lines, broken = _summary(found, **kind), found.failed
     record["outcomes"] = with_all_outcomes(record["outcomes"])
@@ -118,8 +126,10 @@ def _indices(text: str) -> list[int]:
 
 def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
     clusters = f"{verdict.clusters} cluster{'s' * (verdict.clusters != 1)}"
+    members = f"{verdict.peers} peers" if verdict.sites is None else f"{verdict.sites} sites with {verdict.peers} rows"
     lines = [
-        f"seed        {verdict.seed}: {verdict.peers} peers in {clusters}",
+        f"seed        {verdict.seed}: {members} in {clusters}",
+        *([f"rounds      {verdict.rounds}"] if verdict.sites else []),
         *([f"adversary   {verdict.adversary}"] if verdict.adversary else []),
         f"trace       {verdict.trace_hash}",
         f"messages    {verdict.messages:,}",
@@ -136,10 +146,12 @@ def _summary(found: Summary, *, mechanism: str, early_endings: bool) -> list[str
     options = f"--faults {found.preset}" + ("" if mechanism == "resampling" else f" --mechanism {mechanism}")
     options += " --early-endings" * early_endings
     options += f" --adversary {found.adversary}" if found.adversary else ""
-    adversary = f"adversary   {found.adversary or 'chosen by each seed'}"
+    options += f" --sites {found.sites}" if found.sites else ""
+    adversary = f"adversary   {found.adversary or ('malicious' if found.sites else 'chosen by each seed')}"
     selected = f"members     {found.mates_drawn:,} selected; test of uniform selection: p = {found.mate_p_value:.3g}"
     lines = [
         f"scenarios   {found.scenarios:,} from seed {found.first_seed}, faults {found.preset}",
+        *([f"studies     {found.sites} sites each; {found.rounds:,} rounds in all"] if found.sites else []),
         *([adversary] if mechanism == "resampling" else []),
         f"messages    {found.messages:,}",
         *([selected] if mechanism == "resampling" else []),

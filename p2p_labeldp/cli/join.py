@@ -12,7 +12,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import MaxEpsilon, MaxLocalEpsilon
+from p2p_labeldp.cli.options.policy import MaxEpsilon, MaxLocalEpsilon, TrustLearner
 from p2p_labeldp.cli.options.serving import Bind, bind_of
 from p2p_labeldp.cli.options.study import InvitationFile, Lines
 from p2p_labeldp.errors import ConfigurationError, PrivacyError, renaming_field
@@ -45,6 +45,10 @@ Example:
     p2p-labeldp join heart.invite patients.csv --site Graz
 """
 _HIDDEN = "'hidden rows'"
+_UNTRUSTED = (
+    ", if its learner breaks the protocol, because an earlier version wrote the invitation; ask the office for a new"
+    " one, or add --trust-learner"
+)
 
 
 @grouped("reading", data_source.TableOptions, after={"max_colluder_epsilon": "sheet separator decimal encoding"})
@@ -68,6 +72,7 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False,
     leave_out: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Leave out a workbook's hidden rows.")] = None,
     keep: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Take part with these rows too.")] = None,
+    trust_learner: TrustLearner = False,
     *,
     reading: data_source.TableOptions,
 ) -> int:
@@ -106,6 +111,8 @@ def command(
     lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
     for sentence in (*guarantee.sentences(invited), *notes):
         lines.say(sentence)
+    if trust_learner and (invited.adversary or max_epsilon is None):
+        lines.say("warning: --trust-learner has an effect only with --max-epsilon and an earlier version's invitation")
 
     async def run() -> Ending:
         with site_state.opened(directory, invited, examples) as opened_state, renaming_field({"address": "--listen"}):
@@ -120,6 +127,8 @@ def command(
 
     try:
         _check_limit("--max-epsilon", max_epsilon, guarantee.epsilon(invited))
+        if invited.adversary is None and not trust_learner and used is None:  # a site in a round has decided already
+            _check_limit("--max-epsilon", max_epsilon, invited.local_epsilon, _UNTRUSTED)
         _check_limit("--max-local-epsilon", max_local_epsilon, invited.local_epsilon)
         _check_limit("--max-colluder-epsilon", max_colluder_epsilon, invited.local_epsilon)
         with Stopping() as stopping:
@@ -151,8 +160,8 @@ def _check_code(given: str | None, invited: Invitation) -> None:
         )
 
 
-def _check_limit(option: str, limit: float | None, epsilon: float) -> None:
+def _check_limit(option: str, limit: float | None, epsilon: float, remark: str = "") -> None:
     if limit is not None and not limit >= 0:
         raise ConfigurationError(f"{limit} given; 0 or more is needed", field=option)
     if limit is not None and epsilon > limit:
-        raise PrivacyError(f"the study has epsilon {epsilon:.4g}, above {option} {limit:g}")
+        raise PrivacyError(f"the study has epsilon {epsilon:.4g}, above {option} {limit:g}{remark}")

@@ -12,6 +12,7 @@ from p2p_labeldp.cli.options.study import Lines, keys_in, listener
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import save_run
+from p2p_labeldp.legacy.sites.learner_round import VotingRound
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
@@ -21,7 +22,7 @@ from p2p_labeldp.sites import guarantee, result
 from p2p_labeldp.sites.endings import Ending, Exit, counted, first_of
 from p2p_labeldp.sites.invitation import Invitation, read
 from p2p_labeldp.sites.learner import Learner
-from p2p_labeldp.sites.learner_round import LearnerRound
+from p2p_labeldp.sites.learner_round import HostedRound
 
 
 def start(
@@ -50,17 +51,17 @@ def run(
 ) -> Ending:
     """Runs the study and saves its result in ``out``. ``at`` has host, port and TLS settings."""
     learner = Learner(invited, keys, store, lines.say)
-    for sentence in guarantee.sentences(invited) if invited.earlier else ():
+    for sentence in guarantee.sentences(invited) if invited.adversary is None else ():
         lines.say(sentence)
 
-    async def serve() -> LearnerRound | None:
+    async def serve() -> HostedRound | VotingRound | None:
         await learner.server.start(at[0], at[1], tls=at[2])
         try:
             return await first_of(learner.run(), stopping.event().wait())
         finally:
             await learner.server.close()
 
-    def save(last: LearnerRound, directory: RunDirectory) -> Ending:
+    def save(last: HostedRound | VotingRound, directory: RunDirectory) -> Ending:
         collected, events = last.close()
         if not collected.reports:
             return Ending(Exit.SPENT, "no result: a round began, and no site sent a report")

@@ -1,7 +1,7 @@
 """Faults of a simulated round as data, and what they do to a message.
 
-A party is the index of a peer, ``LEARNER``, or ``STRANGER``. Times are in seconds. ``start`` counts from the opening of
-the round.
+A party is the index of a peer or site, ``LEARNER``, ``STRANGER`` or ``RELAY``. Times are in seconds. ``start`` counts
+from the opening of the round.
 """
 
 import math
@@ -12,6 +12,7 @@ import msgspec
 
 LEARNER = -1
 STRANGER = -2  # a malicious peer that is not part of the round
+RELAY = -3  # of a study among sites
 MAX_LATENCY = 60.0  # seconds that faults can add, longer than every timeout; a Pareto distribution has no maximum
 
 

@@ -2,7 +2,7 @@
 
 Its epsilon holds only against a learner that follows the protocol: by telling peers different times, a learner can make
 them count different members. The agreed pool (``protocol.pool``) replaces it. The code here runs only for a roster
-without ``adversary``: if a learner or some members are of an earlier version, and in studies among sites.
+without ``adversary``: if a learner or some members are of an earlier version, and in their studies (``sites/``).
 
 earlier_rule.py         connects the following modules to a peer
 exchange_phase.py       answers label requests, and signs the ready record

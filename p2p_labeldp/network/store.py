@@ -36,6 +36,7 @@ from p2p_labeldp.protocol.stored_events import (
     ContributedAs,
     EndedIn,
     JoinedAs,
+    LeftRound,
     OpenedWith,
     RunClosed,
     RunOpened,
@@ -84,7 +85,7 @@ file is refused."""
 Entry = TypeVar("Entry", bound=Event)
 _LEDGERS: dict[type[Event], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
 """Table of each kind of ledger entry. Its columns are the fields of the event."""
-_CHECKPOINTED = (Flipped, Summed, EndedIn, Abandoned, Closed, ContributedAs, RunClosed)
+_CHECKPOINTED = (Flipped, Summed, EndedIn, Abandoned, Closed, LeftRound, ContributedAs, RunClosed)
 """Events after which the write-ahead log is moved into the state file. Users who move the file could leave the log
 behind, and the log still contains erased data."""
 
@@ -241,6 +242,8 @@ class Store:
                 self._erase("")  # overwrites whole pages; a page that stays in use can keep old copies of moved rows
                 for joined in stored_events.after_round(stored_events.decode(row[0]) for row in rows):
                     self._log(joined)
+            case LeftRound():
+                self._erase("WHERE kind != 'LeftRound'")
             case Closed():
                 self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Introduced', 'Replied', 'StepEnded')")
         self._log(event)

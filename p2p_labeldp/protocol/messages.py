@@ -31,6 +31,7 @@ MAX_OFFER_BYTES = 256 << 10  # records in one reply; the others follow in the ne
 MAX_OFFER_RECORDS = 2048
 MAX_GROUP_BYTES = 1 << 16  # longest field with an item per member of a masked sum: 512 times 128 bytes
 MAX_EAGER_BYTES = 4096  # a smaller set of records is sent with the digest, which saves a message
+MAX_SITE_ROWS = 255  # rows of one site in a round; a call names a row with one byte
 MAX_CONTACTS = 4  # peers named in one reply; few, because a malicious peer can name invalid ones
 MAX_FAN_OUT = 16  # gossip partners in a period; a limit, so that a learner cannot make peers flood each other
 
@@ -218,6 +219,34 @@ class PoolReply(Message, frozen=True, tag="pool"):
     endorsements: Records = ()
 
 
+class SiteCall(Message, frozen=True, tag="site call"):
+    """Calls a site. ``wanted`` is encrypted, and names a row of that site, or none, for each row of the sender."""
+
+    rosters: Hash
+    nonce: Nonce
+    wanted: Annotated[bytes, Meta(max_length=MAX_SITE_ROWS + 16)]
+
+
+class SiteCallReply(Message, frozen=True, tag="site called"):
+    """A box for each row of the caller: each sealed for the learner, then all encrypted for the caller."""
+
+    nonce: Nonce
+    boxes: GroupBytes
+
+
+class SiteReports(Message, frozen=True, tag="site reports"):
+    """The sealed report of each row of a cleared site, in the order of their ids. It is empty if the row abstains."""
+
+    rosters: Hash
+    sealed: Annotated[tuple[GroupBytes, ...], Meta(max_length=MAX_SITE_ROWS)]
+
+
+class SiteReceipts(Message, frozen=True, tag="site receipts"):
+    """The learner's signed receipt for each row of a site. It is empty if the row has no accepted report."""
+
+    receipts: Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_SITE_ROWS)]
+
+
 class Ask(Message, frozen=True, tag="ask"):
     """Label request under the rule of 0.2.0. A repeated request has the same ``ask_id``."""
 
@@ -357,6 +386,10 @@ AnyMessage: TypeAlias = (
     | CallReply
     | GetPool
     | PoolReply
+    | SiteCall
+    | SiteCallReply
+    | SiteReports
+    | SiteReceipts
     | Ask
     | Answer
     | Probe

@@ -81,9 +81,20 @@ def may_report(*, pool: int, reach: int, me: int, selected: int, minimum: int) -
     return pool.bit_count() >= minimum and pool & ~reach == 0 and bool(pool >> me & pool >> selected & 1)
 
 
+def digest_of(pool: bytes) -> bytes:
+    """Returns the digest by which an endorsement names a pool's bitmap."""
+    return hashlib.sha256(pool).digest()
+
+
 def endorse(roster: bytes, pool: bytes, *, keys: KeyRing) -> bytes:
     """Signs the endorsement of a pool's bitmap, for the roster with the digest ``roster``."""
-    return keys.sign(KIND, msgspec.msgpack.encode(Endorsement(roster, hashlib.sha256(pool).digest())))
+    return keys.sign(KIND, msgspec.msgpack.encode(Endorsement(roster, digest_of(pool))))
+
+
+def open_endorsement(envelope: bytes, *, verify: Callable[..., Signed]) -> tuple[bytes, Endorsement]:
+    """Returns the id of the signer of an endorsement, and its content. Raises ``ProtocolError`` if it is invalid."""
+    signed = verify(KIND, envelope, max_bytes=MAX_RECORD_BYTES)
+    return signed.peer_id, decode_payload(signed.payload, _decoder)
 
 
 def endorser(envelope: bytes, roster: bytes, pool: bytes, *, verify: Callable[..., Signed]) -> bytes:
@@ -92,10 +103,10 @@ def endorser(envelope: bytes, roster: bytes, pool: bytes, *, verify: Callable[..
     Raises:
         ProtocolError: The signature is invalid, or the endorsement is of another pool or roster.
     """
-    signed = verify(KIND, envelope, max_bytes=MAX_RECORD_BYTES)
-    if decode_payload(signed.payload, _decoder) != Endorsement(roster, hashlib.sha256(pool).digest()):
+    signer, content = open_endorsement(envelope, verify=verify)
+    if content != Endorsement(roster, digest_of(pool)):
         raise RosterMismatch("the endorsement is of another pool or roster")
-    return signed.peer_id
+    return signer
 
 
 def is_certificate(endorsements: Sequence[bytes], roster: OpenedRoster, pool: bytes, *, keys: KeyRing) -> bool:

@@ -5,7 +5,8 @@ which is its base class in ``events``. An event that derives directly from ``Eve
 
 ``Peer.restore`` and ``Collector.restore`` rebuild a state machine from the log of these events. In a peer's log, a
 round begins with ``JoinedAs`` and ends with ``EndedIn`` or ``Abandoned``. In a learner's log, it begins with
-``OpenedWith`` and ends with ``Closed``. At the end of a round, events that are no longer needed are erased.
+``OpenedWith`` and ends with ``Closed``. In a site's log, it begins with ``EnteredRound`` and ends with ``LeftRound``.
+At the end of a round, events that are no longer needed are erased.
 
 Class names and fields are stored in users' files. Do not rename them.
 """
@@ -196,6 +197,59 @@ class Closed(Event, frozen=True, kw_only=True, tag=True):
     whole: bool = False
 
 
+class EnteredRound(Event, frozen=True, kw_only=True, tag=True):
+    """A site has entered the round whose rosters have this digest. ``selected`` has two bytes for each of its rows: the
+    place of the selected member's site, and that of the member among the rows of this site."""
+
+    rosters: bytes
+    selected: bytes
+
+
+class GotBoxes(Event, frozen=True, kw_only=True, tag=True):
+    """The site at this place has answered a site's call, with one box for each of the caller's rows."""
+
+    site: int
+    boxes: bytes
+
+
+class Voted(Event, frozen=True, kw_only=True, tag=True):
+    """The only pool that a site takes in a round, and its signed vote for this pool or against the round."""
+
+    pool: bytes
+    vote: bytes
+
+
+class SentReports(Event, frozen=True, kw_only=True, tag=True):
+    """The sealed reports of a cleared site's rows. If they are sent again, they get the same receipts."""
+
+    sealed: tuple[bytes, ...]
+
+
+class LeftRound(Event, frozen=True, kw_only=True, tag=True):
+    """A site's outcome in a round. It erases all other events of the round, and stays in the log for good.
+
+    ``void`` says that the site has seen a proof that nobody reports in this round. ``reported`` is the number of rows
+    with a receipt, and ``reason`` says why the others have none.
+    """
+
+    round_id: bytes
+    void: bool
+    reported: int
+    reason: events.Reason
+
+
+class Proposed(Event, frozen=True, kw_only=True, tag=True):
+    """The learner has fixed the pool of a round among sites, a bitmap of sites. An empty pool asks for a new round."""
+
+    pool: bytes
+
+
+class HeardVote(Event, frozen=True, kw_only=True, tag=True):
+    """The learner has the signed vote of a site."""
+
+    vote: bytes
+
+
 class Summed(Event, frozen=True, kw_only=True, tag=True):
     """Entry of a peer's ledger: the label was released in a masked sum with this epsilon. Ids and digests are hex.
 
@@ -304,6 +358,13 @@ KeptFact: TypeAlias = (
     | AcceptedFrom
     | Abstained
     | Closed
+    | EnteredRound
+    | GotBoxes
+    | Voted
+    | SentReports
+    | LeftRound
+    | Proposed
+    | HeardVote
     | events.Flipped
     | Summed
     | TookList

@@ -1,12 +1,12 @@
 """A study among organisations that share no network, IT department or schedule. ``docs/sites.md`` shows its use.
 
 An office signs an invitation and admits sites. Sites wait in the learner's lobby and call each other. When enough of
-them reach each other, the learner opens a round of the usual peers, one for each row. The sites then vote whether to
-send their reports or to repeat the round.
+them reach each other, the learner opens a round. The state machines of ``protocol.sites`` run it: the sites agree on a
+pool and report, or vote to repeat the round.
 
-    signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, votes, letters, messages
+    signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, letters, messages
     network                services (learner and relays), routes (other sites), relay
-    office                 office
-    site                   table, site_state, site_lobby, site_round, site, endings
+    office                 office, guarantee
+    site                   table, site_state, site_lobby, site_host, site, endings
     learner                lobby, learner_round, learner, result
 """

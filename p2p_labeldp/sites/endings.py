@@ -31,6 +31,14 @@ class Ending(msgspec.Struct, frozen=True):
     line: str
 
 
+class RoundEnd(msgspec.Struct, frozen=True):
+    """How a round ended for a site: whether it is void, how many rows have a receipt, and why others have none."""
+
+    void: bool
+    reported: int
+    why: str
+
+
 def counted(number: int, thing: str) -> str:
     """Returns a number with its noun in singular or plural, such as ``1 row`` or ``2 rows``."""
     return f"{number} {thing}{'' if number == 1 else 's'}"

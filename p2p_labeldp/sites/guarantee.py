@@ -1,16 +1,45 @@
-"""The guarantee of a study in sentences, for the office, the sites and the result."""
+"""The guarantee of a study: the flip probability that it needs, and sentences for the office, sites and result.
+
+A void round reveals nothing (``docs/proof.md``), so a study has the guarantee of a single round, however many attempts
+it allows.
+"""
 
 import math
 from collections.abc import Collection
 
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.legacy.sites import votes
+from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results.adversaries import rule_of
-from p2p_labeldp.sites import votes
 from p2p_labeldp.sites.endings import counted
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.study import Study
 
 _ADVISED_SIZE = 20  # rows of a cluster, for a delta of 1/400
+
+
+def flip_probability(study: Study) -> float:
+    """Returns the flip probability for all rosters of the study: the largest that any planned size needs."""
+    flip, classes = 0.0, len(study.classes)
+    for size in study.planned_sizes:
+        if not flip or not _fits(study, size, flip):
+            plan = planning.plan_roster(size, study.epsilon, study.tolerated_loss, num_classes=classes, pool=True)
+            flip = plan.flip_probability
+    return flip
+
+
+def _fits(study: Study, size: int, flip: float) -> bool:
+    minimum = planning.holding_minimum(size, study.tolerated_loss)
+    return roster.fits(size, minimum, flip, study.epsilon, len(study.classes), pool=True)
+
+
+def covers(invitation: Invitation, size: int) -> bool:
+    """Returns whether a roster of ``size`` rows meets the study's epsilon with the invitation's flip probability."""
+    study, flip = invitation.study, invitation.flip_probability
+    if invitation.adversary is None:
+        return votes.covers_all_attempts(study, size, flip, late_members=not invitation.earlier)
+    return _fits(study, size, flip)
 
 
 def epsilon(invitation: Invitation, sizes: Collection[int] = ()) -> float:
@@ -25,11 +54,12 @@ def sentences(invitation: Invitation, sizes: Collection[int] = ()) -> list[str]:
     earlier invitation. ``sizes`` are those of the rosters, if they are known."""
     study, alone, local = invitation.study, epsilon(invitation, sizes), invitation.local_epsilon
     local = math.ceil(100 * local) / 100 if local < math.inf else local
+    behaviour = "even if it breaks" if invitation.adversary else "if it follows"
     lines = [
-        f"Against the learner ({study.learner.run_by}) alone, if it follows the protocol: epsilon {alone:g} at delta"
+        f"Against the learner ({study.learner.run_by}) alone, {behaviour} the protocol: epsilon {alone:g} at delta"
         f" 1/{study.minimum_size**2}, with up to {counted(study.attempts, 'attempt')}."
         f" Flip probability {invitation.flip_probability:g}.",
-        str(rule_of(None)),
+        str(rule_of(invitation.adversary)),
         f"Against the learner with the office or any one site, whatever its size (at most"
         f" {counted(study.max_rows, 'row')}): local epsilon {local:g}.",
     ]

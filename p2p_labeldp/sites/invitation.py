@@ -11,7 +11,7 @@ import re
 import reprlib
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, Literal, TypeVar
 
 import msgspec
 import numpy as np
@@ -28,8 +28,8 @@ from p2p_labeldp.sites.limits import MAX_CLUSTERS
 from p2p_labeldp.sites.study import Part, Study
 
 KIND = "invitation"
-PROTOCOL = 2  # version 0.1.0 refuses it; its sites would show the order of their rows
-_EARLIER_PROTOCOL = 1
+PROTOCOL = 3  # version 0.2.0 refuses it, because its sites cannot agree on a pool
+_EARLIER_PROTOCOL = 1  # of version 0.1.0; version 0.2.0 has 2
 MAX_BYTES = 1 << 19
 FIELD = "INVITATION"
 _SIGNATURE = '\nsignature = "'
@@ -51,14 +51,17 @@ class Added(Part, frozen=True, kw_only=True):
     flip_probability: float
     centres: Annotated[list[list[float]], Meta(max_length=MAX_CLUSTERS)]
     """Centres of the clusters. The range of each feature is scaled to 0 to 1."""
+    adversary: Literal["malicious"] | None = None
+    """The learner against which the rounds protect. Invitations of earlier versions name none."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Invitation:
     """A verified invitation. ``digest`` identifies the study; ``office``, ``learner`` and ``relays`` are key ids.
 
-    ``earlier`` is set if version 0.1.0 signed it. Such a study keeps its flip probability and its phases, and sites
-    check them as that version did. ``guarantee`` states what really holds.
+    Without ``adversary``, the study follows the rule of version 0.2.0 (``legacy.sites``). ``earlier`` is set if version
+    0.1.0 signed it. Such a study keeps its flip probability and its phases, and sites check them as that version did.
+    ``guarantee`` states what really holds.
     """
 
     digest: bytes
@@ -69,6 +72,7 @@ class Invitation:
     flip_probability: float
     clustering: Clustering
     earlier: bool = False
+    adversary: Literal["malicious"] | None = None
 
     @property
     def local_epsilon(self) -> float:
@@ -95,7 +99,9 @@ def _check_phases(study: Study, least: float) -> None:
 
 def sign(description: str, added: Added, keys: Keys) -> str:
     """Returns the text of an invitation: the study's description, the table ``[added]`` and the office's signature."""
-    values = (f"{key} = {json.dumps(value)}" for key, value in msgspec.structs.asdict(added).items())
+    values = (
+        f"{key} = {json.dumps(value)}" for key, value in msgspec.structs.asdict(added).items() if value is not None
+    )
     text = "\n".join([description.rstrip(), "", "[added]", *values])
     return f'{text}{_SIGNATURE}{keys.sign(KIND, text.encode())[:OVERHEAD_BYTES].hex()}"\n'
 
@@ -117,7 +123,7 @@ def opened(text: str) -> Invitation:
             "the file is not signed, or was changed; ask the office for the file that `invite` wrote", field=FIELD
         ) from exc
     more = tree.pop("added", {})
-    if isinstance(more, dict) and (protocol := more.get("protocol")) not in (_EARLIER_PROTOCOL, PROTOCOL):
+    if isinstance(more, dict) and (protocol := more.get("protocol")) not in (_EARLIER_PROTOCOL, 2, PROTOCOL):
         raise ConfigurationError(
             f"protocol {reprlib.repr(protocol)} given; this program uses protocol {PROTOCOL}; install the version "
             "that the study office uses",
@@ -146,6 +152,7 @@ def opened(text: str) -> Invitation:
         flip_probability=added.flip_probability,
         clustering=Clustering.from_payload({"mean": low, "scale": high - low, **centres}),
         earlier=earlier,
+        adversary=None if earlier else added.adversary,
     )
 
 

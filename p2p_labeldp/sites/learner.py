@@ -1,4 +1,4 @@
-"""The learner of a study: runs the lobby, opens rounds, forwards votes and collects reports. It never calls a site."""
+"""The learner of a study: runs the lobby, and opens rounds until one has reports. It never calls a site."""
 
 import asyncio
 import math
@@ -11,18 +11,20 @@ import msgspec
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage
 from p2p_labeldp.events import Accepted
+from p2p_labeldp.legacy.sites.learner_round import VotingRound, void_proof
 from p2p_labeldp.network.http import HttpServer
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.sites import learner_round, messages, opening, relay, saved, votes
+from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.messages import PoolReply
+from p2p_labeldp.sites import learner_round, messages, opening, relay, saved
 from p2p_labeldp.sites.endings import Changes, Say
 from p2p_labeldp.sites.invitation import Invitation
-from p2p_labeldp.sites.learner_round import LearnerRound
+from p2p_labeldp.sites.learner_round import HostedRound
 from p2p_labeldp.sites.lobby import Lobby, absent_after, moment
-from p2p_labeldp.sites.messages import Apply, Data, Decision, Hello, Listed, No, Opening, Record, Status
+from p2p_labeldp.sites.messages import Apply, Cast, Data, Hello, InRound, Listed, No, Opening, Record, Status
 from p2p_labeldp.sites.roll_call import LineUp
 from p2p_labeldp.sites.saved import Saved
 from p2p_labeldp.sites.site_list import ForkedList, SiteList, open_application
-from p2p_labeldp.sites.votes import Vote
 
 LATE_PHASES = 6  # phase lengths that the learner waits for the reports of the last sites; an hour by default
 MAX_APPLICATIONS = 1024  # anyone with the invitation can apply; the oldest is dropped, and sites repeat theirs
@@ -34,6 +36,7 @@ class Progress(msgspec.Struct, frozen=True, kw_only=True):
     sites: bytes = b""
     opening: Opening | None = None
     votes: tuple[bytes, ...] = ()
+    """Votes in the current round of an earlier invitation. Otherwise they are in the state file too."""
     void: dict[str, tuple[bytes, ...]] = {}
     """Signed votes, by the id (hex) of the round that they made void."""
     left: frozenset[bytes] = frozenset()
@@ -54,7 +57,7 @@ class Learner:
         path = Path(f"{store.path}.{invitation.digest.hex()[:8]}.json")
         self.progress = Saved(path, saved.read(path, Progress()))
         self.lobby = Lobby(SiteList(invitation).newest(self.progress.now.sites))
-        self.round: LearnerRound | None = None
+        self.round: HostedRound | VotingRound | None = None
         self._invitation, self._study = invitation, invitation.study
         self._keys = keys
         self._store = store
@@ -67,7 +70,7 @@ class Learner:
             raise ConfigurationError(f"this study has ended; its result is in {before.saved_in!r}", field="INVITATION")
         if before.opening is not None:
             agreed = opening.verify(before.opening, self.lobby.sites, keys)
-            self.round, self.lobby.last = LearnerRound(before.opening, agreed, keys, store), agreed.line_up
+            self.round, self.lobby.last = self._stored_round(before.opening, agreed), agreed.line_up
         elif any(isinstance(event, Accepted) or not before.sites for event in store.facts()):
             raise ConfigurationError(
                 f"{str(store.path)!r} holds another round; finish that round first, or use another state file",
@@ -76,7 +79,7 @@ class Learner:
         if before.void:
             self.lobby.repeat(time.time())
 
-    async def run(self) -> LearnerRound | None:
+    async def run(self) -> HostedRound | VotingRound | None:
         """Returns the round when no further report is expected, or None if the study ends without one.
 
         Once most of the round's sites have announced that they are done, the remaining sites have ``LATE_PHASES`` phase
@@ -85,19 +88,33 @@ class Learner:
         Raises:
             OSError: The state can't be written. No receipt was sent for a report that is not on disk.
         """
+        finished = False
+        try:
+            if self.round is not None:
+                self.round.start()
+            await self._run()
+            finished = self._fault is None
+        finally:
+            if self.round is not None:
+                await self.round.stop(finished=finished)
+        if self._fault is not None:
+            raise self._fault
+        return self.round
+
+    async def _run(self) -> None:
         study, until = self._study, math.inf
         earliest = time.time() + absent_after(study)  # by then, all waiting sites have been heard
-        while self._fault is None:
+        while self._fault is None and not (self.round and self.round.broken):
             now = time.time()
             if self.round is None:
                 if now > study.last_start:
-                    return None
+                    return
                 line_up = self.lobby.tick(now)
                 self._show(self.lobby.headline(now), *self.lobby.problems(now))
                 if line_up is not None:
                     self._open(line_up, now)
-            elif self._decision() is False:
-                self._void(self.round, now)
+            elif self.round.decision is False:
+                await self._void(self.round, now)
             else:
                 members, left = self.round.agreed.line_up.members, self.progress.now.left
                 self._show(self._headline(self.round), *self.lobby.problems(now, apart_from=members | self._notified))
@@ -106,18 +123,25 @@ class Learner:
                 waiting = self.lobby.seen(self.round.agreed.opened.manifest.opened)  # also if they are cut off now
                 all_gone = left == members and waiting <= members | self._notified and now >= earliest
                 if all_gone or now > min(until, study.end) or self.round.collector.over:
-                    return self.round
+                    return
             await asyncio.sleep(study.pulse / 2)
-        raise self._fault
 
-    def _headline(self, running: LearnerRound) -> str:
+    def _headline(self, running: HostedRound | VotingRound) -> str:
         line_up, manifest = running.agreed.line_up, running.agreed.opened.manifest
-        if self._decision():
-            return "the sites voted to send their reports"
+        missing = line_up.sites.names(running.without())
+        if running.decision:
+            return "the sites voted to send their reports" + (missing and f", without {missing}")
         if running.elapsed > manifest.deadlines.closing + absent_after(self._study):
-            return f"waiting for the votes of {line_up.sites.names(line_up.members.difference(self._votes()))}"
+            return f"waiting for the votes of {line_up.sites.names(line_up.members.difference(running.votes))}"
         rows, end = sum(map(len, line_up.rosters.values())), moment(manifest.opened + manifest.deadlines.closing)
-        return f"a round of {len(line_up.members)} sites and {rows} rows runs until {end}"
+        line = f"a round of {len(line_up.members)} sites and {rows} rows runs until {end} at the latest"
+        return line + (missing and f"; missing: {missing}")
+
+    def _stored_round(self, signed: Opening, agreed: opening.Round) -> HostedRound | VotingRound:
+        if agreed.sites is None:
+            return VotingRound(signed, agreed, self._keys, self._store, self.progress)
+        last = len(self.progress.now.void) + 1 >= self._study.attempts
+        return HostedRound(signed, agreed, self._keys, self._store, last_attempt=last)
 
     def _open(self, line_up: LineUp, now: float) -> None:
         secret, reaches = os.urandom(32), tuple(self.lobby.reaches.values())
@@ -125,27 +149,17 @@ class Learner:
         agreed = opening.verify(signed, self.lobby.sites, self._keys)
         learner_round.begin(signed, agreed, secret, self._store)
         self.progress.change(opening=signed)
-        self.round = LearnerRound(signed, agreed, self._keys, self._store)
+        self.round = self._stored_round(signed, agreed)
+        self.round.start()
 
-    def _void(self, lost: LearnerRound, now: float) -> None:
-        before = self.progress.now
-        self.progress.change(
-            opening=None, votes=(), void=before.void | {lost.agreed.opened.round_id.hex(): before.votes}
-        )
+    async def _void(self, lost: HostedRound | VotingRound, now: float) -> None:
+        await lost.stop()
+        proof = {lost.agreed.opened.round_id.hex(): tuple(lost.votes.values())}
+        self.progress.change(opening=None, votes=(), void=self.progress.now.void | proof)
         self._store.forget()
         self.round = None
         self.lobby.repeat(now)
         self._show("the sites voted the round void; it will be repeated")
-
-    def _votes(self) -> dict[bytes, bool]:
-        assert self.round is not None
-        agreed = self.round.agreed
-        return votes.open_votes(self.progress.now.votes, agreed.opened.round_id, agreed.line_up.members)
-
-    def _decision(self) -> bool | None:
-        if self.round is None:
-            return None
-        return votes.decision(self._votes().values(), len(self.round.agreed.line_up.members))
 
     # -- requests --------------------------------------------------------------------------------------------------
 
@@ -177,13 +191,13 @@ class Learner:
                 return self._status(sender, message)
             case Hello():  # a removed site learns that from the newer list
                 return Status((), sites.number, ahead=message.clock - time.time())
-            case messages.Cast():
-                return self._cast(message.vote)
-            case messages.Carry() if (
-                running is not None and running.agreed.line_up.sites.site_of.get(message.sender) == sender
-            ):
-                return Data(running.accept(message.sender, message.body))
-            case messages.Leave() if member and self._decision():
+            case InRound() if proof := self.progress.now.void.get(message.round_id.hex()):
+                return Data(wire.encode(PoolReply(0.0, b"", proof)))
+            case Cast() if decision := void_proof(message, self.progress.now.void):
+                return decision
+            case InRound() | Cast() | messages.Carry():
+                return No("it does not know this round") if running is None else running.reply(sender, message)
+            case messages.Leave() if member and running is not None and running.decision:
                 self.progress.change(left=self.progress.now.left | {sender})
                 return Data()
             case _:
@@ -203,19 +217,8 @@ class Learner:
         lobby.hear(site, hello, time.time())
         if running is not None and site in running.agreed.line_up.members:
             return Status((), lobby.sites.number, opening=self.progress.now.opening, elapsed=running.elapsed)
-        if over := bool(self._decision()):
+        if over := bool(running and running.decision):
             self._notified.add(site)
         why = "" if lobby.last is None else lobby.last.left_out.get(site, "")
         ahead = lobby.visits[site].ahead
         return Status(self._show.lines, lobby.sites.number, call=lobby.call, over=over, left_out=why, ahead=ahead)
-
-    def _cast(self, envelope: bytes) -> Record:
-        site, vote = messages.verify(envelope, Vote)
-        if (proof := self.progress.now.void.get(vote.round_id.hex())) is not None:
-            return Decision(proof)
-        if self.round is None:
-            return No("it does not know this round")
-        votes.open_votes([envelope], self.round.agreed.opened.round_id, self.round.agreed.line_up.members)
-        if site not in self._votes():
-            self.progress.change(votes=(*self.progress.now.votes, envelope))
-        return Decision(self.progress.now.votes)

@@ -1,20 +1,24 @@
-"""The learner's side of one round of a study. Its rosters are signed at the opening, so it only accepts reports."""
+"""Runs the learner's state machine for one round of a study, with the host and the state file that peers use too."""
 
 import random
 import time
+from typing import Any
 
 import msgspec
 
+from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
 from p2p_labeldp.events import Event
+from p2p_labeldp.network.host import Host
+from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.effects import Persist
-from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_outcome import Collected, collected, evidence_of
+from p2p_labeldp.protocol.sites.collector import SiteCollector
 from p2p_labeldp.protocol.stored_events import Closed, OpenedWith, Rostered, SignedRoster
-from p2p_labeldp.sites.messages import Opening
+from p2p_labeldp.sites.lobby import absent_after
+from p2p_labeldp.sites.messages import Data, InRound, No, Opening, Record
 from p2p_labeldp.sites.opening import Round
 
 
@@ -26,48 +30,76 @@ def begin(opening: Opening, agreed: Round, secret: bytes, store: Store) -> None:
     store(Rostered(peer="learner", rosters=tuple(signed)))
 
 
-class LearnerRound:
-    """Collects the reports of the round that is stored in the learner's state file. Do not use the object after an
-    ``OSError``: it then holds a report that is not on disk."""
-
-    def __init__(self, opening: Opening, agreed: Round, keys: Keys, store: Store) -> None:
-        log = store.facts()
-        if not any(isinstance(event, OpenedWith | Closed) and event.manifest == opening.manifest for event in log):
-            raise ConfigurationError(
-                f"{str(store.path)!r} does not hold the study's round; give the state file that does", field="--state"
-            )
-        secret = next((event.round_secret for event in log if isinstance(event, OpenedWith)), bytes(32))
-        self.agreed = agreed
-        self._store = store
-        self.collector = Collector.restore(
-            log,
-            envelope=opening.manifest,
-            opened=agreed.opened,
-            keys=keys,
-            round_keys=Keys(secret),
-            rng=random.SystemRandom(),
+def stored(opening: Opening, keys: Keys, store: Store) -> dict[str, Any]:
+    """Returns the arguments with which a collector resumes the round in the learner's state file."""
+    log = store.facts()
+    if not any(isinstance(event, OpenedWith | Closed) and event.manifest == opening.manifest for event in log):
+        raise ConfigurationError(
+            f"{str(store.path)!r} does not hold the study's round; give the state file that does", field="--state"
         )
-        self.collector.start(self.elapsed)
+    secret = next((event.round_secret for event in log if isinstance(event, OpenedWith)), bytes(32))
+    return dict(log=log, envelope=opening.manifest, keys=keys, round_keys=Keys(secret), rng=random.SystemRandom())  # noqa: C408
+
+
+class HostedRound:
+    """The round that is stored in the learner's state file. ``start`` and ``stop`` need an event loop."""
+
+    def __init__(self, opening: Opening, agreed: Round, keys: Keys, store: Store, *, last_attempt: bool) -> None:
+        assert agreed.sites is not None
+        self.agreed, self.traffic, self._store = agreed, TrafficCount(), store
+        self.collector = SiteCollector(sites=agreed.sites, last_attempt=last_attempt, **stored(opening, keys, store))
+        self.host = Host(key=keys.signing_key, client=self, sink=lambda _event: None, store=store)
+
+    async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:
+        """Refuses to send a request, because the learner of a study never calls a site."""
+        raise PeerUnreachable("the learner calls no site")
+
+    def start(self) -> None:
+        """Opens or resumes the round."""
+        self.host.start(self.collector, elapsed=self.elapsed)
+
+    async def stop(self, *, finished: bool = False) -> None:
+        """Stops the timers, and raises the error of a write that has failed. ``finished`` erases the round's key."""
+        if finished:
+            self.host.stop()
+        await self.host.close()
+        if self.host.broken:
+            await self.host.finished()
 
     @property
     def elapsed(self) -> float:
         """Seconds since the round opened."""
         return max(time.time() - self.agreed.opened.manifest.opened, 0.0)
 
-    def accept(self, peer: bytes, report: bytes) -> bytes:
-        """Returns the reply to a report. An accepted report is written to disk before its receipt is returned."""
-        reply = self.collector.receive(wire.decode(report), peer, self.elapsed)
-        self._persist()
-        return wire.encode(reply)
+    @property
+    def broken(self) -> bool:
+        """Whether a write has failed."""
+        return self.host.broken is not None
+
+    @property
+    def decision(self) -> bool | None:
+        """True if the sites report, False if the round is void, otherwise None."""
+        return self.collector.decision
+
+    @property
+    def votes(self) -> dict[bytes, bytes]:
+        """The signed votes so far, by site."""
+        return self.collector.votes.signed
+
+    def without(self) -> frozenset[bytes]:
+        """Returns the sites that are not in the pool or, before there is one, that have been silent for some time."""
+        sites, pool = self.collector.sites, self.collector.pool
+        if pool is None and self.elapsed < 2 * absent_after(self.agreed.line_up.sites.invitation.study):
+            return frozenset()
+        return sites.ids(~(self.collector.present(self.host.now) if pool is None else pool or -1))
+
+    def reply(self, site: bytes, message: Record) -> Record:
+        """Replies to a site. Its vote and its reports are on disk before the reply is returned."""
+        if isinstance(message, InRound) and message.round_id == self.agreed.opened.round_id:
+            return Data(self.host.handle(site, message.body))
+        return No("it does not know this round")
 
     def close(self) -> tuple[Collected, list[Event]]:
-        """Erases the round's key. Returns the reports and the public events."""
-        self.collector.close(self.elapsed)
-        self._persist()
+        """Returns the reports and the public events of the finished round."""
         found = msgspec.structs.replace(collected(self.collector), evidence=evidence_of(self.collector))
         return found, list(self.collector.retell(self._store.facts()))
-
-    def _persist(self) -> None:
-        for effect in self.collector.effects():
-            if isinstance(effect, Persist):
-                self._store(effect.fact)

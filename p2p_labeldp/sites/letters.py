@@ -10,7 +10,7 @@ from p2p_labeldp.protocol.messages import Hash
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.messages import Record, Time
 
-BLOCK_BYTES = 2048  # label requests, probes and their replies all have one block
+BLOCK_BYTES = 2048  # the label requests, probes and replies of an earlier invitation all have one block
 
 
 class Letter(Record, frozen=True):

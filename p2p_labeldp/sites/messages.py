@@ -5,16 +5,14 @@
     Find        Found           office -> learner
     Listed      Listed          office or site -> learner or relay; both then have the newer list
     Hello       Status          site -> learner, in the lobby
-    Cast        Decision        site -> learner, after a round
-    Carry       Data            site -> site or learner, with a message of a peer
+    InRound     Data            site -> site or learner, with a message of ``protocol.sites``
     Leave       Data            site -> learner
     Ping        Pong            site -> site
-    GetPeers    Peers           site -> site, after the opening
     Forward     Data            site -> relay, with a letter
     Fetch       Mail            site -> relay
     any         No
 
-Between sites, they travel in ``letters``.
+Between sites, they travel in ``letters``. ``Cast``, ``Carry`` and ``GetPeers`` serve only earlier invitations.
 """
 
 from __future__ import annotations
@@ -106,6 +104,13 @@ class Status(Record, frozen=True):
     ahead: float = 0.0
 
 
+class InRound(Record, frozen=True):
+    """Wraps a message of a site's state machine, for another site or the learner in the round with this id."""
+
+    round_id: Hash
+    body: bytes
+
+
 class Cast(Record, frozen=True):
     """A site's signed vote on whether to send the reports of a round."""
 
@@ -176,7 +181,7 @@ class Mail(Record, frozen=True):
 
 
 class Data(Record, frozen=True):
-    """Reply to ``Carry`` or ``Forward``, with the recipient's encoded reply. Empty as a reply to ``Leave``."""
+    """Reply to ``InRound`` or ``Forward``, with the recipient's encoded reply. Empty as a reply to ``Leave``."""
 
     body: bytes = b""
 
@@ -188,7 +193,7 @@ class No(Record, frozen=True):
 
 
 Message: TypeAlias = (
-    Apply | Find | Found | Listed | Hello | Status | Cast | Decision | Carry | Leave
+    Apply | Find | Found | Listed | Hello | Status | InRound | Cast | Decision | Carry | Leave
     | Ping | Pong | GetPeers | Peers | Forward | Fetch | Mail | Data | No
 )  # fmt: skip
 R = TypeVar("R", bound=Record)
@@ -225,7 +230,9 @@ def expect(data: bytes, kind: type[R]) -> R:
 
 def sign(record: Record, keys: Keys) -> bytes:
     """Returns the signed envelope of a record."""
-    return keys.sign(f"sites {type(record).__name__}", encode(record))
+    name, fields = type(record).__name__, msgspec.structs.astuple(record)
+    earlier = getattr(record, "state", None) == b""  # version 0.2.0 refuses this last field of a roll call's answer
+    return keys.sign(f"sites {name}", encode((name, *fields[:-1]) if earlier else record))
 
 
 def verify(envelope: bytes, kind: type[R]) -> tuple[bytes, R]:

@@ -1,12 +1,11 @@
 """Signs and verifies the announcement (*opening*) of a round. The learner chooses only the round's time and key.
 
 Manifest and rosters follow from the invitation and the roll call. A site computes them again and compares. The
-manifest's nonce is a hash of the member sites, so all sites of one round count the votes of the same sites. Phases
-never end early, because a site has to be able to restart within one.
+manifest's nonce is a hash of the member sites, so all sites of one round count the votes of the same sites.
 """
 
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from p2p_labeldp.accounting import planning
@@ -15,13 +14,15 @@ from p2p_labeldp.errors import RosterMismatch
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, OpenedManifest
+from p2p_labeldp.protocol.messages import STATE_BYTES
 from p2p_labeldp.protocol.roster import Roster
+from p2p_labeldp.protocol.sites.rosters import SiteRosters
 from p2p_labeldp.sites import messages, roll_call
 from p2p_labeldp.sites.messages import Opening
 from p2p_labeldp.sites.roll_call import LineUp, Reach
 from p2p_labeldp.sites.site_list import SiteList
 
-PERIODS_A_PHASE = 16  # gossip periods in a phase; about six bring all records to all members
+PERIODS_A_PHASE = 16  # only the peers of an earlier invitation gossip
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,18 +30,21 @@ class Round:
     """A round of a study, after its announcement has been verified.
 
     ``rosters`` has the signed roster of each cluster. ``reaches`` has each site's list of the sites that it reached.
+    ``sites`` is the round as the state machines see it; an earlier invitation has none.
     """
 
     opened: OpenedManifest
     line_up: LineUp
     rosters: dict[int, bytes]
     reaches: dict[bytes, Reach]
+    sites: SiteRosters | None = None
 
 
 def sign(line_up: LineUp, reaches: tuple[bytes, ...], *, keys: Keys, round_key: bytes, now: float) -> Opening:
     """Signs the manifest and rosters of a round that opens at ``now``, Unix seconds."""
     manifest = manifests.sign(_manifest(line_up, round_key, now), keys)
-    planned = _rosters(line_up, hashlib.sha256(manifest).digest())
+    answers = dict(messages.verify(envelope, Reach) for envelope in reaches)
+    planned = _rosters(line_up, hashlib.sha256(manifest).digest(), answers)
     return Opening(manifest, tuple(keys.sign(rosters.KIND, messages.encode(roster)) for roster in planned), reaches)
 
 
@@ -62,10 +66,12 @@ def verify(opening: Opening, sites: SiteList, keys: Keys) -> Round:
     if opened.manifest != _manifest(line_up, opened.manifest.round_key, opened.manifest.opened):
         raise RosterMismatch("the manifest differs from the invitation")
     signed = dict(zip(line_up.rosters, opening.rosters, strict=False))
-    found = [rosters.open_roster(signed[one], keys=keys, opened=opened, cluster=one).roster for one in signed]
-    if not found or found != list(_rosters(line_up, opened.round_id)):
+    found = {one: rosters.open_roster(signed[one], keys=keys, opened=opened, cluster=one) for one in signed}
+    if not found or [one.roster for one in found.values()] != list(_rosters(line_up, opened.round_id, reaches)):
         raise RosterMismatch("the rosters do not match the sites' answers to the roll call")
-    return Round(opened=opened, line_up=line_up, rosters=signed, reaches=reaches)
+    sealing_keys = {site: application.sealing_key for site, application in sites.sites.items()}
+    pooled = sites.invitation.adversary and SiteRosters(opened, found, site_of=sites.site_of, sealing_keys=sealing_keys)
+    return Round(opened=opened, line_up=line_up, rosters=signed, reaches=reaches, sites=pooled or None)
 
 
 def _manifest(line_up: LineUp, round_key: bytes, opened: float) -> Manifest:
@@ -87,9 +93,11 @@ def _manifest(line_up: LineUp, round_key: bytes, opened: float) -> Manifest:
     )
 
 
-def _rosters(line_up: LineUp, round_id: bytes) -> Iterator[Roster]:
-    invitation = line_up.sites.invitation
+def _rosters(line_up: LineUp, round_id: bytes, reaches: Mapping[bytes, Reach]) -> Iterator[Roster]:
+    invitation, site_of = line_up.sites.invitation, line_up.sites.site_of
+    known = {site: reach.state for site, reach in reaches.items()}
     for cluster, members in line_up.rosters.items():
+        states = (known.get(site_of[row], b"").ljust(STATE_BYTES, b"\0") for row in members)
         yield Roster(
             round_id=round_id,
             cluster=cluster,
@@ -97,4 +105,6 @@ def _rosters(line_up: LineUp, round_id: bytes) -> Iterator[Roster]:
             delta=planning.roster_delta(len(members)),
             holding_minimum=planning.holding_minimum(len(members), invitation.study.tolerated_loss),
             flip_probability=invitation.flip_probability,
+            adversary=invitation.adversary,
+            states=b"".join(states) if invitation.adversary else b"",
         )

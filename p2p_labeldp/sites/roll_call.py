@@ -21,7 +21,7 @@ from typing import Annotated
 from msgspec import Meta
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.protocol.messages import Hash
+from p2p_labeldp.protocol.messages import STATE_BYTES, Hash
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.limits import MAX_SITES
 from p2p_labeldp.sites.messages import Nonce, Record, Time
@@ -59,7 +59,7 @@ class Reach(Record, frozen=True):
     """A site's answer to a roll call, with the version number and digest of its site list.
 
     ``results`` has an item for each site of that list: whether it was reached on any route and waits in the lobby, and
-    the result of the direct call.
+    the result of the direct call. ``state`` is the start of the random id of the site's state file, for the rosters.
     """
 
     call: Nonce
@@ -67,6 +67,7 @@ class Reach(Record, frozen=True):
     digest: Hash
     at: Time
     results: Annotated[tuple[tuple[bool, Direct], ...], Meta(max_length=MAX_SITES)]
+    state: Annotated[bytes, Meta(max_length=STATE_BYTES)] = b""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

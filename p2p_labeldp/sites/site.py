@@ -5,27 +5,24 @@ the same command continues after a crash or a signal.
 """
 
 import asyncio
-import time
 from collections.abc import Sequence
 from contextlib import AsyncExitStack, suppress
 
 import msgspec
 
 from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyError
+from p2p_labeldp.legacy.sites.site_vote import VotingSite
 from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.messages import AnyMessage, Place, Receipt, Refusal
-from p2p_labeldp.sites import messages, opening, votes
-from p2p_labeldp.sites.endings import Changes, Ending, Exit, Say, counted, first_of
-from p2p_labeldp.sites.messages import Carry, Cast, Data, Decision, GetPeers, Leave, No, Ping, Record
-from p2p_labeldp.sites.opening import Round
+from p2p_labeldp.protocol.messages import Place
+from p2p_labeldp.sites import opening
+from p2p_labeldp.sites.endings import Ending, Exit, RoundEnd, Say, counted, first_of
+from p2p_labeldp.sites.messages import Data, Leave, No, Ping, Record
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
+from p2p_labeldp.sites.site_host import SiteHost
 from p2p_labeldp.sites.site_list import Application
 from p2p_labeldp.sites.site_lobby import SiteLobby
-from p2p_labeldp.sites.site_round import SiteRound
 from p2p_labeldp.sites.site_state import SiteState
-from p2p_labeldp.sites.votes import Vote
 
 
 async def take_part(
@@ -88,18 +85,17 @@ class Site:
         self._state = state
         self._study = state.sites.invitation.study
         self._learner = learner
-        self._show = Changes(say)
+        self._say = say
         self._lobby = SiteLobby(state, application, learner, self.routes, say)
-        self._round: SiteRound | None = None
+        self._round: SiteHost | VotingSite | None = None
 
     def _answer(self, sender: bytes, message: Record) -> Record:
         if isinstance(message, Ping):
             return self._lobby.pong(message)
-        if isinstance(message, Carry) and self._round is not None:
-            return self._round.deliver(sender, message)
-        if isinstance(message, GetPeers) and self._round is not None:
-            return self._round.records(message)
-        return No("not in a round")
+        try:
+            return No("not in a round") if self._round is None else self._round.answer(sender, message)
+        except OSError:  # ``run`` raises it too
+            return No("the site cannot store its state")
 
     async def fetch(self, relay: ServiceClient) -> None:
         """Waits until this site is admitted, then fetches and answers the letters that the relay receives for it."""
@@ -122,8 +118,9 @@ class Site:
         while progress.now.ending is None:
             if progress.now.opening is not None:
                 agreed = opening.verify(progress.now.opening, state.sites, state.keys)
-                self._round = SiteRound(state, agreed, self.routes)
-                await self._run_round(self._round)
+                kind = VotingSite if agreed.sites is None else SiteHost
+                self._round = kind(state, agreed, self.routes, self._learner, self._say)
+                self._leave(await self._round.run())
             elif state.spent():
                 raise LabelAlreadyReleased(
                     "this site cannot join another round: it already exchanged labels, and has no proof that the "
@@ -138,62 +135,15 @@ class Site:
             await self._learner.ask(Leave(), Data)
         return progress.now.ending
 
-    async def _run_round(self, peers: SiteRound) -> None:
-        state, progress, agreed = self._state, self._state.progress, peers.agreed
-        why = "this site did not finish the exchange"
-        if not progress.now.vote:
-            end = time.strftime("%H:%M:%S %Z", time.localtime(progress.now.began + 3 * self._study.phase_seconds))
-            sites, rows = len(agreed.line_up.members), counted(len(peers.rows), "row")
-            self._show(f"in a round of {sites} sites with {rows} of this site, until {end}")
-            cleared = await peers.exchange(progress.now.began)
-            if cleared < len(peers.rows):
-                why = peers.trouble()
-                self._show(f"{cleared} of {rows} can report: {why}")
-            send = cleared == len(peers.rows) or (cleared > 0 and state.attempts() >= self._study.attempts)
-            progress.change(vote=messages.sign(Vote(agreed.opened.round_id, send), state.keys))
-        decision, proof = await self._decision(agreed)
-        receipts = await peers.report(self._deliver) if decision else 0
-        peers.discard()
-        labels = self.labels(final=True)
-        if decision is False:
-            void = progress.now.void | {agreed.opened.round_id.hex(): proof}
-            progress.change(opening=None, vote=b"", void=void, attempts=state.attempts())
-            self._show(f"the sites voted the round void: the learner has no report. {self.labels()}")
-        elif receipts:
-            reported = f"{receipts} of {counted(len(state.rows), 'row')}"
-            progress.change(ending=Ending(Exit.REPORTED, f"reported {reported}, with receipts. {labels}"))
+    def _leave(self, end: RoundEnd) -> None:
+        state, progress, labels = self._state, self._state.progress, self.labels(final=True)
+        if end.void:
+            progress.change(opening=None, vote=b"", attempts=state.attempts())
+            self._say(f"the sites voted the round void: the learner has no report. {labels}")
+        elif end.reported:
+            line = f"reported {end.reported} of {counted(len(state.rows), 'row')}, with receipts. {labels}"
+            others = f". The other rows have no report: {end.why}" if end.why else ""
+            progress.change(ending=Ending(Exit.REPORTED, line + others))
         else:
-            if decision is None:
-                why = "the study ended before this site saw enough votes"
-            elif messages.verify(progress.now.vote, Vote)[1].send:
-                why = "the learner did not accept the reports"
-            else:
-                why += ", and the other sites reported"
             status = Exit.SPENT if state.spent() else Exit.FREE
-            progress.change(ending=Ending(status, f"no report: {why}. {labels}. There is no further round"))
-
-    async def _decision(self, agreed: Round) -> tuple[bool | None, tuple[bytes, ...]]:
-        members = agreed.line_up.members
-        while time.time() < self._study.end:
-            try:
-                shown = (await self._learner.ask(Cast(self._state.progress.now.vote), Decision)).votes
-                cast = votes.open_votes(shown, agreed.opened.round_id, members)
-            except FAILURES as exc:
-                self._show(f"no votes from the learner: {exc}. Trying again")
-            else:
-                if (decision := votes.decision(cast.values(), len(members))) is not None:
-                    return decision, shown
-                self._show(f"waiting for the votes of {agreed.line_up.sites.names(members.difference(cast))}")
-            await asyncio.sleep(self._study.pulse)
-        return None, ()
-
-    async def _deliver(self, report: Carry) -> AnyMessage:
-        while time.time() < self._study.end:
-            try:
-                reply = wire.decode((await self._learner.ask(report, Data)).body)
-                if isinstance(reply, Receipt) or (isinstance(reply, Refusal) and not reply.retry):
-                    return reply
-            except FAILURES as exc:
-                self._show(f"no receipt from the learner: {exc}. Trying again")
-            await asyncio.sleep(self._study.pulse)
-        return Refusal("too_late")
+            progress.change(ending=Ending(status, f"no report: {end.why}. {labels}. There is no further round"))

@@ -8,7 +8,7 @@ import time
 from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.errors import PrivacyError, RemoteProtocolError, RosterMismatch
-from p2p_labeldp.sites import codes, messages, opening, votes
+from p2p_labeldp.sites import codes, guarantee, messages, opening
 from p2p_labeldp.sites.endings import Changes, Say, first_of
 from p2p_labeldp.sites.lobby import CALL_PULSES, absent_after, call_seconds, wrong_clock
 from p2p_labeldp.sites.messages import Apply, Hello, Listed, Opening, Ping, Pong, Status
@@ -109,7 +109,7 @@ class SiteLobby:
                 await asyncio.sleep(self._study.pulse / 10)
                 continue
             results = await asyncio.gather(*(self._ping(site, sites.digest) for site in sites.sites))
-            reach = Reach(call, sites.number, sites.digest, time.time(), tuple(results))
+            reach = Reach(call, sites.number, sites.digest, time.time(), tuple(results), self._state.state_id)
             self._reach, answered = messages.sign(reach, self._state.keys), (call, sites.number)
             await asyncio.sleep(CALL_PULSES / 2 * self._study.pulse)  # a learner cannot make sites flood each other
 
@@ -128,19 +128,20 @@ class SiteLobby:
         try:
             agreed = opening.verify(shown, state.sites, state.keys)
             me, opened = state.keys.peer_id, agreed.opened.manifest.opened
-            if me not in agreed.line_up.members or abs(opened - agreed.reaches[me].at) > FRESH_SECONDS:
+            own = agreed.reaches[me] if me in agreed.line_up.members else None
+            if own is None or abs(opened - own.at) > FRESH_SECONDS or own.state != state.state_id:
                 raise RosterMismatch("the round does not match this site's answer to a recent roll call")
         except RemoteProtocolError as exc:
             raise PrivacyError(f"the learner's round is invalid: {exc}") from exc
         if (
-            agreed.opened.round_id.hex() in state.progress.now.void
+            agreed.opened.round_id.hex() in state.void()
             or agreed.line_up.sites.applications.get(self._name) != self._application
             or abs(began - opened) > 2 * ALLOWED_SKEW_SECONDS
         ):
             return False
-        flip, earlier = state.sites.invitation.flip_probability, state.sites.invitation.earlier
+        flip = state.sites.invitation.flip_probability
         for size in set(map(len, agreed.line_up.rosters.values())):
-            if not votes.covers_all_attempts(self._study, size, flip, late_members=not earlier):
+            if not guarantee.covers(state.sites.invitation, size):
                 raise PrivacyError(f"flip probability {flip:g} is too small for the study's epsilon with {size} rows")
         state.progress.change(opening=shown, began=began, vote=b"")
         return True

@@ -20,6 +20,7 @@ from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_FEATURES, MAX_ROWS, MAX_S
 
 PULSES_A_PHASE = 10
 LONGEST_PULSE_SECONDS = 15.0
+PLANNED_SIZES = 45  # sizes above the minimum to plan for; larger rosters need fewer flips; sites check the real size
 
 Name = Annotated[str, Meta(min_length=1, max_length=80)]
 
@@ -104,9 +105,9 @@ class Study(Part, frozen=True, kw_only=True):
     epsilon: Annotated[float, Meta(ge=0.01, le=20)] = 1.0
     """Target epsilon against the learner alone, for all attempts together."""
     attempts: Annotated[int, Meta(ge=1, le=5)] = 3
-    """Maximum number of rounds in which a label is exchanged. Only one has reports. More attempts need more flips."""
+    """Maximum number of rounds in which a label is exchanged. Only one has reports."""
     tolerated_loss: Annotated[float, Meta(ge=0, le=0.25)] = 0.05
-    """Share of a roster's answers that may be missing."""
+    """Share of a cluster's rows whose sites may drop out of a round."""
     max_rows: Annotated[int, Meta(ge=1, le=MAX_ROWS)] = 1
     """Maximum number of rows of one site."""
     clusters: Clusters = Clusters()
@@ -114,7 +115,7 @@ class Study(Part, frozen=True, kw_only=True):
     networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()
     """Private networks in which sites may be called, such as ``10.8.0.0/16``. Default: only public addresses."""
     phase_seconds: Annotated[float, Meta(gt=0, le=3600)] = 600.0
-    """Length of each of the three phases, at least 1.6. By default a site has time to restart within one."""
+    """Time for which a round waits for a missing site, at least 1.6. After three times as long, it is void."""
 
     def __post_init__(self) -> None:
         _check_names([self.title], "title")
@@ -157,6 +158,11 @@ class Study(Part, frozen=True, kw_only=True):
     def most_rows(self) -> int:
         """Maximum number of members of a roster: all rows of all sites."""
         return len(self.sites) * self.max_rows
+
+    @property
+    def planned_sizes(self) -> range:
+        """Sizes of rosters for which the study's flip probability is chosen."""
+        return range(self.minimum_size, min(self.minimum_size + PLANNED_SIZES, self.most_rows) + 1)
 
     @property
     def pulse(self) -> float:

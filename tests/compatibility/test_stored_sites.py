@@ -19,9 +19,9 @@ from sites.conftest import _own_folder_cheap_codes_and_no_proxy  # noqa: F401  a
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.sites.learner_round import LearnerRound
 from p2p_labeldp.sites import invitation, site_state
 from p2p_labeldp.sites.endings import Ending, Exit
-from p2p_labeldp.sites.learner_round import LearnerRound
 from p2p_labeldp.sites.messages import Listed
 
 STORED = Path(__file__).with_name("stored-a86ebb7") / "sites"
@@ -134,4 +134,4 @@ def test_the_mark_of_an_earlier_invitation_is_signed():
     text = Path("heart.invite").read_text()
     assert not invitation.opened(text).earlier
     with pytest.raises(ConfigurationError, match="was changed"):
-        invitation.opened(text.replace("protocol = 2", "protocol = 1"))
+        invitation.opened(text.replace("protocol = 3", "protocol = 1"))

@@ -21,6 +21,7 @@ from p2p_labeldp.engines import interface
 from p2p_labeldp.engines.processes import supervisor
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, TransportError
 from p2p_labeldp.legacy import ready_records
+from p2p_labeldp.legacy.sites.votes import Vote
 from p2p_labeldp.protocol import admission, manifest, pool, report, roster, timetable, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol.gossip import directory
@@ -30,6 +31,7 @@ from p2p_labeldp.protocol.summing import counts, lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.statement import content, evidence_checks
+from p2p_labeldp.sites import messages as site_messages
 from p2p_labeldp.updates.engines.interface import TrainedModel
 from p2p_labeldp.updates.protocol import manifest as federation
 
@@ -70,6 +72,10 @@ MESSAGES = [
     CALL_REPLY,
     m.GetPool(ROSTER.digest, POOL, ENDORSEMENT),
     m.PoolReply(0.5, POOL, (ENDORSEMENT,)),
+    m.SiteCall(ROSTER.digest, bytes(16), bytes(19)),
+    m.SiteCallReply(bytes(16), bytes(163)),
+    m.SiteReports(ROSTER.digest, (b"sealed", b"")),
+    m.SiteReceipts((b"receipt", b"")),
     m.Ask(ROUND_ID, ROSTER.digest, bytes(16)),
     m.Probe(ROUND_ID, ROSTER.digest),
     m.Answer(bytes(60)),
@@ -184,6 +190,13 @@ ENVELOPES = {
         partial(pool.endorser, roster=ROSTER.digest, pool=POOL, verify=LEARNER.verify),
         pool.Endorsement(ROSTER.digest, hashlib.sha256(POOL).digest()),
         (pool.Endorsement,),
+    ),
+    "sites Vote": (
+        lambda vote: site_messages.verify(
+            site_messages.decode(site_messages.encode(site_messages.Cast(vote))).vote, Vote
+        ),
+        Vote(ROUND_ID, True),
+        (Vote,),
     ),
     ready_records.KIND: (
         open_ready,

@@ -4,15 +4,19 @@ import asyncio
 import functools
 import gc
 import json
+import sqlite3
+import tomllib
 from contextlib import closing
 from pathlib import Path
 
+import msgspec
 import own_clock
 from free_ports import free_ports
 from own_clock import NOON
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example
+from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.randomness import Secret
@@ -27,6 +31,7 @@ from p2p_labeldp.sites.site_list import Application, SiteList
 NAMES = ("Graz", "Turin", "Lyon", "Oslo", "Porto")
 SECRETS = {name: name.encode().ljust(32) for name in (*NAMES, "office", "learner", "relay", "outsider")}
 KEYS = {name: Keys(Secret(secret).identity()) for name, secret in SECRETS.items()}
+THREE, OF_THREE = NAMES[:3], "{ enough = 3, least = 3 }"
 HOST, PHASE = "127.0.0.1", 60
 STEP_SECONDS = 0.5
 
@@ -66,8 +71,15 @@ def described(*, scheme="http", **changes):
     return Path("heart.toml")
 
 
-def invited(signer="office", **changes):
-    Path("heart.invite").write_text(office.invite(described(**changes), KEYS[signer]))
+def invited(signer="office", *, released=False, **changes):
+    """Writes and reads an invitation. With ``released``, it is the one that version 0.2.0 would write."""
+    text = office.invite(description := described(**changes), KEYS[signer])
+    if released:
+        added = msgspec.convert(tomllib.loads(text.rpartition("signature =")[0])["added"], invitation.Added)
+        flip = votes.flip_probability(invitation.opened(text).study)
+        added = msgspec.structs.replace(added, protocol=2, adversary=None, flip_probability=flip)
+        text = invitation.sign(description.read_text(), added, KEYS[signer])
+    Path("heart.invite").write_text(text)
     return invitation.read("heart.invite")
 
 
@@ -162,3 +174,13 @@ class Small:
 
     async def statuses(self, names=NAMES):
         return [(await self.tasks[name]).status for name in names]
+
+
+def releases(site):
+    """Returns the flipped label of a site's first row, by round."""
+    with closing(sqlite3.connect(f"{site}/row-1.state")) as state:
+        return dict(state.execute("SELECT round_id, flipped_label FROM releases"))
+
+
+def full(*_arguments, **_options):
+    raise OSError("No space left on device")

@@ -110,7 +110,7 @@ def test_other_files_are_no_invitation(code, refusal, content):
 
 def test_an_invitation_of_another_protocol_is_refused(code, refusal, monkeypatch):
     monkeypatch.setattr(invitation, "PROTOCOL", 0)
-    assert "protocol 2 given" in refusal(*JOIN)
+    assert "protocol 3 given" in refusal(*JOIN)
 
 
 @pytest.mark.parametrize(

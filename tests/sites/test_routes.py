@@ -12,6 +12,7 @@ from free_ports import free_ports
 from network.test_tls import certified
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PeerUnreachable, ReplayedMessage
+from p2p_labeldp.legacy.sites.site_round import SiteRound
 from p2p_labeldp.network import tls
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol import wire
@@ -24,7 +25,6 @@ from p2p_labeldp.sites.roll_call import Direct
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import ServiceClient
 from p2p_labeldp.sites.site_list import SiteList
-from p2p_labeldp.sites.site_round import SiteRound
 from sites.small import HOST, KEYS, NAMES, Small, application, invited, listed, on_own_clock
 
 GRAZ, LYON, OUTSIDER = (KEYS[name].peer_id for name in ("Graz", "Lyon", "outsider"))
@@ -40,7 +40,7 @@ def replying(reply):
 
 
 @on_own_clock
-async def test_label_requests_probes_and_their_replies_travel_in_letters_of_one_size(monkeypatch):
+async def test_the_requests_probes_and_replies_of_an_earlier_invitation_travel_in_letters_of_one_size(monkeypatch):
     sizes, seal = defaultdict(set), letters.seal
 
     def measured(letter, **options):
@@ -50,7 +50,7 @@ async def test_label_requests_probes_and_their_replies_travel_in_letters_of_one_
         return sealed
 
     monkeypatch.setattr(letters, "seal", measured)
-    study = Small(ages=(30.0, 40.0, 50.0, 60.0), max_rows=4, start="{ enough = 3, least = 3 }")
+    study = Small(ages=(30.0, 40.0, 50.0, 60.0), max_rows=4, start="{ enough = 3, least = 3 }", released=True)
     await study.run_to(3, NAMES[:3])
     assert await study.statuses(NAMES[:3]) == [0] * 3
     # With probability 3^-12, all rows select a row of their own site, and no request travels.

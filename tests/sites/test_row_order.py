@@ -9,14 +9,8 @@ import pytest
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.network.store import read_receipt
-from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.sites import site_state
-from p2p_labeldp.sites.learner_round import LearnerRound
-from p2p_labeldp.sites.messages import Peers
-from p2p_labeldp.sites.site_round import SiteRound
-from sites.small import NAMES, Small, invited, on_own_clock
-
-THREE, OF_THREE = NAMES[:3], "{ enough = 3, least = 3 }"
+from sites.small import OF_THREE, THREE, Small, invited, on_own_clock
 
 
 def two_clusters(ages=(20, 21, 80, 81)):
@@ -30,28 +24,17 @@ def peers_of(study, *ages, label=0):
 
 
 @on_own_clock
-async def test_application_records_and_reports_are_in_the_order_of_the_ids(monkeypatch):
-    reporters, records, accept, own = [], set(), LearnerRound.accept, SiteRound.records
-
-    def recorded(*arguments):
-        if isinstance(found := own(*arguments), Peers):
-            records.add(found)
-        return found
-
-    monkeypatch.setattr(LearnerRound, "accept", lambda *given: reporters.append(given[1]) or accept(*given))
-    monkeypatch.setattr(SiteRound, "records", recorded)
+async def test_application_and_reports_are_in_the_order_of_the_ids():
     study = Small(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=OF_THREE)
     await study.assemble(THREE)
     assert await study.statuses(THREE) == [0] * 3
-    keys = study.states["Graz"].keys
+    reports = study.learner.round.collector.reports  # in the order of their arrival
     applied = [[peer for peer, _ in site.peers] for site in study.learner.lobby.sites.sites.values()]
-    reported = [[peer for peer in dict.fromkeys(reporters) if peer in site] for site in applied]
-    signers = [[keys.verify(directory.KIND, record).peer_id for _, record in site.records] for site in records]
-    assert applied == reported == [sorted(site) for site in applied]
-    assert sorted(signers) == sorted(applied)
-    ages = {peer.hex(): report.features for peer, report in study.learner.round.collector.reports.items()}
+    assert applied == [[peer for peer in reports if peer in site] for site in applied] == list(map(sorted, applied))
     for number, example in enumerate(study.examples, 1):
-        assert ages[read_receipt(Path(f"Graz/row-{number}.state")).peer_id] == example.features
+        assert (
+            reports[bytes.fromhex(read_receipt(Path(f"Graz/row-{number}.state")).peer_id)].features == example.features
+        )
 
 
 @pytest.mark.parametrize("changed", [(20, 80, 85, 90), (20, 80), (20,), (20, 25, 85), (85, 80, 20)], ids=str)

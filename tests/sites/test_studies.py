@@ -1,11 +1,9 @@
-"""Whole studies of five sites, with faults and with parties that break the rules."""
+"""Whole studies of five sites, from the lobby to the result. ``test_rounds`` has the faults within a round."""
 
 import asyncio
 import dataclasses
 import json
 import shutil
-import sqlite3
-from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -15,26 +13,11 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place
-from p2p_labeldp.protocol.stored_events import AcceptedFrom, HeldBox
+from p2p_labeldp.protocol.stored_events import AcceptedFrom
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.sites import site_state
-from p2p_labeldp.sites.learner import Learner
-from p2p_labeldp.sites.messages import Decision, Status
-from p2p_labeldp.sites.site_round import SiteRound
 from p2p_labeldp.sites.study import Study
-from sites.small import NAMES, NOON, PHASE, Small, invited, on_own_clock
-
-THREE, OF_THREE = NAMES[:3], "{ enough = 3, least = 3 }"
-
-
-def releases(site):
-    """Returns the flipped label of a site's first row, by round."""
-    with closing(sqlite3.connect(f"{site}/row-1.state")) as state:
-        return dict(state.execute("SELECT round_id, flipped_label FROM releases"))
-
-
-def full(*_arguments, **_options):
-    raise OSError("No space left on device")
+from sites.small import NAMES, NOON, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
 
 
 def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch, capsys):
@@ -68,72 +51,11 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
     }
     assert views["learner+relay"] == views["learner+site"] == views["learner+all"] > views["learner"]
     assert "learner+1" not in views
+    assert {one["adversary"] for one in result["clusters"]} == {"malicious"}
+    capsys.readouterr()
+    assert main(["verify", "heart"]) == 0
+    assert "even if it breaks the protocol" in " ".join(capsys.readouterr().out.split())
     assert main([*learner[:-1], "again"]) == 2
-
-
-@on_own_clock
-async def test_site_learner_and_relay_can_restart_in_a_round():
-    study = Small()
-    await study.run_to(1.3)
-    for party in ("Graz", "Oslo", "learner", "relay"):
-        await study.crash(party)
-        study.start(party)
-    assert await study.statuses() == [0] * 5
-    assert len(releases("Oslo")) == 1, study.lines
-
-
-@on_own_clock
-@pytest.mark.parametrize(("phases", "rounds"), [(0, 1), (1.9, 2)], ids=["before the roster", "in the exchange"])
-async def test_a_round_that_loses_a_site_is_repeated_without_it_and_with_the_same_flips(phases, rounds):
-    study = Small(start="{ enough = 4, least = 3 }")
-    await study.run_to(phases, NAMES[:4])
-    await study.crash("Oslo")
-    assert await study.statuses(THREE) == [0] * 3
-    assert await study.line("Graz", "Oslo did not")
-    assert (len(releases("Graz")), len(set(releases("Graz").values()))) == (rounds, 1)
-
-
-@on_own_clock
-async def test_a_site_that_is_away_at_the_end_of_the_round_reports_when_it_returns():
-    study = Small(start=OF_THREE)
-    await study.run_to(2.9, THREE)
-    await study.crash("Lyon")
-    await asyncio.sleep(2 * PHASE)
-    study.start("Lyon")
-    assert await study.statuses(THREE) == [0] * 3
-
-
-@on_own_clock
-async def test_a_label_is_in_no_more_rounds_than_the_study_allows():
-    study = Small(attempts=1, start=OF_THREE)
-    await study.run_to(1.9, THREE)
-    await study.crash("Lyon")
-    assert await study.statuses(NAMES[:2]) == [4, 4]
-
-
-@on_own_clock
-async def test_a_learner_that_hides_votes_gets_no_report_and_no_second_round(monkeypatch):
-    study = Small(start=OF_THREE)
-    with monkeypatch.context() as patch:
-        patch.setattr(Learner, "_cast", lambda _self, vote: Decision((vote,) * 3))
-        await study.run_to(5, THREE)
-        assert not study.learner.round.collector.reports
-        assert study.lines["Graz"][-1] == "waiting for the votes of Lyon, Turin"
-    assert await study.statuses(THREE) == [0] * 3
-
-
-@on_own_clock
-async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
-    study = Small(start=OF_THREE)
-    await study.run_to(1.9, THREE)
-    await study.crash("Lyon")
-    lost, shown = study.learner.round, study.learner.progress.now.opening
-    monkeypatch.setattr(Learner, "_status", lambda *_: Status((), 3, opening=shown, elapsed=lost.elapsed))
-    await study.line("Graz", "voted the round void")
-    monkeypatch.setattr(SiteRound, "exchange", full)
-    await asyncio.sleep(PHASE)
-    assert not study.tasks["Graz"].done()
-    assert not any(isinstance(event, HeldBox) for event in study.states["Graz"].rows[0].store.facts())
 
 
 @on_own_clock
@@ -203,10 +125,9 @@ async def test_a_removed_site_is_not_present_and_all_end_with_free_labels_after_
 
 
 @on_own_clock
-async def test_sites_refuse_a_flip_probability_that_is_too_small_for_all_attempts():
-    once = invited(attempts=1, sites=json.dumps(THREE), start=OF_THREE).flip_probability
+async def test_sites_refuse_a_flip_probability_that_is_too_small():
     study = Small(start=OF_THREE)
-    study.invitation = dataclasses.replace(study.invitation, flip_probability=once)
+    study.invitation = dataclasses.replace(study.invitation, flip_probability=0.9 * study.invitation.flip_probability)
     await study.assemble(THREE)
     assert await study.statuses(THREE) == [5] * 3
     assert not releases("Graz")

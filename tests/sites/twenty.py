@@ -1,10 +1,16 @@
 """A study of twenty sites, each in a network namespace of its own, run with the real commands. Needs root.
 
-Five sites have only outgoing connections, one cannot be reached, one has a clock 412 s ahead, and one is killed and
-restarted in the exchange. With ``--faults``, parties are also killed, paused or disconnected at random. Each study
-prints one JSON line; ``judge`` says what must hold. Commands run in forks of this process, which saves their imports.
+Five sites have only outgoing connections. The rest depends on ``--kind``:
+
+    troubled    one site cannot be reached, one has a clock 412 s ahead, and one is killed in the round and restarted
+    frozen      all sites enter the round, and one is suspended as soon as it has the rosters, until the others are done
+    plain       nothing goes wrong; this also runs with an earlier version, to compare the times
+
+With ``--faults``, parties are also killed, paused or disconnected at random. Each study prints one JSON line; ``judge``
+says what must hold. Commands run in forks of this process, which saves their imports.
 
     PYTHONPATH=tests python -m sites.twenty --show
+    PYTHONPATH=tests python -m sites.twenty --kind frozen --rows 5
     PYTHONPATH=tests python -m sites.twenty --studies 100 --faults 2 --least 15
 """
 
@@ -35,6 +41,8 @@ AHEAD = 0.0  # seconds by which the clock of this process is wrong
 NAMES = ("Graz", "Turin", "Lyon", "Oslo", "Porto", "Ghent", "Brno", "Basel", "Cork", "Split", "Tartu", "Lund", "Leeds",
          "Kiel", "Bari", "Nice", "Vigo", "Pécs", "Łódź", "Oulu")  # fmt: skip
 UNREACHABLE, WRONG_CLOCK, RESTARTED, OUTGOING = "Graz", "Turin", "Lyon", NAMES[3:8]
+FROZEN = "Nice"
+RESTART_PHASES = 0.5  # after the opening; the round stays open meanwhile, so that further faults can hit it
 PARTIES = (*NAMES, "learner", "relay")
 PRELOADED = ("cli.study_learner", "sites.site", "sites.office", "cli.app")
 PATIENCE_SECONDS = 600
@@ -47,7 +55,7 @@ phase_seconds = {phase}
 max_rows = {rows}
 networks = ["{subnet}.0/24"]
 features.age = {{ range = [0, 120], unit = "years" }}
-start = {{ enough = 18, least = {least} }}
+start = {{ enough = {enough}, least = {least} }}
 learner = {{ address = "http://{subnet}.21:7800", id = "learner.id", run_by = "the institute" }}
 relays = [{{ address = "http://{subnet}.22:7800", id = "relay.id", run_by = "the office" }}]
 """
@@ -56,7 +64,9 @@ relays = [{{ address = "http://{subnet}.22:7800", id = "relay.id", run_by = "the
 class Consortium:
     """The processes of one study, in the working directory."""
 
-    def __init__(self, hosts):
+    def __init__(self, hosts, kind):
+        self.troubled = kind == "troubled"
+        self.signals = {"troubled": {RESTARTED: signal.SIGKILL}, "frozen": {FROZEN: signal.SIGSTOP}}.get(kind, {})
         self.hosts, self.commands, self.pids, self.statuses = hosts, {}, {}, {}
 
     def namespace(self, party):
@@ -66,13 +76,16 @@ class Consortium:
         """Starts a command; without arguments, the party's last one again."""
         self.commands[party] = arguments or self.commands[party]
         Path(f"{party}.log").touch()
+        on_entering = self.signals.pop(party, None)
         self.pids[party] = os.fork()
         if self.pids[party]:
             return
         status = 70
         try:
             global AHEAD
-            AHEAD = 412.0 * (party == WRONG_CLOCK)
+            AHEAD = 412.0 * (self.troubled and party == WRONG_CLOCK)
+            if on_entering is not None:
+                signal_on_entering(on_entering)
             libc = ctypes.CDLL(None)
             libc.prctl(1, signal.SIGKILL)  # ends with its parent
             assert libc.setns(os.open(f"/run/netns/{self.namespace(party)}", os.O_RDONLY), 0) == 0
@@ -115,6 +128,18 @@ class Consortium:
             self.start(party)
 
 
+def signal_on_entering(number):
+    """Makes this site signal itself when it has stored its rosters and spent its labels, before it answers a call."""
+    host = importlib.import_module("p2p_labeldp.network.host").Host
+    start = host.start
+
+    def signalled(*arguments, **options):
+        start(*arguments, **options)
+        os.kill(os.getpid(), number)
+
+    host.start = signalled
+
+
 def log(party):
     return Path(f"{party}.log").read_text()
 
@@ -132,7 +157,7 @@ def wire(study):
     for index, party in enumerate(PARTIES):
         lines = [f"link set eth0 address 02:00:00:00:00:{index:02x}"]
         for other, name in enumerate(PARTIES):
-            dropped = UNREACHABLE in (party, name) and "learner" not in (party, name)
+            dropped = study.troubled and UNREACHABLE in (party, name) and "learner" not in (party, name)
             dropped |= name in OUTGOING[:2] and party in NAMES  # these two reach only learner and relay
             mac = f"02:00:00:00:{dropped:02x}:{other:02x}"
             lines.append(f"neigh replace {Hosts.address(other)} lladdr {mac} dev eth0 nud permanent")
@@ -143,7 +168,9 @@ def assemble(study, options):
     """Runs every command up to the opening of the round."""
     for party in ("office", "learner", "relay"):
         Path(f"{party}.id").write_text(study.office("keygen", f"{party}.key"))
-    Path("heart.toml").write_text(STUDY.format(sites=json.dumps(NAMES), subnet=SUBNET, **vars(options)))
+    Path("heart.toml").write_text(
+        STUDY.format(sites=json.dumps(NAMES), subnet=SUBNET, enough=18 if study.troubled else 20, **vars(options))
+    )
     code = study.office("invite", "heart.toml", "--key", "office.key", "--out", "heart.invite")
     study.start("learner", "learner", "heart.invite", "--key", "learner.key", "--out", "heart")
     study.start("relay", "relay", "heart.invite", "--key", "relay.key")
@@ -159,18 +186,24 @@ def assemble(study, options):
 
 def play(study, rng, options):
     """Runs the study to its end, and returns its faults: party, kind, beginning and length in phases."""
-    faults = [(RESTARTED, "restarted", 1.3, 0.0)]
+    faults = [(RESTARTED, "restarted", RESTART_PHASES, 0.0)] * study.troubled
     weights = dict.fromkeys(NAMES[3:], 1) | {"learner": 4, "relay": 4}
     for _ in range(options.faults):
         [party] = rng.choices(list(weights), list(weights.values()))
         del weights[party]
         kind = rng.choice(["restarted", "paused", "disconnected"] + ["gone"] * (party in NAMES))
-        faults.append((party, kind, round(rng.uniform(0, 3.2), 2), round(rng.uniform(0, 1.5), 2)))
+        faults.append((party, kind, round(rng.uniform(0, RESTART_PHASES + 0.2), 2), round(rng.uniform(0, 4), 2)))
     steps = [(at + ends * length, ends, party, kind) for party, kind, at, length in faults for ends in (0, 1)]
     began = time.monotonic()
     for at, ends, party, kind in sorted(steps):
         time.sleep(max(began + at * options.phase - time.monotonic(), 0))
+        if (party, ends) == (RESTARTED, 0):  # it has killed itself, or will when it enters the round
+            until(lambda: not study.running(RESTARTED))
+            del study.statuses[RESTARTED]
         study.fault(party, kind, not ends)
+    if options.kind == "frozen":
+        until(lambda: not [name for name in NAMES if name != FROZEN and study.running(name)])
+        os.kill(study.pids[FROZEN], signal.SIGCONT)
 
     def ended():
         assert "the most that the study allows" not in log(RESTARTED), "all attempts were void"
@@ -183,8 +216,8 @@ def play(study, rng, options):
 def judge(study, faults):
     """Compares the sites' ledgers and exit statuses with the learner's evidence.
 
-    A label may be spent without a report only in the round in which other sites reported, and only if its site did not
-    vote for sending or never came back. All other rounds in a ledger must be void, and have the same flipped label.
+    A label may be spent without a report only in the round in which other sites reported, and only if its site says so
+    or never came back. All other rounds in a ledger must be void, and have the same flipped label.
     """
     assert study.statuses["learner"] == 0, log("learner")
     study.office("verify", "heart")
@@ -195,18 +228,27 @@ def judge(study, faults):
     ends = {"reported": [], "free": [], "spent": []}
     for name in NAMES:
         with contextlib.closing(sqlite3.connect(f"{name}.csv.site/row-1.state")) as state:
-            [peer] = state.execute("SELECT peer_id FROM owner").fetchone()
             rounds = dict(state.execute("SELECT round_id, flipped_label FROM releases"))
         assert rounds.keys() <= {final, *void}, name
         assert len(set(rounds.values())) <= 1, name
-        end = "reported" if peer in reporters else "spent" if final in rounds else "free"
+        peers = set()
+        for file in Path(f"{name}.csv.site").glob("row-*.state"):
+            with contextlib.closing(sqlite3.connect(file)) as state:
+                peers.update(state.execute("SELECT peer_id FROM owner").fetchone())
+        end = "reported" if peers & reporters else "spent" if final in rounds else "free"
         ends[end].append(name)
         if name not in gone:
             assert study.statuses[name] == {"reported": 0, "free": 3, "spent": 4}[end], log(name)
             assert end != "spent" or "the other sites reported" in log(name), log(name)
     assert not [party for party in PARTIES if "Traceback" in log(party)]
     last = {party: log(party).splitlines()[-1] for party in (*ends["free"], *ends["spent"], "learner")}
-    return ends | {"reported": len(ends["reported"]), "void": len(void), "faults": faults, "last": last}
+    return ends | {
+        "reported": len(ends["reported"]),
+        "reports": len(reporters),
+        "void": len(void),
+        "faults": faults,
+        "last": last,
+    }
 
 
 def one_study(seed, options):
@@ -214,11 +256,15 @@ def one_study(seed, options):
     folder = tempfile.mkdtemp(prefix=f"twenty-{seed}-")
     os.environ["XDG_STATE_HOME"] = folder
     with contextlib.chdir(folder), Hosts(len(PARTIES)) as hosts:
-        study = Consortium(hosts)
+        study = Consortium(hosts, options.kind)
         try:
             wire(study)
             assemble(study, options)
-            found = judge(study, play(study, random.Random(seed), options))
+            opened, before = time.monotonic(), sum(os.times()[2:4])
+            faults = play(study, random.Random(seed), options)
+            study.kill("relay")
+            times = {"round seconds": time.monotonic() - opened, "CPU seconds": sum(os.times()[2:4]) - before}
+            found = judge(study, faults) | {name: round(seconds, 1) for name, seconds in times.items()}
         except AssertionError:
             return {"seed": seed, "failed": traceback.format_exc()[-3000:], "files": folder}
         finally:
@@ -234,6 +280,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     for name, default in {"studies": 1, "seed": 0, "faults": 0, "least": 18, "rows": 1, "phase": 10}.items():
         parser.add_argument(f"--{name}", type=int, default=default)
+    parser.add_argument("--kind", choices=("troubled", "frozen", "plain"), default="troubled")
     parser.add_argument("--show", action="store_true")
     options, clock = parser.parse_args(), time.time
     time.time = lambda: clock() + AHEAD  # before the imports, which keep the function

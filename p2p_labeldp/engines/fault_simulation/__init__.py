@@ -9,5 +9,6 @@ scenario.py        draws a round and its faults from a seed
 scenario_run.py    runs one such round and checks it
 pool_witness.py    records calls, endorsements and certificates for these checks
 sum_scenario.py    the same for masked counts
+studies/           the same for studies among sites
 search.py          runs many rounds, and finds out which faults a failing one needs
 """

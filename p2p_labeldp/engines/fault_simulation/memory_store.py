@@ -10,6 +10,7 @@ from p2p_labeldp.protocol.stored_events import (
     Heard,
     Introduced,
     JoinedAs,
+    LeftRound,
     OpenedWith,
     Replied,
     StepEnded,
@@ -20,7 +21,8 @@ from p2p_labeldp.protocol.stored_events import (
 class MemoryStore:
     """In-memory replacement for a state file, which survives simulated crashes. Calling it stores an event."""
 
-    def __init__(self, state_id: str = "00" * 16) -> None:
+    def __init__(self, state_id: str = "00" * 16, *, another_roster: bool = False) -> None:
+        self._another_roster = another_roster
         self.state_id = state_id  # hex; a party that has lost its state gets a store with another one
         self._log: list[Event] = []
         self._releases: list[Flipped | Summed] = []
@@ -31,7 +33,7 @@ class MemoryStore:
 
     def ledger(self) -> Ledger:
         """Returns all releases of labels so far."""
-        return Ledger(self._releases)
+        return Ledger(self._releases, another_roster=self._another_roster)
 
     def __call__(self, fact: Event) -> None:
         """Stores an event if a restart needs it, and erases events that are no longer needed.
@@ -54,6 +56,8 @@ class MemoryStore:
                 if self._joined() != fact.round_id:
                     return
                 self._log = [*stored_events.after_round(self._log)]
+            case LeftRound():
+                self._log = [event for event in self._log if isinstance(event, LeftRound)]
             case Closed():
                 self._log = [
                     event

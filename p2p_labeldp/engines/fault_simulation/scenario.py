@@ -56,6 +56,10 @@ class ScenarioResult(msgspec.Struct, frozen=True, kw_only=True):
     member's index minus the peer's, modulo that size). Over many scenarios, the distances must be uniform."""
     adversary: str | None = None
     """A key of ``ADVERSARIES``; None for masked counts."""
+    sites: int | None = None
+    """Number of sites of a study, whose rows are the ``peers``."""
+    rounds: int = 1
+    """Number of rounds. Only a study can have more than one."""
 
 
 def outcome_name(outcome: Outcome, reason: Reason | None) -> str:

@@ -45,7 +45,7 @@ from p2p_labeldp.randomness import MAX_SEED, Stream
 
 AFTERWARDS = 60.0  # seconds after the round, for parties that restart late
 AGAIN_SECONDS = 0.5  # after which a peer requests the manifest again
-_BUGS = LabelDPError, ArithmeticError, AssertionError, AttributeError, LookupError, TypeError, ValueError
+BUGS = LabelDPError, ArithmeticError, AssertionError, AttributeError, LookupError, TypeError, ValueError
 
 
 class ScenarioRun:
@@ -107,7 +107,7 @@ class ScenarioRun:
             for i in range(len(self.study)):
                 self.network.at(joins_at(self.study.seed, i), self._start, i)
             self.network.run(DEADLINES.report + GRACE_SECONDS + AFTERWARDS)
-        except _BUGS as exc:
+        except BUGS as exc:
             raised = [f"raised {type(exc).__name__}: {exc}"]
         reports, broken, shifts = self._check_invariants()
         ends = {event.peer: event for event in self._events if isinstance(event, Ended)}

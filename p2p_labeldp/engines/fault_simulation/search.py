@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
+from typing import TypeVar
 
 import msgspec
 
@@ -14,10 +15,15 @@ from p2p_labeldp.engines import tasks
 from p2p_labeldp.engines.fault_simulation import scenario, sum_scenario
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioResult
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
+from p2p_labeldp.engines.fault_simulation.studies import run as study_run
+from p2p_labeldp.engines.fault_simulation.studies import scenario as study_scenario
+from p2p_labeldp.engines.fault_simulation.studies.scenario import StudyScenario
 from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.errors import ConfigurationError
 
 SCENARIOS_A_TASK = 50  # on Dask; about a second of work
+
+Drawn = TypeVar("Drawn", bound=Scenario | StudyScenario)
 
 
 class Failure(msgspec.Struct, frozen=True, kw_only=True):
@@ -46,6 +52,8 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     mate_p_value: float
     failures: list[Failure]
     adversary: str | None = None  # as it was given
+    sites: int | None = None
+    rounds: int = 0
 
     @property
     def failed(self) -> bool:
@@ -68,13 +76,35 @@ def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool, adversa
     return sum_scenario.draw(seed, preset, early_endings=early_endings)
 
 
-def play(drawn: Scenario) -> ScenarioResult:
+def drawing(
+    preset: str, *, mechanism: str, early_endings: bool, adversary: str | None = None, sites: int | None = None
+) -> Callable[[int], Scenario | StudyScenario]:
+    """Returns the function that draws the scenario of a seed: a study of so many ``sites``, or otherwise a round.
+
+    Raises:
+        ConfigurationError: An argument does not fit a study.
+    """
+    if sites is None:
+        return partial(draw, preset=preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary)
+    for option, given, allowed, why in (
+        ("--mechanism", mechanism, ("resampling",), "a study runs only resampling"),
+        ("--adversary", adversary, (None, "malicious"), "a study always protects against a malicious learner"),
+        ("--early-endings", early_endings, (False,), "a study always ends as soon as all sites are done"),
+    ):
+        if given not in allowed:
+            raise ConfigurationError(f"given with --sites, but {why}; leave it out", field=option)
+    return partial(study_scenario.draw, preset=preset, sites=sites)
+
+
+def play(drawn: Scenario | StudyScenario) -> ScenarioResult:
     """Simulates a scenario, and checks the invariants of its mechanism."""
+    if isinstance(drawn, StudyScenario):
+        return study_run.play(drawn)
     run = ScenarioRun if drawn.study.terms.masking is None else sum_scenario.SumScenarioRun
     return run(drawn).verdict()
 
 
-def only(drawn: Scenario, places: Iterable[int]) -> Scenario:
+def only(drawn: Drawn, places: Iterable[int]) -> Drawn:
     """Returns the scenario with only the faults at ``places``. A wrong index raises ``ConfigurationError``."""
     indices = sorted(set(places))
     if indices and not 0 <= indices[0] <= indices[-1] < len(drawn.faults):
@@ -84,7 +114,7 @@ def only(drawn: Scenario, places: Iterable[int]) -> Scenario:
     return replace(drawn, faults=tuple(drawn.faults[i] for i in indices))
 
 
-def shrink(drawn: Scenario) -> list[int]:
+def shrink(drawn: Scenario | StudyScenario) -> list[int]:
     """Returns the indices of a minimal subset of the scenario's faults that still violates an invariant."""
     needed = list(range(len(drawn.faults)))
     shrunk = True
@@ -108,8 +138,9 @@ def search(
     early_endings: bool = False,
     dask: str | None = None,
     adversary: str | None = None,
+    sites: int | None = None,
 ) -> Summary:
-    """Runs the scenarios of ``count`` consecutive seeds, as ``draw`` returns them.
+    """Runs the scenarios of ``count`` consecutive seeds, as ``drawing`` returns them.
 
     Args:
         enough: Number of failing scenarios after which the search stops.
@@ -119,14 +150,15 @@ def search(
     outcomes = Counter[str]()
     shifts: dict[int, dict[int, int]] = defaultdict(Counter)
     failures: list[Failure] = []
-    messages = reports = finished = 0
-    kind = partial(draw, preset=preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary)
+    messages = reports = finished = rounds = 0
+    kind = drawing(preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary, sites=sites)
     seeds, step = range(first_seed, first_seed + count), 1 if dask is None else SCENARIOS_A_TASK
     parts = [seeds[start : start + step] for start in range(0, count, step)]
     with closing(tasks.results(partial(_play_all, kind), parts, dask=dask, ordered=True)) as played:
         for verdict in itertools.chain.from_iterable(played):
             watch(verdict)
             finished += 1
+            rounds += verdict.rounds
             messages += verdict.messages
             reports += verdict.reports
             outcomes.update(verdict.outcomes)
@@ -147,14 +179,16 @@ def search(
         mate_p_value=invariants.mate_p_value(shifts),
         failures=failures,
         adversary=adversary,
+        sites=sites,
+        rounds=rounds,
     )
 
 
-def _play_all(kind: Callable[[int], Scenario], seeds: range) -> list[ScenarioResult]:
+def _play_all(kind: Callable[[int], Scenario | StudyScenario], seeds: range) -> list[ScenarioResult]:
     return [play(kind(seed)) for seed in seeds]
 
 
-def failure(drawn: Scenario, verdict: ScenarioResult) -> Failure:
+def failure(drawn: Scenario | StudyScenario, verdict: ScenarioResult) -> Failure:
     """Reduces a failing scenario to the faults that are needed to make it fail."""
     kept = shrink(drawn)
     return Failure(

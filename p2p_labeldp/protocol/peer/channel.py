@@ -16,43 +16,55 @@ from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, CallReply
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 
-class Channel:
-    """The private channel from the owner of ``keys`` to the member with the id ``other`` and the key ``public``.
+class PrivateChannel:
+    """The private channel from the owner of ``keys`` to the party with the id ``other`` and the key ``public``.
 
-    The constructor, and the methods that open a message, raise ``ProtocolError`` for an invalid key or message.
+    ``roster`` is the digest that their calls name. The constructor and ``decrypt`` raise ``ProtocolError`` for an
+    invalid key or message.
     """
 
-    __slots__ = ("_me", "_other", "_roster", "_secret")
+    __slots__ = ("_digest", "_me", "_other", "_round_id", "_secret")
+
+    def __init__(self, keys: MemberKeys, other: bytes, public: bytes, *, round_id: bytes, roster: bytes) -> None:
+        self._secret = keys.shared(public)
+        self._round_id, self._digest, self._me, self._other = round_id, roster, keys.peer_id, other
+
+    def encrypt(self, purpose: str, content: bytes) -> tuple[bytes, bytes]:
+        """Returns a new nonce, and the content encrypted for the other party."""
+        nonce = os.urandom(NONCE_BYTES)  # also in a seeded run: after a restart, a seed would repeat a key
+        return nonce, pair_masks.encrypt(self._secret, content, info=self._info(purpose, self._me, self._other, nonce))
+
+    def decrypt(self, purpose: str, nonce: bytes, data: bytes) -> bytes:
+        """Returns what the other party has encrypted for this purpose."""
+        return pair_masks.decrypt(self._secret, data, info=self._info(purpose, self._other, self._me, nonce))
+
+    def _info(self, purpose: str, sender: bytes, recipient: bytes, nonce: bytes) -> bytes:
+        return box_info(purpose, self._round_id, self._digest, sender, recipient, nonce)
+
+
+class Channel(PrivateChannel):
+    """The calls between two members of a roster, and their replies."""
+
+    __slots__ = ()
 
     def __init__(self, *, keys: MemberKeys, roster: OpenedRoster, other: bytes, public: bytes) -> None:
-        self._secret = keys.shared(public)
-        self._roster, self._me, self._other = roster, keys.peer_id, other
+        super().__init__(keys, other, public, round_id=roster.roster.round_id, roster=roster.digest)
 
     def call(self, *, wanted: bool) -> Call:
         """Returns a call, which says only to the other member whether its label is ``wanted``."""
-        return Call(self._roster.digest, *self._encrypt("call", bytes([wanted])))
+        return Call(self._digest, *self.encrypt("call", bytes([wanted])))
 
     def open_call(self, call: Call) -> bool:
         """Returns whether the other member wants this peer's label."""
-        [wanted] = self._decrypt("call", call.nonce, call.wanted)
+        [wanted] = self.decrypt("call", call.nonce, call.wanted)
         if wanted > 1:
             raise MalformedMessage("a call must say 0 or 1")
         return bool(wanted)
 
     def reply(self, box: bytes) -> CallReply:
         """Returns the reply with a box that is sealed for the learner."""
-        return CallReply(*self._encrypt("answer", box))
+        return CallReply(*self.encrypt("answer", box))
 
     def open_reply(self, reply: CallReply) -> bytes:
         """Returns the box of the other member."""
-        return self._decrypt("answer", reply.nonce, reply.box)
-
-    def _encrypt(self, purpose: str, content: bytes) -> tuple[bytes, bytes]:
-        nonce = os.urandom(NONCE_BYTES)  # also in a seeded run: after a restart, a seed would repeat a key
-        return nonce, pair_masks.encrypt(self._secret, content, info=self._info(purpose, self._me, self._other, nonce))
-
-    def _decrypt(self, purpose: str, nonce: bytes, data: bytes) -> bytes:
-        return pair_masks.decrypt(self._secret, data, info=self._info(purpose, self._other, self._me, nonce))
-
-    def _info(self, purpose: str, sender: bytes, recipient: bytes, nonce: bytes) -> bytes:
-        return box_info(purpose, self._roster.roster.round_id, self._roster.digest, sender, recipient, nonce)
+        return self.decrypt("answer", reply.nonce, reply.box)

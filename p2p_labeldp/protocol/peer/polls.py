@@ -1,4 +1,4 @@
-"""When a peer asks the learner for the pool and its certificate.
+"""When a peer or a site asks the learner for the pool and its certificate.
 
 The pauses between polls double, so that a long wait costs few requests. They start again when the peer has news for the
 learner. A learner with many waiting peers can ask for longer pauses.
@@ -9,10 +9,14 @@ the learner took for its last reply.
 """
 
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from p2p_labeldp.protocol.messages import AnyMessage, GetPool, PoolReply, Refusal
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.retries import WAIT_SECONDS
+
+if TYPE_CHECKING:
+    from p2p_labeldp.protocol.sites.site import SiteMachine
 
 ALARM = "poll"
 FIRST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 0.25, 4.0
@@ -27,7 +31,7 @@ class Polls:
 
     def __init__(
         self,
-        peer: Participant,
+        peer: "Participant | SiteMachine",
         *,
         request: Callable[[], GetPool],
         on_reply: Callable[[PoolReply | Refusal, float], None],

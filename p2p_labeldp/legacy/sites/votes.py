@@ -20,7 +20,7 @@ guarantee only against a learner that otherwise follows the protocol (``results.
    neighbouring labels. Views without reports are equally probable under both. The sum over j gives the claim.
 
 The factor A cannot be dropped: each attempt is another chance that enough members hold an answer although some were
-silent. ``tests/sites/test_votes.py`` checks this and the claim by enumeration for small rosters.
+silent. ``tests/legacy/test_site_votes.py`` checks this and the claim by enumeration for small rosters.
 
 A site that signs both votes for a malicious learner can break step 1. Against such a site and the learner together,
 only the local epsilon is guaranteed anyway. It still holds, because a label is flipped once.
@@ -34,9 +34,8 @@ from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.protocol.messages import Hash
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.messages import Record
+from p2p_labeldp.sites.study import PLANNED_SIZES as PLANNED_SIZES
 from p2p_labeldp.sites.study import Study
-
-PLANNED_SIZES = 45  # sizes above the minimum to plan for; larger rosters need fewer flips; sites check the real size
 
 
 class Vote(Record, frozen=True):
@@ -76,7 +75,7 @@ def covers_all_attempts(study: Study, size: int, flip_probability: float, *, lat
 def flip_probability(study: Study) -> float:
     """Returns the flip probability for all rosters of the study: the largest that any planned roster size needs."""
     flip = 0.0
-    for size in _planned_sizes(study):
+    for size in study.planned_sizes:
         if not flip or not covers_all_attempts(study, size, flip):
             holding, delta = _parameters(study, size)
             flip = planning.least_roster_flip(size, holding, study.epsilon, delta, num_classes=len(study.classes))
@@ -87,7 +86,7 @@ def epsilon_at(study: Study, flip_probability: float, sizes: Iterable[int] = ())
     """Returns an epsilon that holds for all attempts, in rosters of the planned sizes and of ``sizes``. It is the
     study's own unless the flip probability is too small for that."""
     epsilon, classes = study.epsilon, len(study.classes)
-    for size in sorted({*_planned_sizes(study), *sizes}):
+    for size in sorted({*study.planned_sizes, *sizes}):
         holding, delta = _parameters(study, size)
         if not planning.roster_fits(size, holding, flip_probability, epsilon, delta, num_classes=classes):
             epsilon = planning.roster_epsilon(size, holding, flip_probability, delta, num_classes=classes)
@@ -95,10 +94,6 @@ def epsilon_at(study: Study, flip_probability: float, sizes: Iterable[int] = ())
                 break
             epsilon = math.ceil(1000 * epsilon) / 1000
     return epsilon
-
-
-def _planned_sizes(study: Study) -> range:
-    return range(study.minimum_size, min(study.minimum_size + PLANNED_SIZES, study.most_rows) + 1)
 
 
 def _parameters(study: Study, size: int) -> tuple[int, float]:

@@ -1,15 +1,17 @@
-"""The proof in ``sites.votes``, by enumeration of small cases."""
+"""The proof in ``legacy.sites.votes``, by enumeration of small cases."""
 
 import itertools
 import math
 from collections import Counter
 
 import pytest
+from sites.conftest import _own_folder_cheap_codes_and_no_proxy  # noqa: F401  a fixture for all tests
+from sites.small import KEYS, invited
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.sites import messages, votes
-from sites.small import KEYS, invited
+from p2p_labeldp.legacy.sites import votes
+from p2p_labeldp.sites import messages
 
 
 @pytest.mark.parametrize("sites", range(3, 8))
@@ -65,7 +67,7 @@ def delta(size, holding, flip, pools, **options):
 @pytest.mark.parametrize(("size", "holding", "attempts"), [(3, 3, 3), (4, 4, 2), (4, 3, 2)])
 def test_attempts_together_keep_the_guarantee_whichever_members_are_silent(size, holding, attempts):
     flip = invited(
-        start=f"{{ enough = 5, least = {size} }}", attempts=attempts, tolerated_loss=1 - holding / size
+        released=True, start=f"{{ enough = 5, least = {size} }}", attempts=attempts, tolerated_loss=1 - holding / size
     ).flip_probability
     for pools in itertools.product(range(1, size + 1), repeat=attempts):
         assert delta(size, holding, flip, pools) <= 1 / size**2

@@ -1,0 +1,24 @@
+"""One round of a study among sites, as state machines without I/O. The package ``sites`` runs them on a real network.
+
+A site holds many rows, and sites distrust each other and the learner. So they use the rule of the agreed pool against a
+malicious learner (``protocol.pool``), with one difference: sites call and vote on behalf of their rows, and reach and
+pool are sets of sites.
+
+1. A site gives each of its rows its roster. The row flips its label and selects a member of that roster.
+2. The site sends every other site one call, and gets one box for each of its own rows. Only the box from the site of
+   the selected member holds a label.
+3. The learner collects the reaches and proposes a pool.
+4. The site votes once: for this pool, or against the round.
+5. Votes for one pool by more than half of the sites clear the sites that took this pool, and their rows report or
+   abstain. Votes against the round by at least half make it *void*, and the sites may try again in a new round.
+
+``docs/proof.md`` shows that the theorem for peers carries over, and that a void round reveals nothing.
+
+    rosters.py      what all parties know about the round: its sites, rows and rosters
+    votes.py        votes, certificates, and proofs that a round is void
+    rows.py         one row at its site
+    calls.py        the calls between sites
+    site.py         the state machine of a site
+    collector.py    the state machine of the learner
+    pool_choice.py  how the learner chooses the pool
+"""

@@ -1,0 +1,197 @@
+"""State machine of the learner in one round among sites: fixes the pool, passes votes on, and accepts reports.
+
+The rosters are signed when the round opens, so its log begins with them. Sites stop calling when they get the pool, and
+a site needs time to restart. So the learner waits for missing sites:
+
+    from                                it proposes
+    the moment when all reach all       the pool of all sites
+    the end of the first phase          its best pool, if that keeps enough rows of every cluster
+    the end of the third phase          the empty pool, against which all sites vote, so that the round is void
+
+In the study's last attempt, a pool that keeps only some clusters comes before the empty one, because nothing better can
+follow. The learner never proposes a pool while it hears from fewer than half of the sites, or while reaches still grow.
+So its own absence costs the sites no attempt. No guarantee depends on these times.
+"""
+
+from typing import Any
+
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Event, Settled
+from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.messages import (
+    AnyMessage,
+    GetPool,
+    Message,
+    PoolReply,
+    Receipt,
+    Refusal,
+    Report,
+    SiteReceipts,
+    SiteReports,
+)
+from p2p_labeldp.protocol.sites.pool_choice import best_pool
+from p2p_labeldp.protocol.sites.rosters import SiteRosters
+from p2p_labeldp.protocol.sites.votes import Votes
+from p2p_labeldp.protocol.stored_events import Abstained, HeardVote, Proposed, Rostered
+
+ALARM, TICK_SECONDS = "pool", 0.5
+QUIET_SECONDS = 5.0  # a little more than the longest pause between two polls of a site
+PRESENT_SECONDS = 20.0  # after its last poll, a site still counts as present; several polls in a row can be lost
+
+
+class SiteCollector(Collector):
+    """The learner in one round among sites. ``Collector`` explains the other arguments.
+
+    Args:
+        sites: The round's sites and rosters.
+        last_attempt: Whether the study ends if this round is void.
+    """
+
+    def __init__(self, *, sites: SiteRosters, last_attempt: bool, **arguments: Any) -> None:
+        super().__init__(opened=sites.opened, **arguments)
+        self.sites, self.votes = sites, Votes(sites, self._keys)
+        self.pool: int | None = None
+        self._last_attempt, self._size = last_attempt, len(sites.sites)
+        self._reaches: dict[int, int] = {}
+        self._heard: dict[int, float] = {}  # time of each site's last poll
+        self._news_at = 0.0  # when a reach last grew, or too few sites were present
+        self._abstained: set[bytes] = set()
+
+    @property
+    def decision(self) -> bool | None:
+        """True if the pool has a certificate, False if the round is void, otherwise None."""
+        return False if self.votes.void else (self.pool is not None and self.votes.certify(self.pool)) or None
+
+    @property
+    def complete(self) -> bool:
+        """Whether every row of the pool has reported or abstained."""
+        finished = self._finished()
+        return bool(self.decision) and not (self.pool or 0) & ~finished
+
+    def _finished(self) -> int:
+        rows = enumerate(self.sites.rows)
+        return sum(1 << place for place, own in rows if own[-1] in self.reports or own[-1] in self._abstained)
+
+    def start(self, now: float) -> None:
+        super().start(now)
+        self.clear_alarm("closing")  # reports are accepted from the certificate on, and not from a deadline
+        self._news_at = now
+        self._on_tick(now)
+
+    def _enter_all(self, rostered: Rostered) -> None:
+        for signed in rostered.rosters:  # without a pool for each cluster, because all share the pool of sites
+            self._enter(signed)
+
+    def _recall(self, event: Event) -> None:
+        match event:
+            case Proposed():
+                self.pool = pool.members_of(event.pool, self._size)
+            case HeardVote():
+                self.votes.add(event.vote)
+                if self.decision:
+                    self._go("closing deadline")
+            case Abstained():
+                self._abstained.add(event.member)
+            case _:
+                super()._recall(event)
+
+    def _store(self, event: Event) -> None:
+        self.persist(event)  # before any site hears of it, so that a restarted learner says the same
+        self._recall(event)
+
+    def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
+        """Replies to a poll or to the reports of an authenticated site."""
+        self.wake(now)
+        if not isinstance(message, GetPool | SiteReports):
+            return Refusal("not_for_a_learner")
+        if (place := self.sites.places.get(sender)) is None:
+            return Refusal("not_in_roster")
+        if (message.roster if isinstance(message, GetPool) else message.rosters) != self.sites.digest:
+            return Refusal("roster_mismatch")
+        try:
+            if isinstance(message, GetPool):
+                return self._take_poll(message, place, now)
+            return self._take_reports(message, place, now)
+        except ProtocolError:
+            return Refusal("malformed")
+
+    # -- the pool --------------------------------------------------------------------------------------------------
+
+    def _take_poll(self, poll: GetPool, place: int, now: float) -> Message:
+        if self.over:
+            return Refusal("too_late")
+        reach, before = pool.members_of(poll.reach, self._size), self._reaches.get(place, 0)
+        if reach & ~before or not self._enough_present(now):
+            self._news_at = now
+        self._reaches[place], self._heard[place] = reach | before, now
+        everyone = pool.everyone(self._size)
+        if self.pool is None and list(self._reaches.values()) == [everyone] * self._size:
+            self._propose(everyone, now)
+        if poll.endorsement and self.pool is not None and self.decision is None and self.votes.add(poll.endorsement):
+            self._store(HeardVote(peer=self.name, at=now, vote=poll.endorsement))
+        proposed = b"" if self.pool is None else pool.bitmap(self.pool, self._size)
+        return PoolReply(0.0, proposed, tuple(self.votes.signed.values()))
+
+    def present(self, now: float) -> int:
+        """Returns the sites that have polled recently."""
+        return sum(1 << place for place, at in self._heard.items() if now - at <= PRESENT_SECONDS)
+
+    def _enough_present(self, now: float) -> bool:
+        return 2 * self.present(now).bit_count() >= self._size
+
+    def _on_tick(self, now: float) -> None:
+        if self.pool is not None:
+            return
+        ends = self.opened.manifest.deadlines
+        self.set_alarm(ALARM, max(now + TICK_SECONDS, ends.join), self._on_tick)
+        if now < max(ends.join, self._news_at + QUIET_SECONDS) or not self._enough_present(now):
+            return
+        choice = best_pool(self.sites, self._reaches, present=self.present(now))
+        if choice is not None and choice.whole:
+            self._propose(choice.sites, now)
+        elif now >= ends.closing:
+            self._propose(choice.sites if choice is not None and self._last_attempt else 0, now)
+
+    def _propose(self, sites: int, now: float) -> None:
+        self._store(Proposed(peer=self.name, at=now, pool=pool.bitmap(sites, self._size)))
+
+    # -- the reports -----------------------------------------------------------------------------------------------
+
+    def _take_reports(self, message: SiteReports, place: int, now: float) -> Message:
+        rows, receipts = self.sites.rows[place], []
+        if not self.decision:
+            return Refusal("not_yet", retry=True)
+        if len(message.sealed) != len(rows):
+            return Refusal("malformed")
+        for row, sealed in zip(rows, message.sealed, strict=True):
+            roster, reply = self.sites.roster_of[row], None
+            if sealed and (self.pool or 0) >> place & 1 and row not in self._abstained:
+                reply = self._take_report(Report(self.opened.round_id, roster.digest, sealed), row, now)
+            if not (row in self.reports or row in self._abstained or self.over):
+                self._store(Abstained(peer=self.name, at=now, cluster=roster.roster.cluster, member=row))
+            receipts.append(reply.receipt if isinstance(reply, Receipt) else b"")
+        return SiteReceipts(tuple(receipts))
+
+    def close(self, now: float) -> None:
+        """Ends the round, and stores what became of each cluster."""
+        finished = self._finished()
+        present = sum(1 << place for place in self._heard) | finished
+        for cluster, roster in () if self.over else self.sites.rosters.items():
+            size, pooled = len(roster.members), self.sites.count(cluster, self.pool or 0)
+            self.persist(
+                Settled(
+                    peer=self.name,
+                    at=now,
+                    cluster=cluster,
+                    present=pool.bitmap(self.sites.members(cluster, present), size),
+                    finished=pool.bitmap(self.sites.members(cluster, finished), size),
+                    agreed=bool(self.decision) and pooled >= roster.roster.holding_minimum,
+                    best_pool=pooled,
+                )
+            )
+        super().close(now)
+
+    def _closed(self, at: float) -> None:
+        super()._closed(at)
+        self.whole |= bool(self.decision)  # its caller has waited for late sites as long as the study allows

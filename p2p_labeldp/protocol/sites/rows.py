@@ -1,0 +1,99 @@
+"""One row of a site's table in a round. It is a member of a roster, but its site sends and receives its messages."""
+
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass
+
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.data.labels import Example
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import SHORT_ID, Event, Outcome, Reason
+from p2p_labeldp.protocol import report
+from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
+from p2p_labeldp.protocol.messages import Report
+from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.stored_events import EndedIn, JoinedAs
+from p2p_labeldp.randomness import Randomness
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RowSetup:
+    """What a row brings to a round. ``ledger`` has all earlier releases of its label."""
+
+    example: Example
+    keys: KeyRing
+    randomness: Randomness
+    ledger: Ledger
+
+
+class Member:
+    """A row that has its roster. Events with its ``name`` belong into the row's own state file."""
+
+    def __init__(self, row: RowSetup, roster: OpenedRoster, opened: OpenedManifest) -> None:
+        self.name, self.roster = row.keys.peer_id.hex(), roster
+        self._row, self._opened, self._label_id = row, opened, row.example.label_id
+        self.exchange = Exchange(
+            roster=roster,
+            example=row.example,
+            num_classes=len(opened.label_space),
+            keys=row.keys,
+            randomness=row.randomness,
+            round_key=opened.manifest.round_key,
+            flipped=row.ledger.flipped(self._label_id),
+        )
+
+    @property
+    def _released_here(self) -> bool:
+        return self._row.ledger.holds(self._label_id, round_id=self._opened.round_id, roster=self.roster.digest)
+
+    def objection(self, *, void: Collection[bytes], state_id: bytes) -> str | None:
+        """Returns why the row must not take part, or None. ``void`` has the ids of rounds that the site knows as void.
+
+        A site that has lost its state has also forgotten its vote, and could sign a second one. Its new state has
+        another id than the one in the roster.
+        """
+        if self.roster.roster.adversary != "malicious" or self.roster.state_of(self._row.keys.peer_id) != state_id:
+            return "the roster was made for another state of this site, which may have voted already"
+        allowed = {round_id.hex() for round_id in (*void, *[self._opened.round_id] * self._released_here)}
+        if self._row.ledger.rounds(self._label_id) - allowed:
+            return "this site has exchanged labels in another round, and has no proof that the sites voted it void"
+        return None
+
+    def release(self, now: float) -> Iterator[Event]:
+        """Yields the events that spend the label in this roster, unless they are stored already."""
+        if self._released_here:
+            return
+        manifest = self._opened.manifest
+        yield JoinedAs(
+            peer=self.name,
+            at=now,
+            cluster=self.roster.roster.cluster,
+            id=self.name[:SHORT_ID],
+            round_id=self._opened.round_id,
+            label_id=self._label_id,
+            host="",
+            port=0,
+            sequence=0,
+            over_by=manifest.opened + manifest.deadlines.report + GRACE_SECONDS,
+        )
+        yield self.exchange.release(peer=self.name, now=now, label_space=self._opened.label_space.digest)
+
+    def report(self, box: bytes) -> bytes:
+        """Returns the row's sealed report with the box of its selected member."""
+        features, key = self._row.example.features, self._opened.manifest.round_key
+        return report.make(features, box, roster=self.roster, keys=self._row.keys, round_key=key).sealed
+
+    def ending(self, *, sealed: bytes, receipt: bytes, reason: Reason, now: float) -> EndedIn:
+        """Returns the row's outcome. ``sealed`` is its report, if it has sent one; ``reason`` says why it has not."""
+        round_id, outcome = self._opened.round_id, Outcome.ABSTAINED
+        why: Reason | None = reason
+        if sealed:
+            sent = Report(round_id, self.roster.digest, sealed)
+            try:
+                report.check_receipt(receipt, sent, keys=self._row.keys, learner=self._opened.learner)
+                outcome, why = Outcome.REPORTED, None
+            except ProtocolError:
+                outcome, why = Outcome.FAILED, Reason.NO_RECEIPT
+        kept = receipt if outcome is Outcome.REPORTED else b""
+        return EndedIn(peer=self.name, at=now, outcome=outcome, reason=why, round_id=round_id, receipt=kept)

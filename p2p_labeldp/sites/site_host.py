@@ -1,0 +1,100 @@
+"""Runs the state machine of a site for one round: on the host that peers use, with the site's routes and files."""
+
+import time
+
+from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.errors import LabelAlreadyReleased
+from p2p_labeldp.events import Event, Reason
+from p2p_labeldp.network.host import Host
+from p2p_labeldp.network.http.client import TrafficCount
+from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.sites.rows import RowSetup
+from p2p_labeldp.protocol.sites.site import SiteMachine, Stage
+from p2p_labeldp.sites.endings import Changes, RoundEnd, Say, counted
+from p2p_labeldp.sites.lobby import absent_after, call_seconds
+from p2p_labeldp.sites.messages import Data, InRound, No, Record
+from p2p_labeldp.sites.opening import Round
+from p2p_labeldp.sites.routes import Routes
+from p2p_labeldp.sites.services import FAILURES, ServiceClient
+from p2p_labeldp.sites.site_state import SiteState
+
+
+class SiteHost:
+    """One site in a round that it has verified."""
+
+    def __init__(self, state: SiteState, agreed: Round, routes: Routes, learner: ServiceClient, say: Say) -> None:
+        assert agreed.sites is not None
+        assert state.log is not None
+        self.traffic = TrafficCount()
+        self._state, self._agreed, self._routes, self._learner = state, agreed, routes, learner
+        self._study = state.sites.invitation.study
+        self._show, self._show_contact = Changes(say), Changes(say)
+        rows = [
+            RowSetup(example=row.example, keys=row.keys, randomness=row.randomness, ledger=row.store.ledger())
+            for row in state.rows
+        ]
+        self.machine = SiteMachine(
+            agreed.sites, keys=state.keys, rows=rows, log=state.log.facts(), state_id=state.state_id
+        )
+        files = {row.keys.peer_id.hex(): row.store for row in state.rows} | {self.machine.name: state.log}
+        self._host = Host(
+            key=state.keys.signing_key, client=self, sink=self._tell, store=lambda event: files[event.peer](event)
+        )
+
+    async def run(self) -> RoundEnd:
+        """Enters or resumes the round, and returns when it has ended for this site."""
+        machine, rosters = self.machine, self.machine.rosters
+        rows = len(rosters.rows[rosters.places[self._state.keys.peer_id]])
+        self._show(f"in a round of {len(rosters.sites)} sites with {counted(rows, 'row')} of this site")
+        try:
+            self._host.start(machine, elapsed=max(time.time() - self._state.progress.now.began, 0.0))
+            await self._host.finished()
+        finally:
+            await self._host.close()
+        if machine.outcome is None:
+            raise LabelAlreadyReleased(str(machine.objection))
+        end = machine.outcome
+        return RoundEnd(end.void, end.reported, "" if end.void or end.reported == rows else self._why(end.reason))
+
+    def _why(self, reason: Reason) -> str:
+        """Returns why rows have no report. The learner sees which rows abstain, so this text tells nothing more."""
+        if reason is Reason.NO_RECEIPT:
+            return "the learner did not accept the reports"
+        if reason is Reason.NO_POOL:
+            return "the study ended before this site saw enough votes"
+        machine, rosters, why = self.machine, self.machine.rosters, "this site did not finish the exchange"
+        if machine.voted is not None and machine.able:
+            missing = self._agreed.line_up.sites.names(rosters.ids(~int.from_bytes(machine.voted.pool, "little")))
+            why = f"labels were needed from {missing}, which dropped out"
+        return f"{why}, and the other sites reported"
+
+    def _tell(self, _event: Event) -> None:
+        """Names the sites that this one has been waiting for. Neither answers nor votes depend on selections."""
+        machine, names = self.machine, self._agreed.line_up.sites.names
+        if machine.over or self._host.now < (machine.voted.at if machine.voted else 0) + 2 * absent_after(self._study):
+            return
+        if machine.state is Stage.VOTED:
+            self._show(f"waiting for the votes of {names(self._agreed.line_up.members - machine.votes.signed.keys())}")
+        elif machine.state is Stage.CALLING:
+            silent = pool.everyone(len(machine.rosters.sites)) & ~machine.calls.reach
+            self._show(f"no answer from {names(machine.rosters.ids(silent))} yet" if silent else "waiting for the pool")
+
+    def answer(self, sender: bytes, message: Record) -> Record:
+        """Replies to the message of another site."""
+        if not isinstance(message, InRound) or message.round_id != self._agreed.opened.round_id:
+            return No("not in this round")
+        return Data(self._host.handle(sender, message.body))
+
+    async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:
+        """Sends a request of the state machine, and returns the reply. Each route has a timeout of its own."""
+        message = InRound(self._agreed.opened.round_id, body)
+        if to.peer_id != self._agreed.opened.learner:
+            return (await self._routes.ask(to.peer_id, message, Data, timeout=call_seconds(self._study))).body
+        try:
+            reply = await self._learner.ask(message, Data)
+        except FAILURES as exc:
+            self._show_contact(f"no contact with the learner: {exc}. Trying again")
+            raise
+        self._show_contact()
+        return reply.body

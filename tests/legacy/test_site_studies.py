@@ -1,0 +1,135 @@
+"""Whole studies with an invitation of version 0.2.0."""
+
+import asyncio
+import dataclasses
+import json
+from functools import partial
+from pathlib import Path
+
+import pytest
+from sites.conftest import _own_folder_cheap_codes_and_no_proxy  # noqa: F401  a fixture for all tests
+from sites.small import NAMES, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
+
+from p2p_labeldp.legacy.sites.learner_round import LearnerRound, VotingRound
+from p2p_labeldp.legacy.sites.site_round import SiteRound
+from p2p_labeldp.network.store import Store, read_receipt
+from p2p_labeldp.protocol.gossip import directory
+from p2p_labeldp.protocol.stored_events import AcceptedFrom, HeldBox
+from p2p_labeldp.sites.learner import Learner
+from p2p_labeldp.sites.messages import Decision, Peers, Status
+
+Released = partial(Small, released=True)
+
+
+@on_own_clock
+async def test_site_learner_and_relay_can_restart_in_a_round():
+    study = Released()
+    await study.run_to(1.3)
+    for party in ("Graz", "Oslo", "learner", "relay"):
+        await study.crash(party)
+        study.start(party)
+    assert await study.statuses() == [0] * 5
+    assert len(releases("Oslo")) == 1, study.lines
+
+
+@on_own_clock
+@pytest.mark.parametrize(("phases", "rounds"), [(0, 1), (1.9, 2)], ids=["before the roster", "in the exchange"])
+async def test_a_round_that_loses_a_site_is_repeated_without_it_and_with_the_same_flips(phases, rounds):
+    study = Released(start="{ enough = 4, least = 3 }")
+    await study.run_to(phases, NAMES[:4])
+    await study.crash("Oslo")
+    assert await study.statuses(THREE) == [0] * 3
+    assert await study.line("Graz", "Oslo did not")
+    assert (len(releases("Graz")), len(set(releases("Graz").values()))) == (rounds, 1)
+
+
+@on_own_clock
+async def test_a_site_that_is_away_at_the_end_of_the_round_reports_when_it_returns():
+    study = Released(start=OF_THREE)
+    await study.run_to(2.9, THREE)
+    await study.crash("Lyon")
+    await asyncio.sleep(2 * PHASE)
+    study.start("Lyon")
+    assert await study.statuses(THREE) == [0] * 3
+
+
+@on_own_clock
+async def test_a_label_is_in_no_more_rounds_than_the_study_allows():
+    study = Released(attempts=1, start=OF_THREE)
+    await study.run_to(1.9, THREE)
+    await study.crash("Lyon")
+    assert await study.statuses(NAMES[:2]) == [4, 4]
+
+
+@on_own_clock
+async def test_a_learner_that_hides_votes_gets_no_report_and_no_second_round(monkeypatch):
+    study = Released(start=OF_THREE)
+    with monkeypatch.context() as patch:
+        patch.setattr(VotingRound, "reply", lambda _self, _site, cast: Decision((cast.vote,) * 3))
+        await study.run_to(5, THREE)
+        assert not study.learner.round.collector.reports
+        assert study.lines["Graz"][-1] == "waiting for the votes of Lyon, Turin"
+    assert await study.statuses(THREE) == [0] * 3
+
+
+@on_own_clock
+async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
+    study = Released(start=OF_THREE)
+    await study.run_to(1.9, THREE)
+    await study.crash("Lyon")
+    lost, shown = study.learner.round, study.learner.progress.now.opening
+    monkeypatch.setattr(Learner, "_status", lambda *_: Status((), 3, opening=shown, elapsed=lost.elapsed))
+    await study.line("Graz", "voted the round void")
+    monkeypatch.setattr(SiteRound, "exchange", full)
+    await asyncio.sleep(PHASE)
+    assert not study.tasks["Graz"].done()
+    assert not any(isinstance(event, HeldBox) for event in study.states["Graz"].rows[0].store.facts())
+
+
+@on_own_clock
+async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_later(monkeypatch):
+    study, write = Released(start=OF_THREE), Store.__call__
+    with monkeypatch.context() as patch:
+        patch.setattr(Store, "__call__", lambda *given: (full if isinstance(given[1], AcceptedFrom) else write)(*given))
+        await study.assemble(THREE)
+        with pytest.raises(OSError, match="No space"):
+            await study.tasks["learner"]
+    await asyncio.sleep(2 * PHASE)
+    study.start("learner")
+    assert await study.statuses(THREE) == [0] * 3
+    assert await study.tasks["learner"] == 3
+
+
+@on_own_clock
+async def test_sites_refuse_a_flip_probability_that_is_too_small_for_all_attempts():
+    once = invited(released=True, attempts=1, sites=json.dumps(THREE), start=OF_THREE).flip_probability
+    study = Released(start=OF_THREE)
+    study.invitation = dataclasses.replace(study.invitation, flip_probability=once)
+    await study.assemble(THREE)
+    assert await study.statuses(THREE) == [5] * 3
+    assert not releases("Graz")
+
+
+@on_own_clock
+async def test_application_records_and_reports_are_in_the_order_of_the_ids(monkeypatch):
+    reporters, records, accept, own = [], set(), LearnerRound.accept, SiteRound.records
+
+    def recorded(*arguments):
+        if isinstance(found := own(*arguments), Peers):
+            records.add(found)
+        return found
+
+    monkeypatch.setattr(LearnerRound, "accept", lambda *given: reporters.append(given[1]) or accept(*given))
+    monkeypatch.setattr(SiteRound, "records", recorded)
+    study = Released(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=OF_THREE)
+    await study.assemble(THREE)
+    assert await study.statuses(THREE) == [0] * 3
+    keys = study.states["Graz"].keys
+    applied = [[peer for peer, _ in site.peers] for site in study.learner.lobby.sites.sites.values()]
+    reported = [[peer for peer in dict.fromkeys(reporters) if peer in site] for site in applied]
+    signers = [[keys.verify(directory.KIND, record).peer_id for _, record in site.records] for site in records]
+    assert applied == reported == [sorted(site) for site in applied]
+    assert sorted(signers) == sorted(applied)
+    ages = {peer.hex(): report.features for peer, report in study.learner.round.collector.reports.items()}
+    for number, example in enumerate(study.examples, 1):
+        assert ages[read_receipt(Path(f"Graz/row-{number}.state")).peer_id] == example.features

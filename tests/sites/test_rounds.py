@@ -1,0 +1,219 @@
+"""Rounds of five sites with real sockets, files and keys, in which parties fail."""
+
+import asyncio
+import contextlib
+import json
+from pathlib import Path
+
+import pytest
+
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol.stored_events import GotBoxes, LeftRound, Proposed, Voted
+from p2p_labeldp.sites import codes
+from p2p_labeldp.sites.endings import Ending, Exit
+from p2p_labeldp.sites.learner import Learner
+from p2p_labeldp.sites.messages import No, Status
+from p2p_labeldp.sites.site_host import SiteHost
+from sites.small import NAMES, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
+
+AGES = tuple(map(float, range(20, 40)))  # all rows of a site select the same other site with probability 5^-20
+
+
+@pytest.fixture
+def frozen(monkeypatch):
+    """A set of names. These sites enter a round, and then neither send nor answer anything in it."""
+    names, post, answer = set(), SiteHost.post, SiteHost.answer
+
+    async def posted(host, *given, **options):
+        if host._state.directory.name in names:
+            raise PeerUnreachable("frozen")
+        return await post(host, *given, **options)
+
+    monkeypatch.setattr(SiteHost, "post", posted)
+    monkeypatch.setattr(
+        SiteHost, "answer", lambda host, *given: No("") if host._state.directory.name in names else answer(host, *given)
+    )
+    return names
+
+
+@contextlib.contextmanager
+def failing_to_store(kind, path=""):
+    write = Store.__call__
+
+    def store(self, event):
+        (full if isinstance(event, kind) and path in str(self.path) else write)(self, event)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Store, "__call__", store)
+        yield
+
+
+@on_own_clock
+async def test_without_a_fault_a_round_ends_long_before_its_first_phase_and_leaves_no_secret_behind():
+    study = Small()
+    await study.assemble()
+    assert await study.statuses() == [0] * 5
+    assert study.learner.round.elapsed < PHASE / 2
+    log = Store(Path("Graz/site.state"), peer_id=study.states["Graz"].keys.peer_id.hex())
+    with contextlib.closing(log):
+        assert [type(event) for event in log.facts()] == [LeftRound]
+
+
+def test_a_site_that_drops_out_within_the_tolerated_loss_does_not_void_the_round(frozen, monkeypatch, capsys):
+    @on_own_clock
+    async def play():
+        frozen.add("Oslo")
+        study, others = Small(ages=AGES, max_rows=20, tolerated_loss=0.2), [*THREE, "Porto"]
+        await study.assemble()
+        assert await study.statuses(others) == [0] * 4
+        assert len(releases("Graz")) == 1
+        assert await study.line("Graz", "no answer from Oslo yet")
+        assert await study.line("learner", "voted to send their reports, without Oslo")
+        # All 80 rows report with probability 0.8^80 < 2e-8.
+        assert any("labels were needed from Oslo" in study.tasks[name].result().line for name in others)
+        frozen.clear()
+        assert await study.statuses(["Oslo"]) == [4]
+        assert "did not finish the exchange, and the other sites reported" in study.tasks["Oslo"].result().line
+        assert await study.tasks["learner"] < 80
+
+    play()
+    monkeypatch.setattr("p2p_labeldp.sites.learner.absent_after", lambda _study: 0)
+    assert main(["learner", "heart.invite", "--key", "learner.key", "--out", "heart"]) == 0
+    assert "from 4 sites, saved in heart. None from Oslo" in capsys.readouterr().out
+    assert main(["verify", "heart"]) == 0
+    assert json.loads(Path("heart/result.json").read_text())["outcomes"].keys() == {"reported", "abstained"}
+
+
+@on_own_clock
+async def test_site_learner_and_relay_can_restart_in_a_round(frozen):
+    frozen.add("Porto")
+    study = Small()
+    await study.run_to(0.4)
+    for party in ("Graz", "Oslo", "learner", "relay"):
+        await study.crash(party)
+        study.start(party)
+    frozen.clear()
+    assert await study.statuses() == [0] * 5
+    assert len(releases("Oslo")) == 1, study.lines
+
+
+@on_own_clock
+async def test_a_round_that_loses_too_many_rows_is_repeated_with_the_same_flips(frozen):
+    frozen.add("Oslo")
+    study = Small(start="{ enough = 4, least = 3 }")
+    await study.run_to(0.5, NAMES[:4])
+    await study.crash("Oslo")
+    assert await study.statuses(THREE) == [0] * 3
+    assert await study.line("Graz", "voted the round void")
+    assert (len(releases("Graz")), len(set(releases("Graz").values()))) == (2, 1)
+
+
+@on_own_clock
+async def test_a_site_that_was_away_learns_from_a_later_round_that_its_own_is_void(frozen):
+    frozen.add("Oslo")
+    study = Small(start="{ enough = 4, least = 3 }")
+    await study.run_to(0.5, NAMES[:4])
+    await study.crash("Oslo")
+    await study.line("Graz", "voted the round void")
+    frozen.clear()
+    study.start("Oslo")
+    assert await study.statuses(NAMES[:4]) == [0] * 4
+
+
+@on_own_clock
+@pytest.mark.parametrize("kind", [GotBoxes, Voted, LeftRound], ids=lambda kind: kind.__name__)
+async def test_a_site_with_a_full_disk_stops_and_reports_when_it_returns(kind, caplog):
+    study = Small(start=OF_THREE)
+    with failing_to_store(kind, "Lyon"):
+        await study.assemble(THREE)
+        ending = await study.tasks["Lyon"]
+    assert (ending.status, ending.line.count("No space left")) == (1, 1)
+    await asyncio.sleep(PHASE / 3 if kind is GotBoxes else 2 * PHASE)  # calls need the other sites
+    study.start("Lyon")
+    assert await study.statuses(THREE) == [0] * 3
+    assert await study.tasks["learner"] == 3
+    assert not caplog.text
+
+
+@on_own_clock
+async def test_a_learner_that_cannot_store_its_pool_stops_and_costs_no_attempt(frozen, caplog):
+    frozen.add("Oslo")
+    study = Small(tolerated_loss=0.2, ages=AGES, max_rows=20)
+    with failing_to_store(Proposed):
+        await study.assemble()
+        with pytest.raises(OSError, match="No space"):
+            await study.tasks["learner"]
+    await asyncio.sleep(4 * PHASE)
+    study.start("learner")
+    assert await study.statuses(THREE) == [0] * 3
+    assert len(releases("Graz")) == 1
+    assert not caplog.text
+    study.stopped.set()
+    await study.crash("learner")
+
+
+@on_own_clock
+async def test_a_label_is_in_no_more_rounds_than_the_study_allows(frozen):
+    frozen.add("Lyon")
+    study = Small(attempts=1, start=OF_THREE)
+    await study.assemble(THREE)
+    assert await study.statuses(NAMES[:2]) == [4, 4]
+
+
+@on_own_clock
+async def test_a_site_does_not_enter_a_void_round_again(frozen, monkeypatch):
+    frozen.add("Lyon")
+    study = Small(start=OF_THREE)
+    await study.run_to(0.5, THREE)
+    lost, shown = study.learner.round, study.learner.progress.now.opening
+    monkeypatch.setattr(Learner, "_status", lambda *_: Status((), 3, opening=shown, elapsed=lost.elapsed))
+    await study.line("Graz", "voted the round void")
+    monkeypatch.setattr(SiteHost, "run", full)
+    await asyncio.sleep(PHASE)
+    assert not study.tasks["Graz"].done()
+
+
+@on_own_clock
+async def test_a_site_that_has_lost_its_vote_does_not_continue(frozen):
+    frozen.add("Lyon")
+    study = Small(start=OF_THREE)
+    await study.run_to(0.5, THREE)
+    await study.crash("Graz")
+    Path("Graz/site.state").unlink()
+    study.start("Graz")
+    with pytest.raises(ConfigurationError, match=r"site\.state' was removed; put it back"):
+        await study.tasks["Graz"]
+    for file in Path("Graz").iterdir():  # only the key is left, so the site has the same code and is still admitted
+        if file.name != "site.key":
+            file.unlink()
+    study.start("Graz")
+    assert await study.statuses(["Graz"]) == [5]
+    assert not releases("Graz")
+
+
+def test_the_attempts_cost_no_flips():
+    assert invited(attempts=5).flip_probability == invited(attempts=1).flip_probability
+    assert invited(attempts=5).flip_probability < invited(attempts=5, released=True).flip_probability
+
+
+@pytest.mark.parametrize(
+    ("released", "options", "status", "shown"),
+    [
+        (False, [], 0, "even if it breaks the protocol: epsilon 1 at"),
+        (False, ["--trust-learner"], 0, "--trust-learner has an effect only"),
+        (True, [], 5, "ask the office for a new one, or add --trust-learner"),
+        (True, ["--trust-learner"], 0, "if it follows the protocol: epsilon 1 at"),
+    ],
+)
+def test_join_names_the_adversary_and_trusts_no_learner_unasked(released, options, status, shown, monkeypatch, capsys):
+    async def take_part(*_arguments, **_options):
+        return Ending(Exit.REPORTED, "reported")
+
+    monkeypatch.setattr("p2p_labeldp.sites.site.take_part", take_part)
+    Path("patients.csv").write_text("age,diagnosis\n61,yes\n")
+    code = codes.code_of(invited(released=released).digest)
+    join = ["join", "heart.invite", "patients.csv", "--site=Graz", f"--code={code}", "--max-epsilon=1"]
+    assert main([*join, *options]) == status
+    assert shown in "".join(capsys.readouterr())
