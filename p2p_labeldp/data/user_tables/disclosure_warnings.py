@@ -24,6 +24,8 @@ _BINS = 32
 _MOST_ROWS = 50_000  # rows that are compared with their labels; enough for a share in whole percent
 _MIN_ROWS = 20  # with fewer rows, a feature often predicts the label by chance
 _MIN_CLASS = 5  # the same for the rows of one class
+_SHORT_NAME = 5  # letters
+_PREFIX = r"(is|has|had|was|no[nt]?|un|sub|pre|post|prev|old|new|true)"
 _PERSON = (
     r"(patient|person|subj(ect)?|user|customer|client|member|participant|case|student|employee|pat|fall|mrn|ssn|svnr"
     r"|record|respondent|proband|teilnehmer|donor|individual|pseudonym)"
@@ -53,9 +55,8 @@ def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> li
             lines.append(
                 f"{name!r} may identify a person, and features are public; {remedy or '--leave-out removes it'}"
             )
-    stem = re.sub(r"[\W_]", "", label.casefold())
     for name in sorted(kept):
-        if len(stem) > 2 and stem in re.sub(r"[\W_]", "", name.casefold()):
+        if _names_the_label(name, label):
             lines.append(
                 f"{name!r} contains the name of the label column; if it reveals the label, no label is protected: "
                 f"{remedy or 'remove it with --leave-out'}"
@@ -67,6 +68,18 @@ def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> li
                 " person with several; keep one row for each person"
             )
     return [*lines, *repeated_rows(found.columns)]
+
+
+def _names_the_label(name: str, label: str) -> bool:
+    """Returns whether a column's name contains that of the label.
+
+    A short name is often the end of an unrelated word, as in ``workclass`` or ``skill``. So it counts only where a word
+    begins, or after a prefix such as ``is``.
+    """
+    stem = re.sub(r"[\W_]", "", label.casefold())
+    start = "" if len(stem) > _SHORT_NAME else rf"(?<![^\W\d_]){_PREFIX}?"
+    pattern = start + r"[\W_]*".join(map(re.escape, stem))
+    return len(stem) > 2 and any(re.search(pattern, text) for text in (words(name), name.casefold()))
 
 
 def _rows_of_one_person(name: str, cells: Cells) -> int:

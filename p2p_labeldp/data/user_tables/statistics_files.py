@@ -55,19 +55,22 @@ def _of_arrow(content: Content) -> list[_Column]:
         return [(name, _encoded(column), {}) for name, column in zip(table.column_names, table.columns, strict=True)]
     except (pyarrow.ArrowException, OSError, UnicodeError) as exc:
         raise _damaged(content) from exc
+    except TypeError as exc:  # pandas cannot read back the type that it wrote
+        raise table_error(
+            f"{content.name!r} has a column of a type that can't be read, such as the intervals of pandas.cut; convert"
+            " it with .astype(str), or save the table as CSV"
+        ) from exc
 
 
 def _encoded(column: Any) -> Cells | str:
     """Converts an Arrow column to ``Cells``, using Arrow's own dictionary encoding. Otherwise returns the reason."""
-    whole = column.combine_chunks()
+    whole, encoder = column.combine_chunks(), Encoder()
     try:
         whole = whole if hasattr(whole, "indices") else whole.dictionary_encode()
-        values = [*whole.dictionary.to_pylist(), None]
-    except (NotImplementedError, OverflowError, ValueError):  # lists and records; dates after the year 9999
+        encoder.add(values := [*whole.dictionary.to_pylist(), None])
+    except (NotImplementedError, TypeError, OverflowError, ValueError):  # lists and records; dates after the year 9999
         return f"its values, of type {str(column.type)[:40]!r}, are no single numbers, texts or valid dates"
     codes = whole.indices.cast("int32").fill_null(len(values) - 1).to_numpy(zero_copy_only=False)
-    encoder = Encoder()
-    encoder.add(values)
     return encoder.cells().rows(codes.astype(np.int32))
 
 
@@ -77,6 +80,7 @@ def _of_statistics(content: Content) -> list[_Column]:
     except ImportError as exc:
         raise _missing("statistics", "a file of SPSS, Stata or SAS") from exc
     read, dates = partial(getattr(pyreadstat, _READERS[content.kind]), output_format="dict"), []
+    own_error = getattr(pyreadstat, "PyreadstatError", ValueError)  # since 1.3.4
     with tempfile.TemporaryDirectory() as scratch:  # the library reads files only
         path = Path(scratch, "table")
         path.write_bytes(content.data)
@@ -89,7 +93,7 @@ def _of_statistics(content: Content) -> list[_Column]:
                 values, about = read(str(path), disable_datetime_conversion=True)
                 forms = about.original_variable_types
                 dates = [name for name, form in forms.items() if _DATE_FORMAT.search(form or "")]
-        except (pyreadstat.ReadstatError, pyreadstat.PyreadstatError, ValueError) as exc:
+        except (pyreadstat.ReadstatError, own_error, ValueError) as exc:
             raise _damaged(content) from exc
     found: list[_Column] = [(name, "it holds dates, and a date of the file is out of range", {}) for name in dates]
     for name, column in values.items():

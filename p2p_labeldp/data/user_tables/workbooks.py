@@ -99,7 +99,7 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: Known) -> tuple[Cala
     sheets = [book.get_sheet_by_name(sheet) for sheet in names]
     tables = [sheet for sheet in sheets if sheet.height > 1 and sheet.width > 1]
     if label is not None and len(tables) > 1:
-        hits = [max(names_found(row, label) for row in islice(sheet.iter_rows(), SAMPLE)) for sheet in tables]
+        hits = [max(names_found(row, label) for row in islice(_rows(sheet), SAMPLE)) for sheet in tables]
         tables = [sheet for sheet, count in zip(tables, hits, strict=True) if count == max(hits)]
     if not tables:
         raise table_error("the workbook has no sheet with a table; a header and rows are needed")
@@ -115,7 +115,7 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: Known) -> tuple[Cala
 
 
 def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequence[str], survey: Survey | None) -> Rows:
-    first_rows = islice(sheet.iter_rows(), sheet.start[0] + SAMPLE) if sheet.start else ()
+    first_rows = islice(_rows(sheet), sheet.start[0] + SAMPLE) if sheet.start else ()
     sample = [(number, row) for number, row in enumerate(first_rows, 1) if any(cell != "" for cell in row)]
     if not sample:
         raise ConfigurationError(f"sheet {sheet.name!r} is empty; choose the one with the table", field=SHEET)
@@ -139,7 +139,7 @@ def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequen
 
 def _parts(sheet: CalamineSheet, percent: Mapping[int, list[int]], first: int, notes: list[str]) -> Iterator[Part]:
     """Yields the rows in batches, with their percentages. Adds a note to ``notes`` if one is stored as a text."""
-    rows: Iterator[list[Any]] = sheet.iter_rows()  # empty rows above the table are among them
+    rows = _rows(sheet)  # empty rows above the table are among them
     line = 0
     while part := list(islice(rows, _PART)):
         for number, row in enumerate(part, line + 1) if percent else ():
@@ -151,6 +151,22 @@ def _parts(sheet: CalamineSheet, percent: Mapping[int, list[int]], first: int, n
                     notes.append(f"line {number}: {cell!r} is a text in a percent cell, so it is not multiplied by 100")
         yield part, np.arange(line + 1, line + len(part) + 1, dtype=np.int64)
         line += len(part)
+
+
+def _rows(sheet: CalamineSheet) -> Iterator[list[Any]]:
+    """Yields the rows of a sheet. Refuses a number that is too large for the date or duration that it shows."""
+    line = 1
+    try:
+        for row in sheet.iter_rows():
+            yield row
+            line += 1
+    except BaseException as exc:  # a panic of the library's Rust code is no Exception, and its class has no module
+        if not isinstance(exc, OverflowError) and type(exc).__name__ != "PanicException":
+            raise
+        raise table_error(
+            f"line {line} of sheet {sheet.name!r} has a date or a duration that is out of range; correct that cell, or"
+            " format it as a number"
+        ) from exc
 
 
 def _check_size(name: str, survey: Survey) -> None:

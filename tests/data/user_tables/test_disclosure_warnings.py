@@ -38,3 +38,13 @@ def test_coordinates_may_identify_a_person(name):
 @pytest.mark.parametrize("name", ["platelets", "long_covid", "longitudinal strain", "colon", "coordination"])
 def test_names_that_resemble_coordinates_get_no_warning(name):
     assert warned(**{name: lambda i: 48 + i / 97}) == []
+
+
+@pytest.mark.parametrize("name", ["state_2020", "FinalState", "statecode", "isstate", "2state", "sub-state"])
+def test_a_name_with_that_of_the_label_gets_a_warning(name):
+    assert warned(**{name: lambda i: 48 + i / 97}) == [{name}]
+
+
+@pytest.mark.parametrize("name", ["prostate", "real estate"])
+def test_a_word_that_only_ends_like_a_short_label_gets_no_warning(name):
+    assert warned(**{name: lambda i: 48 + i / 97}) == []

@@ -3,6 +3,7 @@
 import gzip
 import io
 import zipfile
+from contextlib import suppress
 
 import pytest
 from contracts.tables import named
@@ -165,3 +166,37 @@ def test_every_advice_continues_the_sentence():
 def test_lines_of_a_sheet_that_begins_with_empty_rows_are_those_on_the_screen(tmp_path):
     path = workbook(tmp_path / "lower.xlsx", {"data": ([(), (), (), NAMES, *ROWS], "C44")})
     assert check(path).rows.place(0) == "line 5"
+
+
+@pytest.mark.parametrize(("value", "number_format"), [(2024013112, 46), (-1e20, 14)], ids=["[h]:mm:ss", "date"])
+def test_a_date_or_duration_out_of_range_is_refused_with_its_line(tmp_path, value, number_format):
+    path = workbook(tmp_path / "t.xlsx", {"data": ([NAMES, ROWS[0], (value, "A", "ill"), *ROWS], "C43")})
+    with zipfile.ZipFile(path) as archive:
+        parts = {
+            name: archive.read(name).decode().replace('<c r="A3"', '<c s="1" r="A3"') for name in archive.namelist()
+        }
+    formats = f'<cellXfs><xf numFmtId="0"/><xf numFmtId="{number_format}"/></cellXfs>'
+    with zipfile.ZipFile(path, "w") as archive:
+        for name, text in {**parts, "xl/styles.xml": f'<styleSheet xmlns="{CELLS}">{formats}</styleSheet>'}.items():
+            archive.writestr(name, text)
+    assert "line 3 of sheet 'data' has a date or a duration that is out of range" in refused(path)
+
+
+def test_intervals_in_a_feather_file_give_a_note_or_one_line(tmp_path):
+    """Arrow reads them as records, unless pandas has registered its own type for them, as it has after writing one."""
+    pandas, pyarrow = pytest.importorskip("pandas"), pytest.importorskip("pyarrow")
+    from pyarrow import feather
+
+    frame, path = pandas.DataFrame(ROWS, columns=NAMES), tmp_path / "t.feather"
+    bands = pyarrow.DictionaryArray.from_arrays([i % 2 for i in range(40)], [{"left": 0}, {"left": 50}])
+    feather.write_feather(pyarrow.table({**frame.to_dict("list"), "band": bands}), str(path))
+    assert any("left out 'band'" in one.text for one in check(path).findings)
+    frame.assign(band=pandas.cut(frame.age, 3)).to_feather(path)
+    with suppress(ConfigurationError):  # which of the two depends on the versions of both libraries
+        check(path)
+
+
+def test_a_damaged_spss_file_is_refused_also_by_an_old_pyreadstat(tmp_path, monkeypatch):
+    monkeypatch.delattr(pytest.importorskip("pyreadstat"), "PyreadstatError", raising=False)
+    (tmp_path / "t.sav").write_bytes(b"$FL2" + bytes(60))
+    assert "is damaged" in refused(tmp_path / "t.sav")
