@@ -6,7 +6,10 @@ can repeat the tasks of a worker that has died.
 
 from __future__ import annotations
 
+import inspect
 import logging
+import ssl
+import sys
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import CancelledError
 from typing import Any, TypeVar
@@ -18,6 +21,10 @@ Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 CONNECT_SECONDS = 10.0
+
+_PYTHON = f"{sys.version_info.major}.{sys.version_info.minor}"
+_CALL = "(exec(source, names := {}), names['_on_worker'](*arguments))[1]"
+"""Expression that a worker evaluates. Dask would send a function as bytecode, which crashes another Python version."""
 
 _log = logging.getLogger(__name__)
 
@@ -35,7 +42,8 @@ def results(
         ordered: Whether results come in the order of ``items``. Otherwise each comes as soon as it is ready.
 
     Raises:
-        ConfigurationError: Dask is not installed, its scheduler does not answer, or a worker has another version.
+        ConfigurationError: Dask is not installed, its scheduler does not answer, or a worker has another version
+            of this package or of Python.
         TransportError: Workers died repeatedly during one task, or the scheduler has gone.
     """
     if dask is not None and items:
@@ -69,24 +77,31 @@ def _on_dask(
 
     try:
         client = distributed.Client(address, timeout=CONNECT_SECONDS, set_as_default=False)
-    except (OSError, ValueError) as exc:
+    except (OSError, ValueError, TypeError, RuntimeError) as exc:
+        if address.startswith(("tls:", "wss:")) and isinstance(exc, TypeError | ssl.SSLError | FileNotFoundError):
+            remedy = "set ca-file, client.cert and client.key under distributed.comm.tls in Dask's configuration"
+            raise ConfigurationError(f"{address!r} given, but TLS is not set up; {remedy}", field="dask") from exc
         remedy = "start one with 'dask scheduler', and give the address that it prints"
         raise ConfigurationError(f"{address!r} given, but no scheduler answers there; {remedy}", field="dask") from exc
     with client:
         if not client.nthreads():
             _log.warning("the scheduler has no worker yet; waiting for one: dask worker %s", address)
-        run, packed = _runner(), pickle.dumps(work)
-        futures = [
-            client.submit(run, __version__, packed, pickle.dumps(item), pure=False, priority=-number)
-            for number, item in enumerate(items)
-        ]
+        source, packed = inspect.getsource(_on_worker), pickle.dumps(work)
+        calls = ({"source": source, "arguments": (__version__, _PYTHON, packed, pickle.dumps(item))} for item in items)
+        futures = [client.submit(eval, _CALL, call, pure=False, priority=-number) for number, call in enumerate(calls)]
         for future in futures if ordered else distributed.as_completed(futures, loop=client.loop):
             try:
-                found, result = future.result()
+                found, python, result = future.result()
             except distributed.KilledWorker as exc:
                 raise TransportError("Dask's workers died repeatedly during one task; give them more memory") from exc
             except CancelledError as exc:
                 raise TransportError(f"the scheduler at {address} has gone") from exc
+            except ConfigurationError as exc:
+                same = "; each worker needs this file at the same path" * ("can't be read" in str(exc))
+                what = str(exc).removeprefix(f"{exc.field}: ")
+                raise ConfigurationError(f"on a Dask worker, {what}{same}", field=exc.field) from exc
+            if python != _PYTHON:
+                raise ConfigurationError(f"a worker has Python {python}; use {_PYTHON} on all workers", field="dask")
             if found != __version__:
                 has = f"p2p-labeldp {found}" if found else "no p2p-labeldp"
                 raise ConfigurationError(f"a worker has {has}; install {__version__} on all workers", field="dask")
@@ -94,21 +109,19 @@ def _on_dask(
             yield pickle.loads(result)
 
 
-def _runner() -> Callable[[str, bytes, bytes], tuple[str, bytes]]:
-    """Returns the function that a worker calls. It gives the worker's version, and the result if that one is right.
+def _on_worker(version: str, python: str, work: bytes, item: bytes) -> tuple[str, str, bytes]:
+    """Returns a worker's versions of this package and of Python, and the result of the task if both are right.
 
-    Dask sends an inner function as code, and the task as bytes. So the scheduler does not need this package.
+    This function travels as text, and the task as bytes. So the scheduler does not need this package.
     """
+    import pickle
+    import sys
 
-    def run(version: str, work: bytes, item: bytes) -> tuple[str, bytes]:
-        import pickle
-
-        try:
-            from p2p_labeldp import __version__ as found
-        except ImportError:
-            found = ""
-        if found != version:
-            return found, b""
-        return found, pickle.dumps(pickle.loads(work)(pickle.loads(item)))  # noqa: S301  sent by the user's client
-
-    return run
+    try:
+        from p2p_labeldp import __version__ as found
+    except ImportError:
+        found = ""
+    running = f"{sys.version_info.major}.{sys.version_info.minor}"
+    if (found, running) != (version, python):
+        return found, running, b""
+    return found, running, pickle.dumps(pickle.loads(work)(pickle.loads(item)))  # noqa: S301  sent by the user's client

@@ -1,10 +1,12 @@
 """A real Dask scheduler with two workers gives the results of a local run, also if one worker is killed."""
 
 import os
+import pickle
 import signal
 import subprocess
 import sys
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,6 +16,7 @@ import p2p_labeldp
 from p2p_labeldp import config
 from p2p_labeldp.api import comparing, own_mechanism
 from p2p_labeldp.api.measuring import MeasureSettings, saved_rows, sweep
+from p2p_labeldp.data import topology
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.engines.fault_simulation import search
 from p2p_labeldp.errors import ConfigurationError
@@ -106,3 +109,27 @@ def test_an_address_without_a_scheduler_gets_one_line(monkeypatch, address):
     monkeypatch.setattr(tasks, "CONNECT_SECONDS", 0.2)
     with pytest.raises(ConfigurationError, match=r"^dask: .* no scheduler answers there; start one with"):
         list(tasks.results(abs, [1], dask=address.format(free_ports(1)[0]), ordered=True))
+
+
+def test_a_worker_with_another_python_is_named_and_gets_no_bytecode(cluster, monkeypatch):
+    sent, submit = [], distributed.Client.submit
+    monkeypatch.setattr(distributed.Client, "submit", lambda *a, **k: sent.append(a[1:]) or submit(*a, **k))
+    monkeypatch.setattr(tasks, "_PYTHON", "3.99", raising=False)
+    with pytest.raises(ConfigurationError, match=r"^dask: a worker has Python 3\.\d+; use 3\.99 on all workers"):
+        list(tasks.results(abs, [1], dask=cluster[0], ordered=True))
+    assert pickle.dumps(sent)  # plain pickle refuses a function that would travel as bytecode
+
+
+def test_a_file_that_only_the_workers_lack_is_blamed_on_them(cluster, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("edges").write_text("0 1\n")
+    work = partial(topology.neighbours, "file", degree=1, seed=0, path="edges")
+    assert list(tasks.results(work, [2], ordered=True))
+    with pytest.raises(ConfigurationError, match=r"^topology.path: on a Dask worker, 'edges' .* at the same path$"):
+        list(tasks.results(work, [2], dask=cluster[0], ordered=True))
+
+
+def test_tls_without_its_settings_gets_one_line(monkeypatch):
+    monkeypatch.setattr(tasks, "CONNECT_SECONDS", 0.2)
+    with pytest.raises(ConfigurationError, match=r"^dask: .* TLS is not set up; set ca-file"):
+        list(tasks.results(abs, [1], dask=f"tls://127.0.0.1:{free_ports(1)[0]}", ordered=True))
