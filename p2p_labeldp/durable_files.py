@@ -94,6 +94,8 @@ def _rename(new: Path, path: Path) -> None:
 def lock(descriptor: int, *, wait: bool = False) -> None:
     """Locks an open file until it is closed or its process ends. Others can still read the file.
 
+    The file must be open for writing, because NFS refuses the lock otherwise.
+
     Raises:
         BlockingIOError: The file is locked already, and ``wait`` is false.
     """
@@ -114,7 +116,8 @@ def lock(descriptor: int, *, wait: bool = False) -> None:
 
 
 def open_to_lock(directory: Path) -> int:
-    """Returns a descriptor with which ``lock`` locks a directory. Windows opens none, so it gets a file in it."""
-    if sys.platform == "win32":
-        return os.open(directory / ".lock", os.O_RDWR | os.O_CREAT, 0o600)
-    return os.open(directory, os.O_RDONLY)
+    """Returns a descriptor with which ``lock`` locks a directory. It belongs to a file in that directory.
+
+    Windows cannot open a directory, and NFS locks a file for all computers only if it is open for writing.
+    """
+    return os.open(directory / ".lock", os.O_RDWR | os.O_CREAT, 0o600)

@@ -201,6 +201,8 @@ def verify_request(
     """Verifies a request and returns its sender.
 
     ``authority`` is the ``Host`` field as received, and ``recipient`` the id of the peer that received the request.
+    Port 443 may be signed or left out, whatever that field says: we sign it, RFC 9421 omits it under TLS, and a proxy
+    that ends TLS may remove it from the field.
 
     Raises:
         ClockSkew: The signature is valid, but the time is not accepted.
@@ -213,8 +215,18 @@ def verify_request(
             f"the signature is valid for {expires - created} s; 1 to {VALIDITY_SECONDS} are accepted"
         )
     digest, content_type, to = _common(headers, body, recipient)
-    base = signature_base(REQUEST_COMPONENTS, (method, authority, path, digest, content_type, to), params)
-    verify(public, signature, base)
+
+    def check(host: str) -> None:
+        values = (method, host, path, digest, content_type, to)
+        verify(public, signature, signature_base(REQUEST_COMPONENTS, values, params))
+
+    try:
+        check(authority)
+    except AuthenticationFailed:
+        host, _, port = authority.rpartition(":")
+        if host and port.isdigit() and port != "443":
+            raise
+        check(host if port == "443" else f"{authority}:443")
     if created > now + allowed_skew_seconds or expires < now - allowed_skew_seconds:
         raise ClockSkew(theirs=created, ours=now, allowed_seconds=allowed_skew_seconds)
     return VerifiedRequest(

@@ -45,7 +45,7 @@ class ServiceClient(HttpClient):
             wall_clock=lambda: time.time() - self.ahead,
             max_connections=CONNECTIONS,
             to_one=CONNECTIONS,
-            tls=ssl.create_default_context() if service.secure else None,
+            tls=_trusting_the_system() if service.secure else None,
             proxy=None if proxy is None else str(proxy),
         )
         self.ahead = 0.0  # seconds by which this computer's clock is known to be ahead of the service's
@@ -65,6 +65,17 @@ class ServiceClient(HttpClient):
         except FAILURES as exc:
             raise PeerUnreachable(f"{self.route}: {_why(exc)}") from exc
         return messages.expect(reply, kind)
+
+
+def _trusting_the_system() -> ssl.SSLContext:
+    """Returns TLS settings that check the host, and trust the system's authorities or those in ``SSL_CERT_FILE``.
+
+    Python 3.13 also demands extensions that an authority made by plain ``openssl req -x509`` lacks. As in
+    ``network/tls.py``, they are not demanded here, so that all sites accept the same certificates.
+    """
+    context = ssl.create_default_context()
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
 
 
 def proxy_for(service: Service) -> URL | None:
