@@ -102,7 +102,7 @@ def test_path_is_read_and_its_faults_are_named(tmp_path):
             load(path)
     with pytest.raises(ConfigurationError, match="can't be read: No such file"):
         load(tmp_path / "none.toml")
-    with pytest.raises(ConfigurationError, match="can't be read: Is a directory"):
+    with pytest.raises(ConfigurationError, match=r"can't be read: (Is a directory|Permission denied)"):  # Windows
         load(tmp_path)
 
 

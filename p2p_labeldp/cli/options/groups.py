@@ -28,8 +28,8 @@ def grouped(name: str, group: type, *, after: str | Mapping[str, str]) -> Callab
     options = [option for place in places.values() for option in place]
 
     def decorate(command: _Command) -> _Command:
-        parameters = []
-        for own in inspect.signature(command).parameters.values():
+        parameters = []  # Typer before 0.29.5 does not evaluate annotations that are strings in `__signature__`
+        for own in inspect.signature(command, eval_str=True).parameters.values():
             if own.name != name:
                 parameters.append(own)
             for option in places.get(own.name, ()):
