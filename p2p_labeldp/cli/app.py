@@ -28,6 +28,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
+from p2p_labeldp.network import open_files
 
 NAME = "p2p-labeldp"
 FAILED, BAD_INPUT, INTERRUPTED = 1, 2, 130
@@ -159,6 +160,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if arguments is None:  # the process ends after this command, so skip the garbage collection at exit
         atexit.register(gc.freeze)
     _accept_any_text()
+    open_files.raise_descriptor_limit()  # for the commands that serve; it costs the others nothing
     words = sys.argv[1:] if arguments is None else list(arguments)
     try:
         status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)

@@ -26,6 +26,7 @@ import msgspec
 from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.events import Event, Flipped
+from p2p_labeldp.network import open_files
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
@@ -88,6 +89,8 @@ _LEDGERS: dict[type[Event], str] = {Flipped: "releases", Summed: "sums", Contrib
 _CHECKPOINTED = (Flipped, Summed, EndedIn, Abandoned, Closed, LeftRound, ContributedAs, RunClosed)
 """Events after which the write-ahead log is moved into the state file. Users who move the file could leave the log
 behind, and the log still contains erased data."""
+_SYSTEM_ERRORS = ("SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR", "SQLITE_NOMEM", "SQLITE_PERM", "SQLITE_READONLY")
+"""Errors that say nothing about the content of the file."""
 
 
 class Store:
@@ -115,14 +118,15 @@ class Store:
                 os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o600))
             self._db = sqlite3.connect(path, isolation_level=None, timeout=0.0)
         except (OSError, sqlite3.Error) as exc:
-            raise _unusable(path, f"can't be opened: {exc}") from exc
+            raise _unusable(path, _why_not_opened(exc)) from exc
         try:
             self.state_id = self._open(peer_id)
         except sqlite3.Error as exc:
+            why = _why_not_opened(exc)  # before files are closed
             self._db.close()
             if "locked" in str(exc):
                 raise InUse(f"{str(path)!r} is in use by another instance of this peer", field="--state") from exc
-            raise _unusable(path, f"is not a state file: {exc}") from exc
+            raise _unusable(path, why) from exc
         except ConfigurationError:
             self._db.close()
             raise
@@ -274,6 +278,16 @@ class Store:
 
 def _unusable(path: Path, why: str, option: str = "--state") -> ConfigurationError:
     return ConfigurationError(f"{str(path)!r} {why}", field=option)
+
+
+def _why_not_opened(error: OSError | sqlite3.Error) -> str:
+    """Returns the cause of a failure and its remedy. SQLite has one text for every file that it cannot open."""
+    if open_files.are_used_up():
+        return f"can't be opened: too many open files; {open_files.REMEDY}"
+    name = getattr(error, "sqlite_errorname", "SQLITE_ERROR")
+    if isinstance(error, OSError) or name.startswith(_SYSTEM_ERRORS):
+        return f"can't be opened: {error}"
+    return f"is not a state file: {error}"
 
 
 def _latest(db: sqlite3.Connection, kind: type[Entry]) -> Entry | None:

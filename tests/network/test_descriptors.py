@@ -8,14 +8,17 @@ import os
 import resource
 import socket
 import sys
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 import pytest
 
 from network.http.wire import ask, listening, until
-from p2p_labeldp.network import http
+from p2p_labeldp.cli import main
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network import event_loop, http, open_files
 from p2p_labeldp.network.event_loop import Complaints
+from p2p_labeldp.network.store import Store
 
 WAITING = 20
 
@@ -98,3 +101,34 @@ def test_missing_file_descriptors_are_logged_once_in_one_line(caplog):
     loop.call_exception_handler({"message": "a file of ours", "exception": full})
     assert [record.message.splitlines()[0] for record in caplog.records[1:]] == ["another", "a file of ours"]
     loop.close()
+
+
+def test_every_command_raises_the_soft_limit():
+    with few_descriptors(100):
+        hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        assert main(["--version"]) == 0
+        assert resource.getrlimit(resource.RLIMIT_NOFILE)[0] >= min(hard, 10_240)
+
+
+@pytest.mark.parametrize("left", [0, 1])
+def test_a_state_file_that_lacks_descriptors_is_not_called_invalid(tmp_path, left):
+    Store(tmp_path / "state", peer_id="ab").close()
+    with ExitStack() as stack, few_descriptors(20):
+        with suppress(OSError):
+            while True:
+                last = stack.enter_context(open(os.devnull))
+        if left:
+            last.close()
+        with pytest.raises(ConfigurationError, match=r"can't be opened: too many open files; .*ulimit -n"):
+            Store(tmp_path / "state", peer_id="ab")
+
+
+def test_a_server_on_uvloop_warns_before_it_has_to_reset_connections(caplog):
+    async def crowd():
+        async with listening() as (server, ben):
+            with callers(ben), few_descriptors(WAITING // 2):
+                await until(lambda: len(server._connections) >= WAITING // 2 - 1)
+
+    open_files._warn_once.cache_clear()
+    event_loop.run(crowd())
+    assert caplog.text.count("has almost none left for new connections; raise the limit") == 1

@@ -7,14 +7,13 @@ import ctypes
 import os
 import signal
 import sys
-from contextlib import suppress
 from functools import cache
 
 from p2p_labeldp.engines.processes import check_system
+from p2p_labeldp.network.open_files import raise_descriptor_limit as raise_descriptor_limit
 
 _PR_SET_PDEATHSIG = 1
 _LOOK_SECONDS = 1.0  # between two looks at the parent, where the kernel does not watch it
-_DESCRIPTORS = (1 << 20, 1 << 16, 24_576, 10_240)  # to ask for in turn; macOS allows at least the last
 _DESCRIPTORS_A_PEER = 12  # both ends of a few connections, and a listener
 
 
@@ -47,22 +46,6 @@ def tie(parent: int) -> None:
         signal.setitimer(signal.ITIMER_REAL, _LOOK_SECONDS, _LOOK_SECONDS)
         atexit.register(signal.setitimer, signal.ITIMER_REAL, 0)  # an exiting interpreter has no handler
     exit_without_parent()
-
-
-def raise_descriptor_limit() -> int:
-    """Raises the soft limit on open files as far as the system allows, and returns it. Windows has no such limit."""
-    if sys.platform == "win32":
-        return sys.maxsize
-    import resource
-
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    # macOS calls the hard limit infinite, but refuses a soft limit above a number of its own.
-    for wanted in _DESCRIPTORS if hard == resource.RLIM_INFINITY else (hard, *_DESCRIPTORS):
-        if soft != resource.RLIM_INFINITY and wanted > soft:
-            with suppress(ValueError, OSError):
-                resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
-                return wanted
-    return soft
 
 
 def can_keep_connections(peers: int) -> bool:

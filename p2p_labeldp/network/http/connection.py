@@ -11,6 +11,7 @@ from typing import Any, Protocol, cast
 from aiohttp import web
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network import open_files
 from p2p_labeldp.network.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS
 from p2p_labeldp.network.http.tls_connection import Secured
 
@@ -192,6 +193,8 @@ class Connection(web.RequestHandler):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         plain = cast(asyncio.Transport, transport)  # uvloop's transports have this interface, but are not subclasses
         self.address = _network_of(plain.get_extra_info("peername"))
+        if (accepted := plain.get_extra_info("socket")) is not None:
+            open_files.warn_near_limit(accepted.fileno())
         if not self._owner.admit(self):
             self.force_close()
             plain.abort()
