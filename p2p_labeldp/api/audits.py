@@ -14,13 +14,13 @@ from p2p_labeldp.api.arguments import Default, check_audited_rounds, conditions_
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS, RELEASES, ClusterAudit, silent
 from p2p_labeldp.auditing import audit as audits
-from p2p_labeldp.auditing import contract
+from p2p_labeldp.auditing import contract, pools
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
 from p2p_labeldp.engines import peer_source, population_source, table
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
@@ -46,6 +46,7 @@ class AuditResult(Tabular):
         failed: Names of the tests that failed.
         contract: For a user's mechanism, the result for each requirement that ``auditing.contract`` checks.
         epsilon: Exact epsilon of resampling at ``delta``, or the epsilon that another mechanism states.
+        pool: Number of members in the pool, if not all were. Every epsilon is then that of this pool.
         epsilon_measured: Estimate of epsilon; not a guarantee. This field and the following are those of ``Row``.
     """
 
@@ -66,6 +67,7 @@ class AuditResult(Tabular):
     attack: str | None = None
     no_interval: str | None = "an interval needs resampling with two classes and a flip probability"
     claim: str | None = None
+    pool: int | None = None
 
     def _rows(self) -> list[dict[str, Any]]:
         return [{"test": name, "p_value": p, "failed": name in self.failed} for name, p in self.conformance.items()]
@@ -74,7 +76,8 @@ class AuditResult(Tabular):
         failed = f": {', '.join(self.failed)}" if self.failed else ""
         parts = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict + failed}
         lines = (("measured", "method"), ("exact", "stated", "proved"), ("verdict", "finding"))
-        return "\n".join("; ".join(f"{name} {parts[name]}" for name in line if name in parts) for line in lines)
+        said = ["; ".join(f"{name} {parts[name]}" for name in line if name in parts) for line in (("pool",), *lines)]
+        return "\n".join(filter(None, said))
 
 
 @own_errors
@@ -98,6 +101,7 @@ def audit(
     steps: int = STEPS,
     progress: Callable[[str], None] = silent,
     adversary: Adversary | None = None,
+    pool: int | None = None,
 ) -> AuditResult:
     """Runs many rounds of one cluster, measures epsilon, and tests the distribution of the reports.
 
@@ -124,6 +128,7 @@ def audit(
         progress: Gets the state of the work as text, very often.
         adversary: ``curious``, the default, or ``malicious``: the rule that the peers of ``virtual`` or ``processes``
             follow, as ``exchange.adversary``.
+        pool: Number of members that stay and form the pool, on the engine ``population`` or ``virtual``. Default: all.
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
@@ -135,8 +140,11 @@ def audit(
     has_peers = table.named(engine).has_peers
     if trials is _TRIALS and kind not in (None, resampling.KIND, masked_counts.KIND):
         trials = RELEASES
+    if pool is not None:
+        _check_pool(pool, cluster_size, engine, resampling_itself=code is None and kind == resampling.KIND)
     cluster = ClusterAudit(
         size=cluster_size,
+        pool=None if pool in (None, cluster_size) else pool,
         trials=LEAST_TRIALS_OF_PEERS if trials is _TRIALS and has_peers else int(trials),
         steps=steps,
         seed=randomness.check_seed(seed),
@@ -146,13 +154,21 @@ def audit(
         on_rounds=on_rounds,
     )
     simulated = conditions_of(conditions or {})
+    for name in ("leaving", "outage_share"):
+        if value := getattr(simulated, name):
+            raise ConfigurationError(
+                f"{value:g} given, but an audit needs the same members in every round; remove the key, and set their"
+                " number with --pool",
+                field=f"conditions.{name}",
+            )
     if not table.named(engine).has_virtual_network:
         simulated.refuse()
-    for name in ("leaving", "outage_share"):
-        if getattr(simulated, name):
-            raise ConfigurationError(
-                "given, but an audit needs whole clusters; remove the key", field=f"conditions.{name}"
-            )
+    if cluster.pool is not None and 0 in (flip_probability, delta):
+        raise ConfigurationError(
+            "0 given; with a pool, it must be above 0", field="delta" if delta == 0 else "flip_probability"
+        )
+    if cluster.pool is not None and simulated.affect_messages:
+        raise ConfigurationError(f"{pool} given, but a pool needs a perfect network; remove [conditions]", field="pool")
     if config.Exchange(adversary=adversary).adversary is not None and not has_peers:
         raise ConfigurationError(
             f"{adversary!r} given, but only real peers follow a rule; add --engine virtual", field="exchange.adversary"
@@ -187,8 +203,21 @@ def audit(
         clock=clock,
         conditions=simulated,
         adversary=adversary or "curious",
+        pool=cluster.pool,
     )
     return _result(cluster.of_resampling(network, flip)[1])
+
+
+def _check_pool(pool: int, size: int, engine: str, *, resampling_itself: bool) -> None:
+    check_integer(pool, "pool", least=1, most=size)
+    if not resampling_itself:
+        raise ConfigurationError(f"{pool} given, but only built-in resampling has a pool; leave it out", field="pool")
+    if table.named(engine).has_processes:
+        raise ConfigurationError(f"{pool} given, but no process leaves its round; use --engine virtual", field="pool")
+    if size > pools.LARGEST_SIZE:
+        raise ConfigurationError(
+            f"{size} given; with a pool, it must be at most {pools.LARGEST_SIZE}", field="cluster_size"
+        )
 
 
 def _of_samples(code: own_mechanism.Code, cluster: ClusterAudit, flip: float | None) -> dict[str, Any]:

@@ -25,7 +25,7 @@ from p2p_labeldp.api.arguments import Default, overrides_of, own_errors
 from p2p_labeldp.api.chosen_data import chosen_data, with_settings
 from p2p_labeldp.api.comparing import Comparison
 from p2p_labeldp.api.frames import Tabular
-from p2p_labeldp.api.measuring import MeasureSettings, Row, result_files, saved_rows
+from p2p_labeldp.api.measuring import MeasureSettings, Row, printed_tables, result_files, saved_rows
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
@@ -113,14 +113,14 @@ class MeasureResult(Tabular):
     rows: tuple[Row, ...]
 
     def _rows(self) -> list[dict[str, Any]]:
-        return [msgspec.structs.asdict(row) for row in self.rows]
+        return [{key: one for key, one in msgspec.structs.asdict(row).items() if key != "table"} for row in self.rows]
 
     def figure(self) -> Any:
         """Returns the Matplotlib figure that the command ``measure`` saves."""
         return result_files.figure(self.rows)
 
     def __repr__(self) -> str:
-        return f"{len(self.rows)} cluster sizes: {', '.join(str(row.cluster_size) for row in self.rows)}; see frame()"
+        return printed_tables.text(self.rows, resamples=self.rows[0].flip_probability is not None)
 
 
 @own_errors
@@ -259,7 +259,9 @@ def measure(
     out: str | Path | None = None,
     dask: str | None = None,
 ) -> MeasureResult:
-    """Guarantees, measured epsilons and accuracy by cluster size, for two classes. READS THE TRUE LABELS.
+    """Guarantees, measured epsilons and accuracy by cluster size. READS THE TRUE LABELS.
+
+    With more than two classes, epsilon has an upper and a lower bound, but no estimate, and there is no AUC.
 
     Args:
         X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
@@ -275,17 +277,18 @@ def measure(
         engine: ``population`` (arrays), or real peers: ``virtual`` (an in-memory network) or ``processes``.
         peers: Number of real peers in each round. Default: 256.
         mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
-        settings: Values of the configuration by their keys: ``{"data.peers": 200}``.
+        settings: Values of the configuration by their keys: ``{"data.peers": 200}``. With ``conditions.leaving``,
+            this share of each cluster is missing from its pool.
         jobs: Number of sizes that are measured at the same time, each in a process.
-        out: Directory for rows, table and figure, from which an interrupted call continues. Not with ``X``, or a
-            class or object as ``mechanism``.
+        out: Directory for rows, table and figure, from which an interrupted call continues. Not with a class or
+            object as ``mechanism``.
         dask: Address of a Dask scheduler. Its workers measure, and get the true labels.
 
     Raises:
-        ConfigurationError: The data are not understood, have more than two classes, or a number is out of range.
+        ConfigurationError: The data are not understood, or a number is out of range.
     """
-    if out is not None and (X is not None or not isinstance(mechanism, str | None)):
-        raise ConfigurationError("given, but saved rows cannot tell arrays or objects apart; leave it out", field="out")
+    if out is not None and not isinstance(mechanism, str | None):
+        raise ConfigurationError("given, but saved rows cannot tell objects apart; give FILE.py:NAME", field="out")
     engine_table.check_peers(engine, peers)
     named = None if X is not None and data == "breast-cancer" else data
     config, table = chosen_data(X, y, named, None, overrides_of(settings))

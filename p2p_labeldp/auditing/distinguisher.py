@@ -45,7 +45,7 @@ def binomial_distribution(trials: int, probability: float) -> Reals:
         distribution[0 if probability <= 0.0 else trials] = 1.0
         return distribution
     j = np.arange(trials + 1)
-    weights = np.exp(_log_choose(trials) + j * math.log(probability) + (trials - j) * math.log1p(-probability))
+    weights = np.exp(log_choose(trials) + j * math.log(probability) + (trials - j) * math.log1p(-probability))
     return np.asarray(weights / weights.sum())
 
 
@@ -72,7 +72,7 @@ def ones_distribution(
             distribution[last] += flipped[end]
     inner = inner[(inner > 0) & (inner < cluster_size)]
     t = np.arange(reports + 1)
-    choose = _log_choose(reports)
+    choose = log_choose(reports)
     for part in np.array_split(inner, 1 + inner.size * (reports + 1) // 2_000_000):  # at most 16 MB at a time
         share = part / cluster_size
         given = choose + t * np.log(share)[:, None] + (reports - t) * np.log1p(-share)[:, None]
@@ -154,6 +154,13 @@ def best_event(
         )
         for k in (ones, ones + 1)
     )
+    return best_tail(low, high, trials=trials, delta=delta, alpha=alpha, ones=ones, direction=direction)
+
+
+def best_tail(
+    low: Reals, high: Reals, *, trials: int, delta: float, alpha: float, ones: int, direction: Direction | None = None
+) -> TailEvent:
+    """Does the same as ``best_event`` for any count, from its distributions with ``ones`` and ``ones`` + 1 ones."""
     events = []
     for side in Direction if direction is None else (direction,):
         p, q = _tails(low, high, side)
@@ -201,7 +208,7 @@ def _event(ones: int, direction: Direction, t: int, p: Reals, q: Reals, epsilons
     )
 
 
-def _log_choose(n: int) -> Reals:
+def log_choose(n: int) -> Reals:
     """Returns log C(n, j) for j = 0 .. n, computed from the shorter side so that the ends are exact."""
     j = np.arange(1, n // 2 + 1)
     rising = np.concatenate(([0.0], np.cumsum(np.log((n - j + 1) / j))))

@@ -24,6 +24,9 @@ The population engine runs the rounds, and umbrella sampling over its random dra
 processes or virtual, communicating peers run them, and the interval is computed from their flip rate. Each round then
 has as many clusters as --peers allows, and in a third of the clusters all members have label 1.
 
+With --pool M, only M of the members stay and form the pool, and a member abstains if it has selected one of the others.
+The measured and the exact epsilon are then those of this pool. On the virtual engine, the other peers really leave.
+
 --mechanism audits another mechanism, such as cluster_rr, or your own class with `release`, at --epsilon. The audit sees
 the labels of one cluster, and fails if its lower bound is above the stated epsilon. An object with `classes` and
 `sample(labels, rng)` is first tested for the requirements of all mechanisms. With a flip_probability it is then audited
@@ -36,6 +39,7 @@ Examples:
 
 \b
     p2p-labeldp audit --cluster-size 10 --flip 0.1 --trials 100000
+    p2p-labeldp audit --cluster-size 48 --pool 30
     p2p-labeldp audit --cluster-size 16 --flip 0.1 --trials 16 --engine processes --peers 128
     p2p-labeldp audit --cluster-size 16 --epsilon 0.5 --mechanism mine.py:Mine
 """
@@ -74,6 +78,7 @@ def command(
     exit_status: Annotated[
         bool, typer.Option("--exit-status", help="Exit with status 1 if the verdict is fail.")
     ] = False,
+    pool: Annotated[int | None, typer.Option(metavar="M", help="Members that stay in the pool. Default: all.")] = None,
 ) -> None:
     clock, conditions, adversary = _settings(overrides or [])
 
@@ -89,7 +94,7 @@ def command(
     from p2p_labeldp.reports.terminal import answers
 
     given: dict[str, Any] = {} if trials is None else {"trials": trials}
-    with refusing("mechanism", "honest", "steps"):
+    with refusing("mechanism", "honest", "steps", "pool"):
         found = audit(
             cluster_size=cluster_size,
             flip_probability=flip,
@@ -105,6 +110,7 @@ def command(
             conditions=conditions,
             adversary=adversary,
             steps=steps,
+            pool=pool,
             progress=measuring.progress_lines(quiet),
             on_round=measuring.round_lines(quiet),
             **given,
@@ -112,6 +118,8 @@ def command(
     record = {name: value for name, value in asdict(found).items() if name not in ("threshold", "failed")}
     if found.contract is None:
         del record["contract"]
+    if found.pool is None:
+        del record["pool"]
     answer(record, *answers.audited(record, failed=found.failed, threshold=found.threshold), as_json=as_json)
     if exit_status and found.verdict == "fail":
         raise typer.Exit(1)

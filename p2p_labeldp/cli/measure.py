@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp import config
-from p2p_labeldp.cli.options import measuring
+from p2p_labeldp.cli.options import data_source, measuring
 from p2p_labeldp.cli.options.data_source import Mechanism, Overrides
+from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
@@ -28,8 +28,13 @@ The result has for each size
     stated distribution
   - for comparison: epsilon with a trusted shuffler, with 1 colluder, the
     local epsilon, and the paper's order of magnitude
-  - the accuracy of models trained on the configuration's data, in clusters
-    of at least this size
+  - the accuracy of models trained on the data in clusters of at least this
+    size, and for two classes their AUC, with confidence intervals
+
+The data are those of a configuration, or your own TABLE with --label and the other table options of `run`. The
+accuracy is computed from the true labels, so only measure data that you may see. With more than two classes, epsilon
+has an upper and a lower bound, but no estimate. With --set conditions.leaving=0.25, a quarter of each cluster leaves,
+and epsilon and accuracy are those of the pool that remains.
 
 The population engine runs the rounds, and umbrella sampling over its random draws gives the interval. With --engine
 processes or virtual, communicating peers run them. Each round then has as many clusters as --peers allows, and the
@@ -44,6 +49,7 @@ Examples:
 
 \b
     p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes
+    p2p-labeldp measure patients.csv --label diagnosis --sizes 10,20,40,80 --out runs/patients
     p2p-labeldp measure digits --sizes 8,16,32,64 --jobs 2 --out measured
     p2p-labeldp measure --engine processes --sizes 8,16 --peers 128 --out real
     p2p-labeldp measure --mechanism mine.py:Resampling --sizes 8,16 --trials 100000 --out mine
@@ -53,11 +59,15 @@ SIZES = "8,16,32,64,128,256,512,1024"
 _TARGET = """\
 each size has the flips that epsilon {:g} needs; to see epsilon fall with the size, fix the flip probability:
     p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes"""
+_TARGET_OF_TABLE = _TARGET.partition("\n")[0] + "\n    --set mechanism.flip_probability=0.1"
+# Those of `run` without --clusters, because the sizes decide the number of clusters.
+_TABLE_OPTIONS = "csv label classes leave_out keep separator decimal encoding read sheet epsilon"
 
 
+@grouped("source", data_source.TableOptions, after={"steps": _TABLE_OPTIONS})
 def command(
     configuration: Annotated[
-        str, typer.Argument(metavar="[NAME|PATH]", help="Configuration to measure.", show_default=True)
+        str, typer.Argument(metavar="[NAME|PATH|TABLE]", help="Configuration or table to measure.", show_default=True)
     ] = "breast-cancer",
     overrides: Overrides = None,
     out: Annotated[str, typer.Option(metavar="DIR", help="Directory for rows, table and figure.")] = ...,  # type: ignore[assignment]  # typer: required
@@ -73,24 +83,29 @@ def command(
     peers: measuring.Peers = None,
     mechanism: Mechanism = None,
     seed: measuring.Seed = 0,
-    confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of each interval and lower bound.")] = 0.99,
+    confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of each measured epsilon.")] = 0.99,
     jobs: Annotated[int, typer.Option(metavar="N", help="Sizes measured at the same time, each in a process.")] = 1,
     dask: answers.Dask = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the rows as one JSON object.")] = False,
     quiet: answers.Quiet = False,
     steps: measuring.Steps = 300_000,
+    *,
+    source: data_source.TableOptions,
 ) -> None:
-    chosen = config.load(configuration, overrides or [])  # before slow imports, so that errors appear at once
-    wanted = _parsed(sizes)
+    named = None if source.csv is not None and configuration == data_source.DEFAULT else configuration
+    subject = source.subject(named, seed=seed, overrides=overrides)  # before slow imports: errors appear at once
+    chosen, wanted = subject.config, _parsed(sizes)
 
-    from p2p_labeldp.api.measuring import MeasureSettings, check, result_files, saved_rows, sweep
+    from p2p_labeldp.api.measuring import MeasureSettings, check, printed_tables, result_files, saved_rows, sweep
     from p2p_labeldp.api.measuring.row import plain
-    from p2p_labeldp.cli.output import measure_tables
+    from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.engines.peer_source import PEERS
     from p2p_labeldp.reports import measurements
 
-    with answers.refusing("steps"):
+    with answers.refusing("steps", **subject.options):
         table.check_peers(engine, peers)
+        if chosen.data.csv is not None:
+            table_notes.read_aloud(chosen, say=not quiet)
         settings = MeasureSettings(
             config=chosen,
             trials=trials,
@@ -103,7 +118,7 @@ def command(
         )
         check(settings, sizes=wanted, jobs=jobs, dask=dask)
     directory = Path(out)
-    with saved_rows.opened(directory) as rows, answers.refusing():
+    with saved_rows.opened(directory) as rows, answers.refusing(**subject.options):
         known = sorted(set(wanted) & set(rows.answers(settings)))
         count, done = len(set(wanted)), len(known)
 
@@ -134,10 +149,10 @@ def command(
         typer.echo(json.dumps({"rows": [plain(row) for row in found]}, allow_nan=False))
     else:
         runs = mechanism or (f"{engine} engine" if settings.kind is None else settings.kind.key)
-        about = f"{configuration}, {runs}, {_trials_text(settings, wanted)}, confidence {confidence:g}, seed {seed}"
-        typer.echo(f"{about}\n\n{measure_tables.text(found, resamples=settings.resamples)}")
+        about = f"{subject.title}, {runs}, {_trials_text(settings, wanted)}, confidence {confidence:g}, seed {seed}"
+        typer.echo(f"{about}\n\n{printed_tables.text(found, resamples=settings.resamples)}")
         if chosen.mechanism.flip_probability is None and not found[0].mechanism:
-            typer.echo(_TARGET.format(chosen.mechanism.target_epsilon))
+            typer.echo((_TARGET_OF_TABLE if subject.own else _TARGET).format(chosen.mechanism.target_epsilon))
 
 
 def _trials_text(settings: MeasureSettings, sizes: Sequence[int]) -> str:

@@ -161,6 +161,6 @@ def _next(source: data_source.Subject, *, peers: int, bundled: bool) -> str:
     config = source.config
     resamples = (config.mechanism.kind, config.exchange.kind) == ("resampling", "resample")
     if bundled and config.data.csv is None and resamples:
-        settings = [one for one in source.changes if not one.strip().startswith("conditions.")]  # both refuse them
+        settings = [one for one in source.changes if not one.strip().startswith("conditions.")]  # for this engine
         return next_commands.for_configuration(source.title, settings, peers=peers)
     return "nothing was saved; to keep the reports and the guarantee of a run, add --out DIR"

@@ -7,10 +7,15 @@ import msgspec
 from p2p_labeldp.config.fields import Real, Section, Whole
 from p2p_labeldp.errors import ConfigurationError
 
+_TAKERS = {
+    "leaving": "measure takes it, and run and simulate",
+    **dict.fromkeys(("outage_share", "outage_seconds"), "run and simulate take it,"),
+}
+
 
 class Conditions(Section, frozen=True, kw_only=True):
     """Message loss, delay, outages, regions and peers that leave, for a round on the virtual engine. All other engines
-    and deployed parties refuse these keys."""
+    and deployed parties refuse these keys, except that ``measure`` takes ``leaving``."""
 
     message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a request is lost, and also that a reply is lost, at least 0 and below 1. Default 0."""
@@ -20,7 +25,7 @@ class Conditions(Section, frozen=True, kw_only=True):
 
     leaving: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a peer stops when it has accepted its roster, the worst moment for the others. It does not
-    return. At least 0 and below 1. Default 0."""
+    return. In ``measure``, exactly this share of each cluster leaves. At least 0 and below 1. Default 0."""
 
     outage_share: Annotated[float, Real(at_least=0, below=1, unit="share of the time")] = 0.0
     """Share of the time for which each peer is offline, at least 0 and below 1. During an outage the peer keeps
@@ -60,7 +65,8 @@ class Conditions(Section, frozen=True, kw_only=True):
         """Raises an error that names the first key which is set. Called wherever the keys would have no effect."""
         for field in msgspec.structs.fields(self):
             if (value := getattr(self, field.name)) != field.default:
+                takers = _TAKERS.get(field.name, "run, simulate and audit take it,")
                 raise ConfigurationError(
-                    f"{value:g} given, but only run, simulate and audit take it, with --engine virtual; remove the key",
+                    f"{value:g} given, but only {takers} with --engine virtual; remove the key",
                     field=f"conditions.{field.name}",
                 )

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.auditing import Rounds
+from p2p_labeldp.auditing.observations import UNSEEN
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import randomized_response
@@ -36,6 +37,7 @@ class PopulationSource:
         exchange: ``resample``, or ``permute`` to test that an audit notices the wrong mechanism.
         first_round: Round number of the first draw, to keep apart sources that share a seed.
         drawn: Called after each batch of rounds with the number of rounds in it.
+        classes: Number of classes. ``draw_ones`` needs two.
     """
 
     cluster_size: int
@@ -45,20 +47,24 @@ class PopulationSource:
     first_round: int = 0
     drawn: Callable[[int], None] = unwatched
     _draws: int = field(default=0, init=False)
-    classes: int = field(default=2, init=False)
+    classes: int = 2
     takes_stacks: bool = field(default=True, init=False)
 
     def sample(self, labels: Array, rng: np.random.Generator) -> Array:
         """Returns the reports for labels of shape (rows, s), or (sets, rows, s) for data sets that share all draws."""
+        return self._selected_and_reports(labels, rng)[1]
+
+    def _selected_and_reports(self, labels: Array, rng: np.random.Generator) -> tuple[Array, Array]:
         flips, choices = (rng.integers(0, 2**64, size=labels.shape[-2:], dtype=np.uint64).ravel() for _ in range(2))
-        _, _, reports = population.flip_and_select(
-            labels.reshape(-1, flips.size).astype(np.uint8, copy=False),
+        _, selected, reports = population.flip_and_select(
+            labels.reshape(*labels.shape[:-2], flips.size).astype(np.uint8, copy=False),
             lambda part: (flips[part], choices[part]),
             size=self.cluster_size,
-            threshold=randomized_response.flip_threshold(self.flip_probability),
+            threshold=randomized_response.flip_threshold(self.flip_probability, self.classes),
             exchange=self.exchange,
+            num_classes=self.classes,
         )
-        return reports.reshape(labels.shape)
+        return selected.reshape(labels.shape[-2:]), reports.reshape(labels.shape)
 
     def draw_ones(self, *, ones: int, rounds: int) -> Array:
         """Runs new rounds in which the first ``ones`` members have label 1. Returns the number of reports of label 1 in
@@ -101,8 +107,10 @@ class PopulationSource:
             seed=self.seed,
             round_number=self._next_round(),
             exchange=self.exchange,
+            num_classes=self.classes,
         )
         return Rounds(
+            classes=self.classes,
             labels=labels,
             flipped=result.flipped.reshape(rows, size),
             mates=result.mates.reshape(rows, size) - np.arange(rows)[:, None] * size,
@@ -112,3 +120,36 @@ class PopulationSource:
     def _next_round(self) -> int:
         self._draws += 1
         return self.first_round + self._draws - 1
+
+
+@dataclass(slots=True)
+class PoolSource:
+    """Runs the rounds of ``roster`` with its first ``pool`` members as the pool: the ideal experiment of the proof.
+
+    A member of the pool abstains if it has selected a member outside the pool. The object is also a ``Mechanism``.
+    """
+
+    roster: PopulationSource
+    pool: int
+    classes: int = field(default=2, init=False)
+    takes_stacks: bool = field(default=True, init=False)
+
+    def sample(self, labels: Array, rng: np.random.Generator) -> Array:
+        """Like ``PopulationSource.sample``, for the labels of the pool only. An abstention is ``UNSEEN``."""
+        size = self.roster.cluster_size
+        of_roster = np.zeros((*labels.shape[:-1], size), dtype=np.uint8)
+        of_roster[..., : self.pool] = labels
+        selected, reports = self.roster._selected_and_reports(of_roster, rng)
+        return self._reported(selected - np.arange(len(selected))[:, None] * size, reports)
+
+    def draw_rounds(self, *, labels: Array) -> Rounds:
+        """Like ``PopulationSource.draw_rounds``, for the labels of the whole roster."""
+        rounds = self.roster.draw_rounds(labels=labels)
+        assert rounds.mates is not None
+        assert rounds.reports is not None
+        reports = np.full(rounds.shape, UNSEEN, dtype=np.int8)
+        reports[:, : self.pool] = self._reported(rounds.mates, rounds.reports)
+        return replace(rounds, reports=reports)
+
+    def _reported(self, selected: Array, reports: Array) -> Array:
+        return np.where(selected[:, : self.pool] < self.pool, reports[..., : self.pool].view(np.int8), np.int8(UNSEEN))

@@ -181,7 +181,7 @@ class _Round:
         ids = {peer: keys.peer_id for peer, keys in enumerate(self._cast.rings)}
         messages = self._generator(_MESSAGES)
         self._network = VirtualNetwork(rng=messages, latency=latency, faults=_faults_of(conditions), places=ids)
-        self._leaving = {peer for peer in range(len(local)) if rng.random() < conditions.leaving}
+        self._leaving = {peer for peer in range(len(local)) if rng.random() < conditions.leaving} | local.leaving
         self._without_manifest = set(range(len(local)))
         self._spent: set[int] = set()
 

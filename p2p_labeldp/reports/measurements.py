@@ -10,6 +10,7 @@ METHODS = {
     UMBRELLA_SAMPLING: "epsilon of the best attack found, by umbrella sampling; not a guarantee",
     FLIP_RATE: "this method measures a parameter, the peers' flip rate, and computes epsilon; not a guarantee",
 }
+POOL = "epsilon is that of this pool; a roster's guarantee covers all pools that it allows"
 
 
 def interval(record: Mapping[str, Any]) -> str:
@@ -32,7 +33,8 @@ def measured(record: Mapping[str, Any]) -> str:
 
 def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
     """Returns the epsilons of an audit, each as a name and a line of text."""
-    lines = {"measured": measured(record)}
+    lines = {"pool": f"{record['pool']:,} of the members; {POOL}"} if record.get("pool") else {}
+    lines["measured"] = measured(record)
     if record["method"]:
         lines["method"] = METHODS[record["method"]]
     if record["epsilon"] is not None:

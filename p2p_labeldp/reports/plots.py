@@ -44,6 +44,9 @@ class Band:
         accuracy_non_private: Accuracy of models trained on true labels, if there are any.
         estimate: Lower end, estimate and upper end of the measured epsilon, if there is an interval.
         flip_probability: Flip probability of this size.
+        accuracy_estimate: Lower end, estimate and upper end of the accuracy, if there is an interval.
+        auc_estimate: The same for the AUC, which only two classes have.
+        auc_non_private: AUC of models trained on true labels.
     """
 
     cluster_size: int
@@ -55,10 +58,13 @@ class Band:
     accuracy_non_private: float | None = None
     estimate: tuple[float, float, float] | None = None
     flip_probability: float | None = None
+    accuracy_estimate: tuple[float, float, float] | None = None
+    auc_estimate: tuple[float, float, float] | None = None
+    auc_non_private: float | None = None
 
 
 def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resampling, exact") -> Any:
-    """Returns a Matplotlib figure of epsilon by cluster size, with accuracy next to it if there is any.
+    """Returns a Matplotlib figure of epsilon by cluster size, with accuracy and AUC next to it if there are any.
 
     Exact epsilons are lines, measured ones points with error bars, and lower bounds triangles. A strip below enlarges
     the error bars. If the flip probability depends on the size, it gets a panel too.
@@ -73,10 +79,12 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
     estimated = [band for band in finite if band.estimate and band.exact > 0]
     shown = {"epsilon": True, "flip": len({band.flip_probability for band in bands}) > 1, "accuracy": bool(modelled)}
     panels = [name for name, wanted in shown.items() if wanted]
-    mosaic: Any = [panels, ["ratio" if estimated else "epsilon", *panels[1:]]]
+    ranked = [band for band in bands if band.auc_estimate]
+    lower = ["auc" if name == "accuracy" and ranked else name for name in panels]
+    mosaic: Any = [panels, lower, ["ratio" if estimated else "epsilon", *lower[1:]]]
     with matplotlib.rc_context(_STYLE):
-        figure = Figure(figsize=(2.4 + 2.8 * len(panels), 4.2), layout="constrained")
-        axes = figure.subplot_mosaic(mosaic, height_ratios=(3, 1), sharex=True)
+        figure = Figure(figsize=(2.4 + 2.8 * len(panels), 4.6), layout="constrained")
+        axes = figure.subplot_mosaic(mosaic, height_ratios=(2, 1, 1), sharex=True)
         _draw_epsilons(axes["epsilon"], finite, stated)
         if estimated:
             axes["ratio"].axhline(1, color=BAND)
@@ -88,17 +96,26 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
             axes["flip"].set(ylabel="flip probability $f$ that meets the target", ylim=(0, None))
         if modelled:
             _draw_accuracy(axes["accuracy"], modelled, largest=bands[-1].cluster_size)
-        for name in mosaic[1]:
+        if ranked:
+            _draw_auc(axes["auc"], ranked)
+        for name in mosaic[-1]:
             axes[name].set(xscale="log", xlabel="cluster size $s$")
             _sizes_as_ticks(axes[name], [band.cluster_size for band in bands])
         figure.suptitle(title, fontsize=9)
         # below the axes, because curves can be anywhere inside
         handles = [handle for name in panels for handle in axes[name].get_legend_handles_labels()[0]]
         if handles:
-            figure.legend(
-                handles=handles, loc="outside lower center", ncols=min(4, 2 * len(panels), -(-len(handles) // 2))
-            )
+            _add_legend(figure, handles)
     return figure
+
+
+def _add_legend(figure: Any, handles: Sequence[Any]) -> None:
+    """Puts the legend below the axes, in as many columns as fit. A wider one would be cut off in a saved file."""
+    for columns in range(-(-len(handles) // 2), 0, -1):
+        legend = figure.legend(handles=handles, loc="outside lower center", ncols=columns)
+        if columns == 1 or legend.get_window_extent().width < 0.95 * figure.bbox.width:
+            return
+        legend.remove()
 
 
 def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[float]], *, axes: Any = None) -> Any:
@@ -166,11 +183,29 @@ def _draw_estimates(axis: Any, bands: Sequence[Band], units: Sequence[float]) ->
 def _draw_accuracy(axis: Any, bands: Sequence[Band], largest: int) -> None:
     sizes = [band.cluster_size for band in bands]
     private, non_private = [band.accuracy for band in bands], [band.accuracy_non_private for band in bands]
-    axis.plot(sizes, non_private, ":", color=MODEL, label="accuracy, trained on true labels")
-    axis.plot(sizes, private, "o-", color=MODEL, markersize=4.5, label="accuracy, trained on reports")
-    axis.set(ylabel="accuracy on held-out rows")
+    axis.plot(sizes, non_private, ":", color=MODEL, label="trained on true labels")
+    bars = [band for band in bands if band.accuracy_estimate]
+    label = "trained on reports" + ", 95 % interval" * bool(bars)
+    axis.plot(sizes, private, "o-", color=MODEL, markersize=4.5, label=label)
+    if bars:
+        _draw_intervals(axis, bars, [band.accuracy_estimate for band in bars])
+    axis.set(ylabel="held-out accuracy")
     if largest > sizes[-1]:
         axis.text(0.97, 0.5, "too few rows for larger clusters", transform=axis.transAxes, **_NOTE)
+
+
+def _draw_auc(axis: Any, bands: Sequence[Band]) -> None:
+    sizes, estimates = [band.cluster_size for band in bands], [band.auc_estimate for band in bands]
+    axis.plot(sizes, [band.auc_non_private for band in bands], ":", color=MODEL)
+    axis.plot(sizes, np.array(estimates)[:, 1], "o-", color=MODEL, markersize=4.5)
+    _draw_intervals(axis, bands, estimates)
+    axis.set(ylabel="held-out AUC")
+
+
+def _draw_intervals(axis: Any, bands: Sequence[Band], estimates: Sequence[Any]) -> None:
+    low, middle, high = np.array(estimates).T
+    errors = np.maximum((middle - low, high - middle), 0)  # rounding can put the mean of equal values beyond an end
+    axis.errorbar([band.cluster_size for band in bands], middle, errors, fmt="none", color=MODEL, capsize=3)
 
 
 def _sizes_as_ticks(axis: Any, sizes: Sequence[int]) -> None:

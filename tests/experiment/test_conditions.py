@@ -216,7 +216,7 @@ def test_simulate_names_a_wrong_condition(given, said):
         "run iris --engine population",
         "run iris --engine processes",
         "compare iris",
-        "measure iris --sizes 8 --engine virtual --out measured",
+        "measure --sizes 8 --engine processes --out measured",
         "audit --cluster-size 4 --flip 0.1 --trials 10",
         "federate --engine virtual",
         "learner iris --listen 127.0.0.1:{port}",

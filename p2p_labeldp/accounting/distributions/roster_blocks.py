@@ -62,6 +62,7 @@ class Rosters:
         known: Number of members whose flipped labels the learner knows.
         late: Whether to check the case of late members instead of missing ones.
         agreed: Whether the members agree on their pool, which then has at least ``holding`` members.
+        smallest_only: Whether to check only the agreed pool of exactly ``holding`` members. This is no guarantee.
     """
 
     size: Ints
@@ -72,6 +73,7 @@ class Rosters:
     known: int = 0
     late: bool = False
     agreed: bool = False
+    smallest_only: bool = False
 
 
 def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
@@ -82,7 +84,7 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
     """
     pools, unlike = np.zeros_like(rosters.size), np.zeros_like(rosters.size)
     if rosters.agreed:
-        blocks = _first_blocks(rosters, rosters.holding, rosters.size)
+        blocks = _first_blocks(rosters, rosters.holding, rosters.holding if rosters.smallest_only else rosters.size)
     else:
         blocks = _first_blocks(rosters, *pool_range(rosters.size, rosters.holding, rosters.room, late=rosters.late))
     while blocks.shape[1]:

@@ -2,9 +2,11 @@
 
 - ``row``: the results for one cluster size
 - ``cluster_audit``: runs the rounds of one cluster and measures its epsilon
+- ``model_quality``: trains and tests the models of one cluster size
 - ``one_size``: the settings of a measurement; measures one cluster size
 - ``saved_rows``: the file from which an interrupted sweep continues
 - ``result_files``: the table and the figure of a sweep
+- ``printed_tables``: the text that the command and a Python result print
 - ``sweep``: measures many sizes in parallel
 """
 

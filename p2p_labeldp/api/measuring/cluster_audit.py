@@ -4,6 +4,8 @@
 |---|---|---|
 | resampling on the population engine, or a user's variant | many plain rounds | umbrella sampling |
 | real peers, on ``virtual`` or ``processes`` | a few rounds of many clusters | their flip rate |
+| resampling with a pool that lacks some members | the same, for the score of ``auditing.pools`` | the same |
+| resampling with more than two classes | many plain rounds | none |
 | masked counts | one noisy count | none |
 | any other mechanism | the labels that it releases | none |
 """
@@ -19,15 +21,18 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.accounting import cluster
+from p2p_labeldp.accounting import cluster, one_pool
 from p2p_labeldp.auditing import audit as audits
+from p2p_labeldp.auditing import pools
 from p2p_labeldp.auditing.error_bars.estimate import Estimate, NoInterval
 from p2p_labeldp.auditing.error_bars.flip_rate import by_flip_rate
 from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
-from p2p_labeldp.auditing.mechanism import Mechanism, Sampler, Source, measured_epsilon
+from p2p_labeldp.auditing.mechanism import CHUNK, Mechanism, Sampler, Source, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count
+from p2p_labeldp.auditing.observations import Array, Rounds
 from p2p_labeldp.engines import population_source
 from p2p_labeldp.engines.peer_source import NetworkSource
+from p2p_labeldp.engines.population_source import PoolSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
@@ -50,6 +55,7 @@ class ClusterAudit:
     """The settings of an audit. The fields are the arguments of ``audit``.
 
     ``in_sweep`` says that other sizes have the same seed. The plain rounds then get random numbers of their own.
+    ``pool`` is None if all members are in the pool.
     """
 
     size: int
@@ -58,6 +64,7 @@ class ClusterAudit:
     seed: int
     confidence: float
     delta: float | None = None
+    pool: int | None = None
     in_sweep: bool = False
     progress: Callable[[str], None] = silent
     on_rounds: Callable[[int], None] = population_source.unwatched
@@ -69,18 +76,19 @@ class ClusterAudit:
             code: Real peers, a user's mechanism, or None for the population engine.
             flip: Flip probability that the code states.
         """
-        size, steps, seed = self.size, self.steps, self.seed
+        size, steps, seed = self.size, 0 if isinstance(code, NetworkSource) else self.steps, self.seed
         delta = audits.default_delta(size) if self.delta is None else self.delta
         at: dict[str, Any] = {"delta": delta, "confidence": self.confidence}
-        if isinstance(code, NetworkSource):
+        if self.pool is not None:
+            exact = one_pool.epsilon(cluster_size=size, pool=self.pool, flip_probability=flip, delta=delta)
+            tested = code if isinstance(code, NetworkSource) else PoolSource(self._engine(flip), self.pool)
+            code, (audit, rounds) = tested, self._of_pool(tested, self.pool, flip, delta)
+        elif isinstance(code, NetworkSource):
             rounds = code.draw_rounds(labels=audits.none_one_or_all(code.whole_rounds(self.trials), size))
-            audit, steps = audits.audit_of_rounds(rounds, flip_probability=flip, **at), 0
+            audit = audits.audit_of_rounds(rounds, flip_probability=flip, **at)
         else:
             if code is None:
-                first, drawn = size * _ROUND_NUMBERS + 1 if self.in_sweep else 0, self._counting(self.trials)
-                code = engine = population_source.PopulationSource(
-                    cluster_size=size, flip_probability=flip, seed=seed, first_round=first, drawn=drawn
-                )
+                code = engine = self._engine(flip, drawn=self._counting(self.trials))
                 ones, whole = engine.draw_ones, engine.draw_rounds
             else:
                 rng = np.random.default_rng([seed, size if self.in_sweep else 6])
@@ -93,21 +101,73 @@ class ClusterAudit:
             if not isinstance(code, NetworkSource):
                 rng = np.random.default_rng([seed, size, 2])
                 estimate = by_umbrella_sampling(
-                    code, cluster_size=size, steps=steps, rng=rng, progress=self.progress, **at
+                    code, cluster_size=size, steps=steps, rng=rng, progress=self.progress, pool=self.pool, **at
                 )
             elif audit.conformance.failed:
                 raise NoInterval("the peers failed a conformance test")
             else:
-                estimate = by_flip_rate(rounds, code.words(rounds.shape[0]), **at)
+                estimate = by_flip_rate(rounds, code.words(rounds.shape[0]), pool=self.pool, **at)
             if audit.bound.epsilon_lower > (estimate.epsilon_measured_high or 0.0):
                 raise NoInterval("plain rounds prove a larger epsilon than this method found")
         except NoInterval as reason:
             estimate = Estimate(no_interval=str(reason))
-        exact = cluster.epsilon(cluster_size=size, flip_probability=flip, delta=delta)
-        record = {**audit.record(), **estimate.record(), "epsilon": exact, "steps": steps}
+        if self.pool is None:
+            exact = cluster.epsilon(cluster_size=size, flip_probability=flip, delta=delta)
+        record = {**audit.record(), **estimate.record(), "epsilon": exact, "steps": steps, "pool": self.pool}
         if estimate.certain > exact:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
         return audit, record
+
+    def _of_pool(
+        self, code: NetworkSource | PoolSource, pool: int, flip: float, delta: float
+    ) -> tuple[audits.Audit, Rounds]:
+        """Runs the plain rounds of a pool. Returns their audit, and the whole rounds among them."""
+        attack = pools.expected_pool_attack(cluster_size=self.size, pool=pool, flip_probability=flip, delta=delta)
+        neighbours = (np.arange(self.size) < attack.event.ones + np.arange(2)[:, None]).astype(np.uint8)
+        if isinstance(code, NetworkSource):
+            labels = np.resize([*neighbours, np.ones_like(neighbours[0])], (code.whole_rounds(self.trials), self.size))
+            rounds = code.draw_rounds(labels=labels)
+            assert rounds.reports is not None
+            fewer, more = (pools.counts_of(rounds.reports[first::3]) for first in range(2))
+        else:
+            rng, drawn = np.random.default_rng([self.seed, self.size, 3]), self._counting(self.trials)
+
+            def counts(row: Array, rounds: int) -> Array:
+                batches = []
+                for start in range(0, rounds, batch := max(1, CHUNK // self.size)):
+                    batches.append(pools.counts_of(code.sample(np.tile(row, (min(batch, rounds - start), 1)), rng)))
+                    drawn(batches[-1].shape[1])
+                return np.concatenate(batches, axis=1)
+
+            fewer, more = map(counts, neighbours[:, :pool], (self.trials - self.trials // 2, self.trials // 2))
+            rounds = code.draw_rounds(labels=audits.nobody_or_everybody(self._shown, self.size))
+        at: dict[str, Any] = {"flip_probability": flip, "delta": delta, "confidence": self.confidence}
+        return pools.audit_pool(attack, (fewer, more), rounds, **at), rounds
+
+    def of_classes(self, flip: float, classes: int, *, stated: float) -> tuple[audits.Audit, dict[str, Any]]:
+        """Like ``of_resampling``, for more than two classes on the population engine. ``stated`` is an upper bound."""
+        engine = self._engine(flip, classes=classes)
+        source = Source(mechanism=engine, cluster_size=self.size, rng=np.random.default_rng([self.seed, self.size, 3]))
+        rounds = engine.draw_rounds(labels=np.repeat(np.arange(self._shown)[:, None] % classes, self.size, axis=1))
+        delta = audits.default_delta(self.size) if self.delta is None else self.delta
+        audit = audits.audit_of_classes(
+            source.ones, rounds, flip_probability=flip, trials=self.trials, delta=delta, confidence=self.confidence
+        )
+        record: dict[str, Any] = audit.record() | {"epsilon": stated, "steps": self.steps}
+        if audit.bound.epsilon_lower > stated:
+            record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
+        return audit, record | {"no_interval": "an estimate needs two classes"}
+
+    @property
+    def _shown(self) -> int:
+        """Number of whole rounds whose distribution is tested."""
+        return max(2, min(self.trials, audits.SHOWN_LABELS // self.size))
+
+    def _engine(self, flip: float, **options: Any) -> population_source.PopulationSource:
+        first = self.size * _ROUND_NUMBERS + 1 if self.in_sweep else 0
+        return population_source.PopulationSource(
+            cluster_size=self.size, flip_probability=flip, seed=self.seed, first_round=first, **options
+        )
 
     def of_stated(self, mechanism: LabelMechanism | Mechanism, *, honest: int | None = None) -> dict[str, Any]:
         """Returns a record with a lower bound on epsilon. Its verdict fails if that is above the stated epsilon.

@@ -7,6 +7,7 @@ Each size has its own round numbers or seeds, so sizes share no random choices.
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 import math
 from collections.abc import Callable
 from contextlib import nullcontext
@@ -19,24 +20,27 @@ import numpy as np
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import published_bounds, shuffle, targets
-from p2p_labeldp.accounting.planning import roster_delta
+from p2p_labeldp.accounting.planning import RosterPlan, least_roster_flip, roster_delta
 from p2p_labeldp.accounting.ranges import check_count
-from p2p_labeldp.accounting.views import PERMUTE, views
+from p2p_labeldp.accounting.views import PERMUTE, roster_views, views
 from p2p_labeldp.api import own_mechanism
+from p2p_labeldp.api.measuring import model_quality
 from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS, RELEASES, ClusterAudit, silent
+from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS as ACCURACY_ROUNDS
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
+from p2p_labeldp.auditing import pools
 from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
 from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
 from p2p_labeldp.auditing.observations import Array
-from p2p_labeldp.config import Clusters, Config, Mechanism, config_hash
+from p2p_labeldp.config import Clusters, Conditions, Config, Mechanism, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import MAX_PEERS, PEERS, NetworkSource, unwatched
-from p2p_labeldp.errors import ConfigurationError, check_number
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.mechanisms import kinds, resampling
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -45,8 +49,6 @@ from p2p_labeldp.results import central_mechanisms
 
 POPULATION = "population"
 TRIALS = 1_000_000
-ACCURACY_ROUNDS = 5
-"""Number of runs whose accuracy is averaged. Each has its own seed, and so its own split, clusters and flips."""
 Playing = Callable[[int, int], None]
 """Called when a round of real peers begins, with its number and the number of rounds."""
 
@@ -57,7 +59,7 @@ class MeasureSettings:
 
     Args:
         config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
-            are ignored.
+            are ignored. With ``conditions.leaving``, this share of each cluster is missing from its pool.
         trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with the engines ``virtual`` and
             ``processes``, as many clusters as fit into one round; for other mechanisms than resampling, 20,000.
         seed: Seed of all random choices.
@@ -89,9 +91,13 @@ class MeasureSettings:
     """The mechanism, unless it is resampling or has ``sample``."""
     resamples: bool = field(init=False, default=True, repr=False)
     """Whether it is resampling or a user's variant of it. Any other mechanism gets only a lower bound."""
+    classes: int = field(init=False, default=2, repr=False)
+    """Number of classes of the data."""
+    table_digest: str | None = field(init=False, default=None, repr=False)
+    """Identifies the features and labels of a user's table, so that saved rows of another table are not reused."""
 
     def __post_init__(self) -> None:
-        self.config.conditions.refuse()
+        msgspec.structs.replace(self.config.conditions, leaving=0.0).refuse()
         kind, code = own_mechanism.audited(self.config.mechanism.kind if self.mechanism is None else self.mechanism)
         object.__setattr__(self, "config", experiment.with_kind(self.config, kind))
         object.__setattr__(self, "kind", None if kind == resampling.KIND else kind)
@@ -101,17 +107,13 @@ class MeasureSettings:
                 f"{PERMUTE!r} given; only 'resample' can be measured; its results also show the epsilon of a shuffler",
                 field="exchange.kind",
             )
-        name = self.config.data.name
-        if name is None:
-            raise ConfigurationError("given, but only named data sets can be measured; set data.name", field="data.csv")
-        classes = len(datasets.label_space_of(name) if self.table is None else self.table.label_space)
-        if classes != 2:
-            raise ConfigurationError(f"{name!r} has {classes} classes; an audit needs exactly 2", field="data.name")
+        config_checks.check_engine(self.engine)
+        classes = self._read_data()
+        self._check_built_in(classes)
         config_checks.check_flip(self.config, classes)
         if self.trials is not None:
             check_count(self.trials, "trials", least=2)
         check_steps(self.steps)
-        config_checks.check_engine(self.engine)
         if (self.code or self.kind) and self.has_peers:
             raise ConfigurationError(f"{self.engine!r} given; this mechanism needs no engine", field="engine")
         if self.kind is not None:
@@ -128,6 +130,45 @@ class MeasureSettings:
             self.network(2, 0.25)
         randomness.check_seed(self.seed)
         check_number(self.confidence, "confidence", above=0, below=1)
+
+    def _read_data(self) -> int:
+        """Reads the table that the configuration names, if any. Returns the number of classes."""
+        table = experiment.own_table(self.config) if self.table is None else self.table
+        if table is None:
+            assert self.config.data.name is not None
+            classes = len(datasets.label_space_of(self.config.data.name))
+        else:
+            classes, digest = len(table.label_space), hashlib.sha256(repr(table.features.shape).encode())
+            digest.update(table.features.tobytes())
+            digest.update(table.labels.tobytes())
+            object.__setattr__(self, "table", table)
+            object.__setattr__(self, "table_digest", digest.hexdigest())
+        object.__setattr__(self, "classes", classes)
+        return classes
+
+    def _check_built_in(self, classes: int) -> None:
+        """Refuses more than two classes, and peers that leave, wherever no audit exists for them."""
+        engine, other = engine_table.named(self.engine), self.code or self.kind
+        leaving = self.config.conditions.leaving
+        if classes != 2 and (other or engine.has_peers or leaving):
+            raise ConfigurationError(
+                f"the labels have {classes} classes; with peers, another mechanism or conditions.leaving, an audit"
+                " needs exactly 2",
+                field="data.name" if self.table is None else "data.label",
+            )
+        if leaving and (other or engine.has_processes):
+            raise ConfigurationError(
+                f"{leaving:g} given, but only built-in resampling on the population or virtual engine is measured with"
+                " it; remove the key",
+                field="conditions.leaving",
+            )
+        if leaving and self.config.mechanism.flip_probability == 0:
+            raise ConfigurationError("0 given; with a pool, it must be above 0", field="mechanism.flip_probability")
+
+    def pool_at(self, size: int) -> int | None:
+        """Returns the number of members that stay in the pool of a cluster of this size; None if all do."""
+        pool = model_quality.pool_size(size, self.config.conditions.leaving)
+        return None if pool == size else pool
 
     @property
     def has_peers(self) -> bool:
@@ -159,27 +200,35 @@ class MeasureSettings:
         return self.engine, (self.peers if self.has_peers else None), named
 
     def check_size(self, size: int) -> int:
-        """Checks and returns a cluster size: 2 to 10^6 on the population engine, 2 to 10^4 on the others."""
-        most = MAX_PEERS if self.has_peers else 10**6
+        """Checks and returns a cluster size: 2 to 10^6 on the population engine, 2 to 10^4 on the others.
+
+        With peers that leave, the limit is that of ``auditing.pools``.
+        """
+        most = pools.LARGEST_SIZE if self.config.conditions.leaving else MAX_PEERS if self.has_peers else 10**6
         if not 2 <= check_count(size, "sizes") <= most:
             raise ConfigurationError(
                 f"{size} given; each size must be from 2 to {most} (with one member, delta = 1/s^2 would be 1)",
                 field="sizes",
             )
+        if self.has_peers:
+            with renaming_field({"pool": "conditions.leaving"}):
+                dataclasses.replace(self.network(size, 0.25), pool=self.pool_at(size))
         return size
 
 
-def planned_flip(config: Config, size: int) -> float:
-    """Returns the given flip probability, or the smallest that meets the target at delta = 1/s^2 if all members answer.
+def planned_flip(config: Config, size: int, classes: int = 2) -> float:
+    """Returns the given flip probability, or the smallest that meets the target at delta = 1/s^2.
 
-    ``tolerated_loss`` is ignored, because all peers of the population engine answer. A run allows for lost answers, so
-    its flip probability is slightly higher.
+    ``tolerated_loss`` is ignored, because the measured rounds lose exactly the members of ``conditions.leaving``. The
+    plan is that of a roster which tolerates this loss and no more. A run tolerates more, so it flips slightly more.
     """
-    given = config.mechanism.flip_probability
+    given, target = config.mechanism.flip_probability, config.mechanism.target_epsilon
     if given is not None:
         return given
-    assert config.mechanism.target_epsilon is not None  # a configuration has one of the two
-    return targets.plan(cluster_size=size, target_epsilon=config.mechanism.target_epsilon).flip_probability
+    assert target is not None  # a configuration has one of the two
+    if (pool := model_quality.pool_size(size, config.conditions.leaving)) < size:
+        return least_roster_flip(size, pool, target, roster_delta(size), pool=True)
+    return targets.plan(cluster_size=size, target_epsilon=target, num_classes=classes).flip_probability
 
 
 def measure(
@@ -202,13 +251,14 @@ def measure(
     record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
     record |= {"mechanism": mechanism, "claim": question.code and kinds.CLAIMED.format(question.code.name)}
+    record |= {"classes": question.classes, "table": question.table_digest}
     values: dict[str, Any] = {name: record.get(name) for name in Row.__struct_fields__}
     return Row(**values)
 
 
 def claimed_flip(question: MeasureSettings, size: int) -> float:
     """Returns the planned flip probability, or the one that a user's mechanism states."""
-    planned = planned_flip(question.config, size)
+    planned = planned_flip(question.config, size, question.classes)
     if question.code is None:
         return planned
     own = own_mechanism.load_flipping(question.code, flip_probability=planned)
@@ -229,6 +279,7 @@ def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str
         steps=settings.steps,
         seed=settings.seed,
         confidence=settings.confidence,
+        pool=settings.pool_at(size),
         in_sweep=True,
         progress=progress,
     )
@@ -238,20 +289,33 @@ def _tested(settings: MeasureSettings, size: int, flip: float, playing: Playing)
     """Returns the code that resamples: a user's, real peers, or None for the population engine."""
     if settings.code is not None:
         return own_mechanism.load_flipping(settings.code, flip_probability=flip)
-    return dataclasses.replace(settings.network(size, flip), playing=playing) if settings.has_peers else None
+    if not settings.has_peers:
+        return None
+    return dataclasses.replace(settings.network(size, flip), playing=playing, pool=settings.pool_at(size))
 
 
 def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Playing) -> dict[str, Any]:
     size = audit.size
     flip, delta = claimed_flip(settings, size), roster_delta(size)
-    with_colluder = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
-    audited, record = audit.of_resampling(_tested(settings, size, flip, playing), flip)
+    classes, pool = settings.classes, audit.pool
+    if pool is None:
+        alone, with_colluder, *_ = views(cluster_size=size, flip_probability=flip, colluders=(1,), num_classes=classes)
+    else:
+        calls_all = settings.config.exchange.adversary == "malicious"
+        plan = RosterPlan(
+            size=size, delta=delta, holding_minimum=pool, flip_probability=flip, pool=True, calls_all=calls_all
+        )
+        alone, with_colluder, *_ = roster_views(plan=plan)
+    if classes == 2:
+        audited, record = audit.of_resampling(_tested(settings, size, flip, playing), flip)
+        record["paper_epsilon"] = published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip)
+        record["shuffle_epsilon"] = shuffle.epsilon(cluster_size=pool or size, flip_probability=flip, delta=delta)
+    else:
+        audited, record = audit.of_classes(flip, classes, stated=alone.epsilon)
     return record | {
         "flip_probability": flip,
         "delta": delta,
-        "local_epsilon": local_epsilon(flip),
-        "paper_epsilon": published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip),
-        "shuffle_epsilon": shuffle.epsilon(cluster_size=size, flip_probability=flip, delta=delta),
+        "local_epsilon": local_epsilon(flip, classes),
         "mate_epsilon": with_colluder.epsilon,
         "mate_delta": with_colluder.delta,
         "counted": audited.trials,
@@ -271,7 +335,7 @@ def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]
 
 
 def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[str, float]:
-    """Returns the fields of ``Row`` about accuracy; none of them if the data have no such clusters."""
+    """Returns the fields of ``Row`` about accuracy and AUC; none of them if the data have no such clusters."""
     if not settings.accuracy:
         return {}
     config, table = settings.config, settings.table
@@ -282,19 +346,15 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[
     clustered = msgspec.structs.replace(
         config,
         clusters=Clusters(count=peers // size, minimum_size=size),
+        conditions=Conditions(),
         mechanism=config.mechanism if flip is None else Mechanism(flip_probability=flip),
     )
-    runs = []
-    for offset in range(ACCURACY_ROUNDS):
-        seed = (settings.seed + offset) % 2**64
-        release = _release(settings, size, flip, seed)
-        runs.append(experiment.accuracy(clustered, seed=seed, release=release, table=table, kind=settings.kind))
-    accuracies, sizes = zip(*runs, strict=True)
-    return {
-        "accuracy": float(np.mean([one.private for one in accuracies])),
-        "accuracy_non_private": float(np.mean([one.non_private for one in accuracies])),
-        "accuracy_cluster_size": float(np.median(np.concatenate(sizes))),
-    }
+    return model_quality.measured(
+        lambda seed: experiment.prepare(clustered, engine=POPULATION, seed=seed, table=table, kind=settings.kind),
+        lambda seed: _release(settings, size, flip, seed),
+        seed=settings.seed,
+        leaving=config.conditions.leaving,
+    )
 
 
 def _release(settings: MeasureSettings, size: int, flip: float | None, seed: int) -> experiment.Release | None:

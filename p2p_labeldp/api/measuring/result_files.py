@@ -30,16 +30,21 @@ def figure(rows: Sequence[Row]) -> Any:
         rf"$\varepsilon$ at $\delta = 1/s^2$ against the learner: exact, and measured{computed}"
         f" with {percent(rows[0].confidence)} intervals"
     )
-    bands, first = sorted(map(band, rows), key=lambda one: one.cluster_size), rows[0]
+    ordered, first = sorted(rows, key=lambda row: row.cluster_size), rows[0]
+    bands = [band(row) for row in ordered]
     if first.flip_probability is None:
         title = rf"$\varepsilon$ at $\delta = {first.delta:g}$: stated, and {percent(first.confidence)} lower bounds"
     stated = first.claim or (first.mechanism and f"{first.mechanism}, stated") or "resampling, exact"
+    if first.classes > 2:
+        title = rf"$\varepsilon$ at $\delta = 1/s^2$: upper bounds, and {percent(first.confidence)} lower bounds"
+        stated = "resampling, upper bound"
+    if any(row.pool for row in rows):
+        title += "\nin the pool: " + ", ".join(str(row.pool or row.cluster_size) for row in ordered) + " members"
     return plots.bands_against_size(bands, title=title, stated=stated)
 
 
 def band(row: Row) -> plots.Band:
     """Returns the values of a row that figures show."""
-    low, middle, high = row.epsilon_measured_low, row.epsilon_measured, row.epsilon_measured_high
     return plots.Band(
         cluster_size=row.cluster_size,
         measured=row.epsilon_lower,
@@ -48,6 +53,13 @@ def band(row: Row) -> plots.Band:
         local=row.local_epsilon,
         accuracy=row.accuracy,
         accuracy_non_private=row.accuracy_non_private,
-        estimate=None if low is None or middle is None or high is None else (low, middle, high),
+        estimate=_estimate(row.epsilon_measured_low, row.epsilon_measured, row.epsilon_measured_high),
         flip_probability=row.flip_probability,
+        accuracy_estimate=_estimate(row.accuracy_low, row.accuracy, row.accuracy_high),
+        auc_estimate=_estimate(row.auc_low, row.auc, row.auc_high),
+        auc_non_private=row.auc_non_private,
     )
+
+
+def _estimate(low: float | None, middle: float | None, high: float | None) -> tuple[float, float, float] | None:
+    return None if low is None or middle is None or high is None else (low, middle, high)

@@ -10,7 +10,8 @@ from p2p_labeldp.results import json_text
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
-    """Results for one cluster size. All epsilons are for one label in one round in which all members answer.
+    """Results for one cluster size. All epsilons are for one label in one round, in which all members answer
+    unless ``pool`` is set.
 
     The texts describe resampling. Another mechanism has the epsilons that it states, and null in the fields
     that only resampling has. Its ``verdict`` is ``fail`` if ``epsilon_lower`` is above ``epsilon``.
@@ -28,7 +29,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """(f s)^(-1/2), the statement of arXiv 2110.02159v1 without its constants: an order of magnitude, no guarantee;
     infinite where nothing is stated."""
     epsilon: float
-    """Exact epsilon against the learner alone, at ``delta``."""
+    """Exact epsilon against the learner alone, at ``delta``. With more than two classes it is an upper bound."""
     shuffle_epsilon: float | None
     """Exact epsilon of a trusted shuffler with the same flip probability, at ``delta``."""
     mate_epsilon: float | None
@@ -85,17 +86,36 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """The reason, if there is no estimate."""
     claim: str | None = None
     """For a user's mechanism, words that say that ``epsilon`` is not proved."""
+    pool: int | None = None
+    """Number of members in the pool, with ``conditions.leaving``; null if all are. ``epsilon`` is that of this pool."""
+    classes: int = 2
+    """Number of classes."""
+    accuracy_low: float | None = None
+    """Lower end of the 95 % confidence interval of ``accuracy``."""
+    accuracy_high: float | None = None
+    """Upper end."""
+    auc: float | None = None
+    """Mean area under the ROC curve in the same runs; null with more than two classes."""
+    auc_low: float | None = None
+    """Lower end of its 95 % confidence interval."""
+    auc_high: float | None = None
+    """Upper end."""
+    auc_non_private: float | None = None
+    """AUC of a model trained on the true labels."""
+    table: str | None = None
+    """SHA-256 of a user's table. It could confirm a guess of the labels, so only ``measure.jsonl`` has it."""
 
 
 def plain(row: Row) -> dict[str, Any]:
     """Returns the row as a dictionary for JSON and CSV output."""
     values: dict[str, Any] = json_text.plain(msgspec.structs.asdict(row))
+    del values["table"]
     return values
 
 
 def to_line(row: Row) -> str:
     """Returns the row as a line of JSON, with a line break. A NaN raises ``ValueError``."""
-    return json.dumps(plain(row), allow_nan=False) + "\n"
+    return json.dumps(plain(row) | ({"table": row.table} if row.table else {}), allow_nan=False) + "\n"
 
 
 def from_line(line: str | bytes) -> Row:

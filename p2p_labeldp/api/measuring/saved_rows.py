@@ -1,8 +1,8 @@
 """Appends each finished row to a file of JSON lines, so that an interrupted sweep measures nothing twice.
 
 The file is locked, so only one process uses it at a time. A line that was cut off by a crash is dropped when
-the file is opened again. Rows of other configurations, seeds, numbers of trials or steps, and versions stay in the file
-and are ignored.
+the file is opened again. Rows of other configurations, tables, seeds, numbers of trials or steps, and versions stay in
+the file and are ignored.
 """
 
 import os
@@ -49,6 +49,7 @@ class SavedRows:
             row.cluster_size: row
             for row in self._rows
             if (row.engine, row.peers, row.mechanism, row.config_hash, row.seed, row.confidence, row.version) == wanted
+            and row.table == question.table_digest
             and row.trials == question.trials_at(row.cluster_size)
             and row.steps == (question.steps if row.peers is None else 0)
         }

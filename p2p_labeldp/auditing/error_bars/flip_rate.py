@@ -14,15 +14,17 @@ import numpy as np
 from p2p_labeldp.auditing.distinguisher import expected_attack
 from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, Estimate, NoInterval
 from p2p_labeldp.auditing.observations import Array, Rounds
+from p2p_labeldp.auditing.pools import expected_pool_attack
 from p2p_labeldp.randomness import FLIP_WORD, MATE_WORD
 
 
-def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: float) -> Estimate:
+def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: float, pool: int | None = None) -> Estimate:
     """Returns epsilon of resampling at the flip rate that the rounds show.
 
     Args:
         rounds: True labels, selected members and reports.
         words: The peers' random 64-bit words, shape (rows, cluster size, words of a peer).
+        pool: Number of members in the pool, if not all are.
 
     Raises:
         NoInterval: The rounds contradict an assumption, or are too few.
@@ -45,10 +47,7 @@ def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: floa
         raise NoInterval(f"{members} observed members do not rule out a flip rate of 0; more trials can help")
     if rates[1] > 0.5 + slack:
         raise NoInterval("more than half of the labels were flipped")
-    low, middle, high = (
-        expected_attack(cluster_size=size, flip_probability=min(rate, 0.5), delta=delta).expected_epsilon_lower
-        for rate in rates
-    )
+    low, middle, high = (_epsilon(size, pool, min(rate, 0.5), delta) for rate in rates)
     return Estimate(
         epsilon_measured=middle,
         epsilon_measured_low=low,
@@ -56,3 +55,10 @@ def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: floa
         method=FLIP_RATE,
         attack=f"the best one at a flip rate of {rates[2]:.4f} to {rates[0]:.4f}, measured on {members:,} members",
     )
+
+
+def _epsilon(size: int, pool: int | None, flip: float, delta: float) -> float:
+    if pool is None:
+        return expected_attack(cluster_size=size, flip_probability=flip, delta=delta).expected_epsilon_lower
+    attack = expected_pool_attack(cluster_size=size, pool=pool, flip_probability=flip, delta=delta)
+    return attack.event.expected_epsilon_lower

@@ -10,6 +10,9 @@ prefer such events by a known factor, and each state is weighted by the inverse 
 The mechanism is a black box. Formulas only choose where to look; P and Q come from its outputs. The interval is
 Student's, over independent groups of chains. It is asymptotic and assumes that the chains mix. Its lower end bounds the
 true epsilon. Its upper end bounds only this attack, which is the best one if the mechanism is correct.
+
+If only a part of the roster is in the pool, the mechanism gets the labels of the pool, and some members abstain. The
+score of ``pools`` then takes the place of the number of reports with one label.
 """
 
 from __future__ import annotations
@@ -27,7 +30,8 @@ from p2p_labeldp.auditing.distinguisher import Direction, TailEvent, expected_at
 from p2p_labeldp.auditing.error_bars.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval
 from p2p_labeldp.auditing.error_bars.tape import Tape
 from p2p_labeldp.auditing.mechanism import Mechanism
-from p2p_labeldp.auditing.observations import Array, Reals
+from p2p_labeldp.auditing.observations import UNSEEN, Array, Reals
+from p2p_labeldp.auditing.pools import PoolAttack, expected_pool_attack
 from p2p_labeldp.errors import ConfigurationError, check_integer
 
 STEPS = 300_000
@@ -56,6 +60,7 @@ def by_umbrella_sampling(
     steps: int,
     rng: np.random.Generator,
     progress: Callable[[str], None] = lambda text: None,
+    pool: int | None = None,
 ) -> Estimate:
     """Returns epsilon of the best attack found on a mechanism with two classes.
 
@@ -63,6 +68,7 @@ def by_umbrella_sampling(
         mechanism: The code to measure. All its randomness must come from the generator that it gets.
         steps: Length of the final run. Four times as many halve the interval.
         progress: Gets the state of the work as text, very often.
+        pool: Number of members in the pool, if not all are. The mechanism's output for an abstention is ``UNSEEN``.
 
     Raises:
         NoInterval: An assumption does not hold, or the steps were too few.
@@ -71,12 +77,13 @@ def by_umbrella_sampling(
         raise NoInterval("umbrella sampling is turned off by 0 steps")
     if cluster_size > _LARGEST_SIZE or delta == 0:
         raise NoInterval(f"umbrella sampling needs a delta above 0 and at most {_LARGEST_SIZE:,} members")
-    rates, suspect = _weak_spots(mechanism, cluster_size, rng)
+    members = pool or cluster_size
+    rates, suspect = _weak_spots(mechanism, members, rng, reporting=members / cluster_size)
     attacks = []
     for common, rate in rates.items():
-        expected = expected_attack(cluster_size=cluster_size, flip_probability=rate, delta=delta)
-        chains = _Chains(mechanism, cluster_size, common, expected.ones, suspect, steps, rng, progress)
-        attacks.append(_pilot(chains, expected, rate, delta, steps))
+        expected, distributions, scored = _expected(cluster_size, pool, rate, delta)
+        chains = _Chains(mechanism, members, common, expected.ones, suspect, steps, rng, progress, scored)
+        attacks.append(_pilot(chains, expected, _ramp(distributions, expected, delta, steps), delta, steps))
     attack = max(attacks, key=lambda one: one.pilot_epsilon)
     attack.chains.walk(attack.boost, _BURN_IN * len(attack.chains.rows), "warm-up")
     seen = attack.chains.walk(attack.boost, steps, "final run")
@@ -94,16 +101,29 @@ def by_umbrella_sampling(
     )
 
 
-def _weak_spots(mechanism: Mechanism, size: int, rng: np.random.Generator) -> tuple[dict[int, float], int | None]:
+def _expected(size: int, pool: int | None, rate: float, delta: float) -> tuple[TailEvent, Reals, PoolAttack | None]:
+    """Returns the best event on correct resampling, its count's distribution on both data sets, and a pool's score."""
+    if pool is not None:
+        attack = expected_pool_attack(cluster_size=size, pool=pool, flip_probability=rate, delta=delta)
+        return attack.event, attack.distributions, attack
+    event = expected_attack(cluster_size=size, flip_probability=rate, delta=delta)
+    pair = [ones_distribution(cluster_size=size, ones=event.ones + more, flip_probability=rate) for more in range(2)]
+    return event, np.array(pair), None
+
+
+def _weak_spots(
+    mechanism: Mechanism, size: int, rng: np.random.Generator, *, reporting: float
+) -> tuple[dict[int, float], int | None]:
     """Returns each label's flip rate, only that of 0 if both are alike, and a member of outstanding influence, if any.
 
     Runs with the same draws, and the bits of the members' numbers as labels, show whose label each report holds.
+    ``reporting`` is the share of members that do not abstain.
     """
     rows = max(512, min(2**16, 2**20 // size))
     tape, members = Tape(mechanism, rows, rng), np.arange(size)
 
-    def run(labels: Array) -> Any:
-        return (tape.run(np.tile(labels.astype(np.uint8), (1, rows, 1)))[0] == 1).astype(np.int16)
+    def run(labels: Array, output: int = 1) -> Any:
+        return (tape.run(np.tile(labels.astype(np.uint8), (1, rows, 1)))[0] == output).astype(np.int16)
 
     zeros, ones = run(members * 0), run(members * 0 + 1)
     if not np.array_equal(zeros, run(members * 0)):
@@ -111,7 +131,8 @@ def _weak_spots(mechanism: Mechanism, size: int, rng: np.random.Generator) -> tu
     origin = sum(((run(members >> bit & 1) ^ zeros) << bit for bit in range((size - 1).bit_length())), 0 * zeros)
     influence = np.bincount(origin.ravel(), (ones - zeros).ravel(), size)[:size] / rows
     stands_out = influence.max() - np.median(influence) > _CLEARLY * math.sqrt(2 / rows)
-    flips = np.array([zeros.mean(1), 1 - ones.mean(1)])
+    abstained = run(members * 0 + 1, UNSEEN) if reporting < 1 else 0
+    flips = np.array([zeros.mean(1), 1 - (ones + abstained).mean(1)]) / reporting
     if not flips.any(1).all():
         raise NoInterval(f"a label never flipped in {rows * size:,} reports; epsilon can be infinite")
     differ = abs((flips[0] - flips[1]).mean()) > _CLEARLY * (flips[0] - flips[1]).std() / math.sqrt(rows) + 1e-12
@@ -137,7 +158,9 @@ class _Chains:
         steps: int,
         rng: np.random.Generator,
         progress: Callable[[str], None],
+        scored: PoolAttack | None,
     ) -> None:
+        self.scored = scored
         self.size, self.rare, self.others, self.suspect = size, 1 - common, others, suspect
         # Small clusters get more chains, which share the cost of a call. Each needs steps enough to repay its burn-in.
         self.rows = np.arange(_GROUPS * max(1, min(4, 512 // size, 4 * steps // STEPS)))
@@ -169,8 +192,11 @@ class _Chains:
         """Returns five rows: the count on each data set, the victim's own report on each, and the victim."""
         labels = self._labels.copy()
         labels[1, self.rows, victims] = self.rare
-        rare = self._tape.run(labels) == self.rare
+        outputs = self._tape.run(labels)
+        rare = outputs == self.rare
         counts = rare.view(np.uint8).sum(2, dtype=np.uint16)  # several times faster than with 64 bits
+        if self.scored is not None:
+            counts = self.scored.scores(counts, (outputs != UNSEEN).view(np.uint8).sum(2, dtype=np.uint16))
         return np.array([*counts, *rare[:, self.rows, victims], victims])
 
 
@@ -189,13 +215,14 @@ class _Attack:
         victim = "a random member" if suspect is None else f"member {suspect}"
         others = f"{self.chains.others or 'none'} of the others with label {rare}"
         own = ("", f", and its own is {1 - rare}", f", and its own is {rare}")[condition]
+        shifted = "" if self.chains.scored is None else " (adjusted to the number of reports)"
         return (
             f"the label of {victim} changes, {others};"
-            f" event: at {'least' if upper else 'most'} {threshold} of the reports are {rare}{own}"
+            f" event: at {'least' if upper else 'most'} {threshold}{shifted} of the reports are {rare}{own}"
         )
 
 
-def _pilot(chains: _Chains, expected: TailEvent, rate: float, delta: float, steps: int) -> _Attack:
+def _pilot(chains: _Chains, expected: TailEvent, ramp: int, delta: float, steps: int) -> _Attack:
     """Chooses the attack. Its steps are not used again, because the best of many noisy values is too large."""
     boost = np.ones(chains.size + 1)
     for fraction in _PILOT:
@@ -204,7 +231,6 @@ def _pilot(chains: _Chains, expected: TailEvent, rate: float, delta: float, step
         rarity = np.minimum(*tails)
         boost = 1 / np.maximum(rarity, max(rarity[rarity > 0].min(), 4 * delta))
     event: tuple[int, ...] = (int(expected.direction is Direction.REMOVE), 0, expected.threshold)
-    ramp = _ramp(chains.size, rate, expected, delta, steps)
     epsilon, error = _losses(seen, delta, ramp)
     pilot_epsilon = expected.expected_epsilon_lower
     if not (epsilon - _CLEARLY * error).max() <= pilot_epsilon <= epsilon[event] + _CLEARLY * error[event]:
@@ -217,16 +243,13 @@ def _pilot(chains: _Chains, expected: TailEvent, rate: float, delta: float, step
     return _Attack(chains=chains, event=event, ramp=ramp, boost=boost, pilot_epsilon=pilot_epsilon)
 
 
-def _ramp(size: int, rate: float, expected: TailEvent, delta: float, steps: int) -> int:
+def _ramp(distributions: Reals, expected: TailEvent, delta: float, steps: int) -> int:
     """Returns over how many counts the threshold is spread. This lowers the variance, but also epsilon.
 
     On correct resampling the loss is at most 0.3 % at the default steps, which is a fifth of a standard error.
     """
-    distributions = [
-        ones_distribution(cluster_size=size, ones=k, flip_probability=rate)
-        for k in (expected.favoured_ones, expected.other_ones)
-    ]
-    tails = _tails(np.array(distributions))[expected.direction is Direction.REMOVE]
+    upper, size = expected.direction is Direction.REMOVE, distributions.shape[1] - 1
+    tails = _tails(distributions[::-1] if upper else distributions)[upper]
     least, at = expected.expected_epsilon_lower * (1 - 0.003 * math.sqrt(STEPS / steps)), expected.threshold
     for half in range(1, min(at, size - at) + 1):
         p, q = tails[:, at - half : at + half + 1].mean(1)

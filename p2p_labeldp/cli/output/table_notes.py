@@ -10,18 +10,15 @@ from msgspec.structs import replace
 from p2p_labeldp import experiment
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.config import Config
-from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable, diagnostics
+from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable, UserTable, diagnostics
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment.suggested_clusters import Suggestion, suggest
 
 LOCAL = "on this screen only (computed from the labels, so it is not private; it is not saved)"
 
 
-def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool) -> tuple[Config, Suggestion]:
-    """Prints notes about the user's table. Returns the configuration to use, and the suggested clustering.
-
-    The configuration gets the suggested number of clusters, unless the user gave one (``fixed``).
-    """
+def read_aloud(config: Config, *, say: bool) -> UserTable:
+    """Reads the user's table, and prints the notes about it."""
     try:
         with progress.long_step("reading the table", say=say):
             table = experiment.own_table(config)
@@ -29,6 +26,15 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
         raise unsettled(exc) from exc
     assert table is not None
     _print_notes(table.findings, local=say)
+    return table
+
+
+def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool) -> tuple[Config, Suggestion]:
+    """Prints notes about the user's table. Returns the configuration to use, and the suggested clustering.
+
+    The configuration gets the suggested number of clusters, unless the user gave one (``fixed``).
+    """
+    table = read_aloud(config, say=say)
     split = experiment.split_of(config, seed=seed)
     if say:
         for line in diagnostics(table.features, table.names, table.labels):

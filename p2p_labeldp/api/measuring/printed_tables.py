@@ -4,7 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from p2p_labeldp.api.measuring import Row
+from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS
+from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
 from p2p_labeldp.reports.terminal.answers import aligned
@@ -28,16 +29,32 @@ COLUMNS = {
     "trials": "trials",
     "stated": "epsilon",
     "verdict": "verdict",
+    "pool": "pool",
+    "at most": "epsilon",
+    "median size": "accuracy_cluster_size",
+    "accuracy, 95 % interval": "accuracy_interval",
+    "AUC": "auc",
+    "AUC, 95 % interval": "auc_interval",
+    "non-private AUC": "auc_non_private",
 }
 _PRIVACY = ("size", "flip", "delta", "measured", "interval", "exact", "at least", "conforms")
 _ACCURACY = ("accuracy", "non-private")
 _COMPARED = ("size", "shuffle", "1 colluder", "at delta", "local", "paper ~", "trials")
+_BOUNDED = ("size", "flip", "delta", "at most", "at least", "conforms")
+_SPREAD = ("size", "median size", "accuracy, 95 % interval")
+_AUC = ("AUC", "AUC, 95 % interval", "non-private AUC")
 _STATED = ("size", "delta", "stated", "at least", "verdict")
 
 
 def text(rows: Sequence[Row], *, resamples: bool) -> str:
     """Returns the tables and notes. Only a mechanism that ``resamples`` has a measured and an exact epsilon."""
-    layouts = [_PRIVACY + _ACCURACY, _COMPARED] if resamples else [_STATED + _ACCURACY]
+    layouts: list[tuple[str, ...]] = [_PRIVACY + _ACCURACY, _COMPARED] if resamples else [_STATED + _ACCURACY]
+    if rows[0].classes > 2:
+        layouts = [_BOUNDED + _ACCURACY, tuple(head for head in _COMPARED if head not in ("shuffle", "paper ~"))]
+    if any(row.pool for row in rows):
+        layouts[0] = ("size", "pool", *layouts[0][1:])
+    if any(row.accuracy_low is not None for row in rows):
+        layouts.append(_SPREAD + _AUC * any(row.auc is not None for row in rows))
     return "\n\n".join([*(_table(rows, columns) for columns in layouts), "\n".join(_notes(rows))])
 
 
@@ -54,8 +71,15 @@ def _notes(rows: Sequence[Row]) -> Iterator[str]:
     if rows[0].claim:
         yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
     if rows[0].flip_probability is not None:
-        yield "epsilon is that of one label against the learner; 'paper' is an order of magnitude"
+        paper = "; 'paper' is an order of magnitude" * (rows[0].classes == 2)
+        yield f"epsilon is that of one label against the learner{paper}"
         yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
+    if any(row.pool for row in rows):
+        yield f"pool: the members that stay; {measurements.POOL}"
+    if any(row.accuracy_low is not None for row in rows):
+        yield f"accuracy: mean of {ACCURACY_ROUNDS} runs, in clusters of at least this size; see their median size"
+    if rows[0].table:
+        yield "the accuracy was computed from the true labels of your table, so it is not private"
     for reason in dict.fromkeys(row.no_interval for row in rows if row.no_interval):
         sizes = ", ".join(str(row.cluster_size) for row in rows if row.no_interval == reason)
         yield f"size {sizes}: no interval: {reason}"
@@ -65,6 +89,11 @@ def _notes(rows: Sequence[Row]) -> Iterator[str]:
 
 
 def _cell(row: Row, name: str) -> str:
+    if name.endswith("_interval"):
+        low, high = (getattr(row, name.replace("interval", end)) for end in ("low", "high"))
+        return "none" if low is None else f"{places_down(low)} to {places_up(high)}"
+    if name == "pool":
+        return str(row.pool or row.cluster_size)
     value = measurements.interval(asdict(row)) if name == "interval" else getattr(row, name)
     if value is None:
         return "none"
@@ -72,8 +101,8 @@ def _cell(row: Row, name: str) -> str:
         return str(value)
     if name in ("delta", "mate_delta"):
         return digits_up(value)
-    if name == "flip_probability":
+    if name in ("flip_probability", "accuracy_cluster_size"):
         return f"{value:.5g}"
     if name == "epsilon_lower":
         return places_down(value)
-    return f"{value:.3f}" if name.startswith(("accuracy", "epsilon_measured")) else places_up(value)
+    return f"{value:.3f}" if name.startswith(("accuracy", "auc", "epsilon_measured")) else places_up(value)

@@ -1,0 +1,90 @@
+"""Accuracy and AUC of models that are trained on the reports of clusters of one size, with confidence intervals.
+
+A single round says little, because its result depends on which rows were held out and which labels were flipped. So
+several rounds are run, each with a seed of its own. Their spread gives the interval, as in ``compare``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from statistics import fmean
+from typing import Any
+
+import numpy as np
+
+from p2p_labeldp import experiment, randomness
+from p2p_labeldp.api.comparing.confidence_interval import interval
+from p2p_labeldp.events import Asked
+from p2p_labeldp.experiment import PreparedRun, run_round, training
+from p2p_labeldp.results import risk_figures
+from p2p_labeldp.results.result import NoisyReports
+
+ACCURACY_ROUNDS = 5
+"""Number of runs whose accuracy is averaged. Each has its own seed, and so its own split, clusters and flips."""
+
+
+def pool_size(size: int, leaving: float) -> int:
+    """Returns how many of ``size`` members stay if the share ``leaving`` of them leave; at least one."""
+    return max(1, round(size * (1 - leaving)))
+
+
+def measured(
+    prepare: Callable[[int], PreparedRun],
+    release: Callable[[int], experiment.Release | None],
+    *,
+    seed: int,
+    leaving: float = 0.0,
+) -> dict[str, float]:
+    """Returns the fields of ``Row`` about accuracy and AUC.
+
+    Args:
+        prepare: Returns the round of a seed, for the population engine.
+        release: Returns a user's mechanism for a seed, or None if the engine runs the round.
+        leaving: Share of each cluster's members that are not in its pool.
+    """
+    trials, sizes = [], []
+    for offset in range(ACCURACY_ROUNDS):
+        own_seed = (seed + offset) % 2**64
+        prepared, own = prepare(own_seed), release(own_seed)
+        noisy = _reports(prepared, leaving) if own is None else run_round.released(prepared, own)
+        if (model := training.fit(prepared, noisy)) is None:
+            return {}  # nobody reported
+        trials.append((_scores(prepared, model), _scores(prepared, training.non_private_model(prepared))))
+        sizes += prepared.sizes.tolist()
+    fields = {"accuracy_cluster_size": float(np.median(sizes))}
+    for name in ("accuracy", "auc"):
+        pairs = [(private[name], true[name]) for private, true in trials if name in private]
+        fields |= _summary(name, pairs, prepared) if len(pairs) > 1 else {}
+    return fields
+
+
+def _summary(name: str, pairs: Sequence[tuple[float, float]], prepared: PreparedRun) -> dict[str, float]:
+    private, true = zip(*pairs, strict=True)
+    low, high = interval(private, held_out=len(prepared.split.test_labels), trained_on=len(prepared.study))
+    return {name: float(np.mean(private)), f"{name}_low": low, f"{name}_high": high, f"{name}_non_private": fmean(true)}
+
+
+def _scores(prepared: PreparedRun, model: Any) -> dict[str, float]:
+    """Returns the accuracy, and the AUC if there are two classes and the held-out rows have both."""
+    split, scores = prepared.split, {"accuracy": training.held_out_accuracy(prepared, model)}
+    if len(split.label_space) == 2 and np.ptp(split.test_labels):
+        scores["auc"] = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
+    return scores
+
+
+def _reports(prepared: PreparedRun, leaving: float) -> NoisyReports:
+    """Runs the round. Returns the reports of those members of the pools that have selected a member of their pool."""
+    played = run_round.play(prepared, run_round.NoProgress())
+    if not leaving:
+        return played.noisy
+    rng = np.random.default_rng(randomness.study_word(prepared.study.seed, randomness.Stream.FAULTS, 0))
+    stays = np.zeros(len(prepared.study), dtype=bool)
+    for cluster in range(len(prepared.sizes)):
+        members = np.flatnonzero(prepared.clusters == cluster)
+        stays[rng.choice(members, pool_size(len(members), leaving), replace=False)] = True
+    selected: dict[Any, Any] = {event.peer: event.mate for event in played.facts if isinstance(event, Asked)}
+    noisy, peers = played.noisy, np.array(played.noisy.peers)
+    kept = stays[peers] & stays[[selected[peer] for peer in noisy.peers]]
+    columns = {name: getattr(noisy, name)[kept] for name in ("clusters", "features", "labels")}
+    return replace(noisy, peers=peers[kept].tolist(), **columns)
