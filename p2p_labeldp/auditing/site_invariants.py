@@ -97,7 +97,7 @@ def _check_reports(
     for members, minimum in seen.rosters:
         enough = sum(member[0] in pool for member in members) >= minimum
         for row in (member for member in members if member[0] == number):
-            selected = min(site.selected[row])
+            selected = min(site.selected[row], default=(-1, -1))
             expected = releases[selected][0][1] if enough and selected[0] in pool and selected in releases else ABSTAINS
             if selected not in members or sent[row] != expected:
                 yield f"the report of row {row} is not the one that the certified pool gives: {sent[row]}"

@@ -42,6 +42,7 @@ from p2p_labeldp.protocol.stored_events import (
     RunClosed,
     RunOpened,
     Summed,
+    Voted,
 )
 
 APPLICATION_ID = 0x70326C64  # "p2ld"
@@ -86,7 +87,7 @@ file is refused."""
 Entry = TypeVar("Entry", bound=Event)
 _LEDGERS: dict[type[Event], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
 """Table of each kind of ledger entry. Its columns are the fields of the event."""
-_CHECKPOINTED = (Flipped, Summed, EndedIn, Abandoned, Closed, LeftRound, ContributedAs, RunClosed)
+_CHECKPOINTED = (Flipped, Summed, EndedIn, Abandoned, Closed, Voted, LeftRound, ContributedAs, RunClosed)
 """Events after which the write-ahead log is moved into the state file. Users who move the file could leave the log
 behind, and the log still contains erased data."""
 _SYSTEM_ERRORS = ("SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR", "SQLITE_NOMEM", "SQLITE_PERM", "SQLITE_READONLY")
@@ -317,7 +318,7 @@ class KeptReceipt:
         flips: Flip probabilities with which the label was released in that round, by roster (hex).
         sums: Epsilons of the masked sums that included the label in that round, by roster (hex).
         label_id: Name of that label.
-        ledger: All releases in the state file, also those of other rounds.
+        ledger: All releases in the state file, also those of other rounds, except for the void rounds of a study.
     """
 
     peer_id: str
@@ -346,7 +347,9 @@ def read_receipt(path: Path) -> KeptReceipt:
             if not ended.receipt:
                 why = f"the peer's last round ended as {ended.outcome.value!r}"
                 raise _unusable(path, f"contains no receipt: {why}", "--receipt")
-            releases = _releases(db)
+            joined = _latest(db, JoinedAs)
+            void = {round_id.hex() for round_id in (() if joined is None else joined.void)}
+            releases = [release for release in _releases(db) if release.round_id not in void]
     except (sqlite3.Error, ValueError, TypeError) as exc:  # a null character in the path; an unknown event or column
         raise _unusable(path, f"is not a state file: {exc}", "--receipt") from exc
     last = [release for release in releases if release.round_id == ended.round_id.hex()]

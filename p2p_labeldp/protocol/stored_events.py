@@ -26,7 +26,8 @@ class JoinedAs(events.Joined, frozen=True, kw_only=True, tag=True):
     After a restart, the peer signs the same record, or one with a higher sequence number.
 
     ``over_by`` is the time at which the round is over in any case, Unix seconds. ``round_secret`` is the secret of the
-    peer's masks and noise in a masked sum. It is erased when the round ends.
+    peer's masks and noise in a masked sum. It is erased when the round ends. ``void`` has the ids of the earlier rounds
+    of a study that the sites voted void, whose releases have shown the learner nothing.
     """
 
     round_id: bytes
@@ -36,6 +37,7 @@ class JoinedAs(events.Joined, frozen=True, kw_only=True, tag=True):
     sequence: int
     over_by: float
     round_secret: bytes = b""
+    void: tuple[bytes, ...] = ()
 
 
 class GatheredThese(events.Gathered, frozen=True, kw_only=True, tag=True):
@@ -225,6 +227,12 @@ class SentReports(Event, frozen=True, kw_only=True, tag=True):
     sealed: tuple[bytes, ...]
 
 
+class GotReceipts(Event, frozen=True, kw_only=True, tag=True):
+    """The learner's reply to a site's reports. With it, a site that crashes while it ends needs the learner no more."""
+
+    receipts: tuple[bytes, ...]
+
+
 class LeftRound(Event, frozen=True, kw_only=True, tag=True):
     """A site's outcome in a round. It erases all other events of the round, and stays in the log for good.
 
@@ -362,6 +370,7 @@ KeptFact: TypeAlias = (
     | GotBoxes
     | Voted
     | SentReports
+    | GotReceipts
     | LeftRound
     | Proposed
     | HeardVote

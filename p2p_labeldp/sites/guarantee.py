@@ -9,24 +9,34 @@ from collections.abc import Collection
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.legacy.sites import votes
+from p2p_labeldp.mechanisms.randomized_response import largest_flip
 from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results.adversaries import rule_of
 from p2p_labeldp.sites.endings import counted
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.study import Study
 
+_LADDER = 1.15
+_BETWEEN = 1.02  # margin for the sizes between two steps of the ladder
 _ADVISED_SIZE = 20  # rows of a cluster, for a delta of 1/400
 
 
 def flip_probability(study: Study) -> float:
-    """Returns the flip probability for all rosters of the study: the largest that any planned size needs."""
-    flip, classes = 0.0, len(study.classes)
-    for size in study.planned_sizes:
+    """Returns the flip probability for all rosters of the study: the largest that any planned size needs.
+
+    Larger rosters usually need fewer flips, but not at a very small or very large epsilon. So a ladder of sizes up to
+    the largest possible one is tried too.
+    """
+    flip, classes, sizes = 0.0, len(study.classes), list(study.planned_sizes)
+    while sizes[-1] < (largest := min(study.most_rows, MAX_CLUSTER_SIZE)):
+        sizes.append(min(math.ceil(_LADDER * sizes[-1]), largest))
+    for size in sizes:
         if not flip or not _fits(study, size, flip):
             plan = planning.plan_roster(size, study.epsilon, study.tolerated_loss, num_classes=classes, pool=True)
-            flip = plan.flip_probability
-    return flip
+            flip = plan.flip_probability * (1 if size in study.planned_sizes else _BETWEEN)
+    return min(flip, largest_flip(classes))
 
 
 def _fits(study: Study, size: int, flip: float) -> bool:

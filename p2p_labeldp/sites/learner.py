@@ -27,6 +27,7 @@ from p2p_labeldp.sites.saved import Saved
 from p2p_labeldp.sites.site_list import ForkedList, SiteList, open_application
 
 LATE_PHASES = 6  # phase lengths that the learner waits for the reports of the last sites; an hour by default
+LONG_PHASES = 24 * LATE_PHASES  # if most sites are missing, which can be an outage of its own network; a day by default
 MAX_APPLICATIONS = 1024  # anyone with the invitation can apply; the oldest is dropped, and sites repeat theirs
 
 
@@ -82,8 +83,8 @@ class Learner:
     async def run(self) -> HostedRound | VotingRound | None:
         """Returns the round when no further report is expected, or None if the study ends without one.
 
-        Once most of the round's sites have announced that they are done, the remaining sites have ``LATE_PHASES`` phase
-        lengths to report. An outage of the learner loses no report.
+        Once most sites of the pool have reported, the remaining sites have ``LATE_PHASES`` phase lengths to report, or
+        to learn how the round ended. A restart of the learner begins this time again, so that it loses no report.
 
         Raises:
             OSError: The state can't be written. No receipt was sent for a report that is not on disk.
@@ -102,7 +103,7 @@ class Learner:
         return self.round
 
     async def _run(self) -> None:
-        study, until = self._study, math.inf
+        study, until, decided = self._study, math.inf, math.inf
         earliest = time.time() + absent_after(study)  # by then, all waiting sites have been heard
         while self._fault is None and not (self.round and self.round.broken):
             now = time.time()
@@ -117,9 +118,14 @@ class Learner:
                 await self._void(self.round, now)
             else:
                 members, left = self.round.agreed.line_up.members, self.progress.now.left
-                self._show(self._headline(self.round), *self.lobby.problems(now, apart_from=members | self._notified))
-                if 2 * len(left) > len(members) or self.round.collector.complete:
-                    until = min(until, now + LATE_PHASES * study.phase_seconds)
+                if self.round.decision:
+                    most = 2 * len(self.round.unreported()) < len(members - self.round.without())
+                    until = min(until, now + (LATE_PHASES if most else LONG_PHASES) * study.phase_seconds)
+                    decided = min(decided, now)
+                lines = [self._headline(self.round), *self.lobby.problems(now, apart_from=members | self._notified)]
+                if now > decided + 2 * absent_after(study) and (late := members - left):
+                    lines.append(f"awaited        {self.round.agreed.line_up.sites.names(late)}, until {moment(until)}")
+                self._show(*lines)
                 waiting = self.lobby.seen(self.round.agreed.opened.manifest.opened)  # also if they are cut off now
                 all_gone = left == members and waiting <= members | self._notified and now >= earliest
                 if all_gone or now > min(until, study.end) or self.round.collector.over:
@@ -131,10 +137,10 @@ class Learner:
         missing = line_up.sites.names(running.without())
         if running.decision:
             return "the sites voted to send their reports" + (missing and f", without {missing}")
-        if running.elapsed > manifest.deadlines.closing + absent_after(self._study):
+        if running.proposed and running.elapsed > manifest.deadlines.closing + absent_after(self._study):
             return f"waiting for the votes of {line_up.sites.names(line_up.members.difference(running.votes))}"
-        rows, end = sum(map(len, line_up.rosters.values())), moment(manifest.opened + manifest.deadlines.closing)
-        line = f"a round of {len(line_up.members)} sites and {rows} rows runs until {end} at the latest"
+        rows = sum(map(len, line_up.rosters.values()))
+        line = f"a round of {len(line_up.members)} sites and {rows} rows began at {moment(manifest.opened)}"
         return line + (missing and f"; missing: {missing}")
 
     def _stored_round(self, signed: Opening, agreed: opening.Round) -> HostedRound | VotingRound:
@@ -159,7 +165,7 @@ class Learner:
         self._store.forget()
         self.round = None
         self.lobby.repeat(now)
-        self._show("the sites voted the round void; it will be repeated")
+        self._show("the sites voted the round void; those with an attempt left return to the lobby")
 
     # -- requests --------------------------------------------------------------------------------------------------
 

@@ -72,6 +72,11 @@ class HostedRound:
         return max(time.time() - self.agreed.opened.manifest.opened, 0.0)
 
     @property
+    def proposed(self) -> bool:
+        """Whether the sites can vote."""
+        return self.collector.pool is not None
+
+    @property
     def broken(self) -> bool:
         """Whether a write has failed."""
         return self.host.broken is not None
@@ -92,6 +97,10 @@ class HostedRound:
         if pool is None and self.elapsed < 2 * absent_after(self.agreed.line_up.sites.invitation.study):
             return frozenset()
         return sites.ids(~(self.collector.present(self.host.now) if pool is None else pool or -1))
+
+    def unreported(self) -> frozenset[bytes]:
+        """Returns the sites of the pool whose reports have not arrived."""
+        return self.collector.sites.ids((self.collector.pool or 0) & ~self.collector.finished())
 
     def reply(self, site: bytes, message: Record) -> Record:
         """Replies to a site. Its vote and its reports are on disk before the reply is returned."""

@@ -19,6 +19,8 @@ from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
 from p2p_labeldp.sites.site_state import SiteState
 
+_IF_IT_LASTS = "if this lasts, ask the office whether the study has ended"
+
 
 class SiteHost:
     """One site in a round that it has verified."""
@@ -63,10 +65,11 @@ class SiteHost:
             return "the learner did not accept the reports"
         if reason is Reason.NO_POOL:
             return "the study ended before this site saw enough votes"
-        machine, rosters, why = self.machine, self.machine.rosters, "this site did not finish the exchange"
-        if machine.voted is not None and machine.able:
-            missing = self._agreed.line_up.sites.names(rosters.ids(~int.from_bytes(machine.voted.pool, "little")))
-            why = f"labels were needed from {missing}, which dropped out"
+        machine, rosters = self.machine, self.machine.rosters
+        taken = int.from_bytes(machine.voted.pool if machine.voted else b"", "little")
+        why = "this site did not finish the exchange"
+        if self._state.keys.peer_id in rosters.ids(taken) and not taken & ~machine.calls.reach:
+            why = f"labels were needed from {self._agreed.line_up.sites.names(rosters.ids(~taken))}, which dropped out"
         return f"{why}, and the other sites reported"
 
     def _tell(self, _event: Event) -> None:
@@ -94,7 +97,7 @@ class SiteHost:
         try:
             reply = await self._learner.ask(message, Data)
         except FAILURES as exc:
-            self._show_contact(f"no contact with the learner: {exc}. Trying again")
+            self._show_contact(f"no contact with the learner: {exc}. Trying again; {_IF_IT_LASTS}")
             raise
         self._show_contact()
         return reply.body

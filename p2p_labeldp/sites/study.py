@@ -20,7 +20,7 @@ from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_FEATURES, MAX_ROWS, MAX_S
 
 PULSES_A_PHASE = 10
 LONGEST_PULSE_SECONDS = 15.0
-PLANNED_SIZES = 45  # sizes above the minimum to plan for; larger rosters need fewer flips; sites check the real size
+PLANNED_SIZES = 45  # sizes above the minimum that are each planned for; sites check the real size
 
 Name = Annotated[str, Meta(min_length=1, max_length=80)]
 

@@ -92,6 +92,20 @@ def test_an_absent_learner_costs_no_attempt(absence):
     assert (result.rounds, result.reports, result.broken) == (1, 5, [])
 
 
+def test_after_its_absence_the_learner_waits_a_phase_for_sites_that_lack_the_opening():
+    back = 5 * PHASE_SECONDS
+    learner = Stop(party=LEARNER, start=0.0, seconds=back)
+    late = Crash(party=3, effect=0, about="EnteredRound", before=True, away=back + 0.8 * PHASE_SECONDS, moved=False)
+    result = run.play(study((0,), (0,), (0,), (0,), loss=0.05, faults=(learner, late)))
+    assert (result.rounds, result.reports) == (1, 4)
+
+
+def test_a_site_that_crashes_while_it_ends_needs_the_learner_no_more():
+    site = Crash(party=0, effect=0, about="EndedIn", before=False, away=PHASE_SECONDS, moved=False)
+    result = run.play(study((0, 0), (0,), (0,), faults=(site, Stop(party=LEARNER, start=8.0, seconds=1e3))))
+    assert result.outcomes == {"reported": 4}
+
+
 def test_a_site_that_has_all_answers_reports_when_it_returns_after_the_others():
     away = Crash(party=0, effect=0, about="Voted", before=True, away=5 * PHASE_SECONDS, moved=False)
     result = run.play(study((0, 0), (0,), (0,), (0,), faults=(away,)))

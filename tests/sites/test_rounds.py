@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import sqlite3
 from pathlib import Path
 
 import pytest
@@ -10,8 +11,8 @@ import pytest
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.stored_events import GotBoxes, LeftRound, Proposed, Voted
-from p2p_labeldp.sites import codes
+from p2p_labeldp.protocol.stored_events import GotBoxes, GotReceipts, LeftRound, Proposed, SentReports, Voted
+from p2p_labeldp.sites import codes, guarantee
 from p2p_labeldp.sites.endings import Ending, Exit
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.messages import No, Status
@@ -99,15 +100,35 @@ async def test_site_learner_and_relay_can_restart_in_a_round(frozen):
     assert len(releases("Oslo")) == 1, study.lines
 
 
+def test_a_round_that_loses_too_many_rows_is_repeated_with_the_same_flips_and_epsilon(frozen, monkeypatch, capsys):
+    @on_own_clock
+    async def play():
+        frozen.add("Oslo")
+        study = Small(start="{ enough = 4, least = 3 }")
+        await study.run_to(0.5, NAMES[:4])
+        await study.crash("Oslo")
+        assert await study.statuses(THREE) == [0] * 3
+        assert await study.line("Graz", "voted the round void")
+        assert (len(releases("Graz")), len(set(releases("Graz").values()))) == (2, 1)
+        await study.tasks["learner"]
+
+    play()
+    monkeypatch.setattr("p2p_labeldp.sites.learner.absent_after", lambda _study: 0)
+    assert main(["learner", "heart.invite", "--key", "learner.key", "--out", "heart"]) == 0
+    assert main(["verify", "heart", "--receipt", "Graz/row-1.state"]) == 0
+    assert "releases of this label" not in " ".join(capsys.readouterr().out.split())
+
+
 @on_own_clock
-async def test_a_round_that_loses_too_many_rows_is_repeated_with_the_same_flips(frozen):
+async def test_the_learner_saves_its_reports_if_half_of_the_sites_never_finish(frozen):
     frozen.add("Oslo")
-    study = Small(start="{ enough = 4, least = 3 }")
-    await study.run_to(0.5, NAMES[:4])
+    study = Small(start="{ enough = 4, least = 3 }", tolerated_loss=0.25, ages=AGES, max_rows=20)
+    with failing_to_store(SentReports, "Graz"):
+        await study.assemble(NAMES[:4])
+        assert await study.statuses(THREE) == [1, 0, 0]
+    assert await study.line("learner", "awaited        Graz, Oslo, until")
+    assert await study.tasks["learner"]
     await study.crash("Oslo")
-    assert await study.statuses(THREE) == [0] * 3
-    assert await study.line("Graz", "voted the round void")
-    assert (len(releases("Graz")), len(set(releases("Graz").values()))) == (2, 1)
 
 
 @on_own_clock
@@ -123,7 +144,7 @@ async def test_a_site_that_was_away_learns_from_a_later_round_that_its_own_is_vo
 
 
 @on_own_clock
-@pytest.mark.parametrize("kind", [GotBoxes, Voted, LeftRound], ids=lambda kind: kind.__name__)
+@pytest.mark.parametrize("kind", [GotBoxes, Voted, GotReceipts, LeftRound], ids=lambda kind: kind.__name__)
 async def test_a_site_with_a_full_disk_stops_and_reports_when_it_returns(kind, caplog):
     study = Small(start=OF_THREE)
     with failing_to_store(kind, "Lyon"):
@@ -181,6 +202,11 @@ async def test_a_site_that_has_lost_its_vote_does_not_continue(frozen):
     study = Small(start=OF_THREE)
     await study.run_to(0.5, THREE)
     await study.crash("Graz")
+    empty = sqlite3.connect("Graz/site.state")  # as in a copy from before the round
+    with contextlib.closing(empty), empty:
+        empty.execute("DELETE FROM log")
+    study.start("Graz")
+    assert "older than the ledgers" in (await study.tasks["Graz"]).line
     Path("Graz/site.state").unlink()
     study.start("Graz")
     with pytest.raises(ConfigurationError, match=r"site\.state' was removed; put it back"):
@@ -191,6 +217,12 @@ async def test_a_site_that_has_lost_its_vote_does_not_continue(frozen):
     study.start("Graz")
     assert await study.statuses(["Graz"]) == [5]
     assert not releases("Graz")
+
+
+@pytest.mark.parametrize(("epsilon", "rows", "sizes"), [(0.01, 20, range(45, 101, 3)), (20, 200, (700, 850, 1000))])
+def test_the_flip_probability_covers_large_rosters_at_an_extreme_epsilon(epsilon, rows, sizes):
+    made = invited(epsilon=epsilon, max_rows=rows)
+    assert all(guarantee.covers(made, size) for size in sizes)
 
 
 def test_the_attempts_cost_no_flips():

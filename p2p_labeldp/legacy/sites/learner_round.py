@@ -80,6 +80,15 @@ class VotingRound(LearnerRound):
         """Returns no site, because these sites do not tell the learner who is missing."""
         return frozenset()
 
+    def unreported(self) -> frozenset[bytes]:
+        """Returns the sites that may still send reports."""
+        return frozenset() if self.collector.complete else self._members - self._progress.now.left
+
+    @property
+    def proposed(self) -> bool:
+        """Whether the sites can vote."""
+        return self.elapsed > self.agreed.opened.manifest.deadlines.closing
+
     @property
     def votes(self) -> dict[bytes, bytes]:
         """The signed votes so far, by site."""

@@ -9,8 +9,9 @@ a site needs time to restart. So the learner waits for missing sites:
     the end of the third phase          the empty pool, against which all sites vote, so that the round is void
 
 In the study's last attempt, a pool that keeps only some clusters comes before the empty one, because nothing better can
-follow. The learner never proposes a pool while it hears from fewer than half of the sites, or while reaches still grow.
-So its own absence costs the sites no attempt. No guarantee depends on these times.
+follow. The learner never proposes a smaller pool while reaches still grow. After its own restart, or after a time in
+which it heard from fewer than half of the sites, it waits a whole phase again, because some sites may not even have
+fetched the opening. So its own absence costs the sites no attempt. No guarantee depends on these times.
 """
 
 from typing import Any
@@ -55,7 +56,8 @@ class SiteCollector(Collector):
         self._last_attempt, self._size = last_attempt, len(sites.sites)
         self._reaches: dict[int, int] = {}
         self._heard: dict[int, float] = {}  # time of each site's last poll
-        self._news_at = 0.0  # when a reach last grew, or too few sites were present
+        self._news_at = 0.0  # when a reach last grew
+        self._listens_since = 0.0  # its start, or the last time at which too few sites were present
         self._abstained: set[bytes] = set()
 
     @property
@@ -66,17 +68,17 @@ class SiteCollector(Collector):
     @property
     def complete(self) -> bool:
         """Whether every row of the pool has reported or abstained."""
-        finished = self._finished()
-        return bool(self.decision) and not (self.pool or 0) & ~finished
+        return bool(self.decision) and not (self.pool or 0) & ~self.finished()
 
-    def _finished(self) -> int:
+    def finished(self) -> int:
+        """Returns the sites whose rows have all reported or abstained."""
         rows = enumerate(self.sites.rows)
         return sum(1 << place for place, own in rows if own[-1] in self.reports or own[-1] in self._abstained)
 
     def start(self, now: float) -> None:
         super().start(now)
         self.clear_alarm("closing")  # reports are accepted from the certificate on, and not from a deadline
-        self._news_at = now
+        self._listens_since = now
         self._on_tick(now)
 
     def _enter_all(self, rostered: Rostered) -> None:
@@ -122,8 +124,10 @@ class SiteCollector(Collector):
         if self.over:
             return Refusal("too_late")
         reach, before = pool.members_of(poll.reach, self._size), self._reaches.get(place, 0)
-        if reach & ~before or not self._enough_present(now):
+        if reach & ~before:
             self._news_at = now
+        if not self._enough_present(now):
+            self._listens_since = now
         self._reaches[place], self._heard[place] = reach | before, now
         everyone = pool.everyone(self._size)
         if self.pool is None and list(self._reaches.values()) == [everyone] * self._size:
@@ -145,7 +149,8 @@ class SiteCollector(Collector):
             return
         ends = self.opened.manifest.deadlines
         self.set_alarm(ALARM, max(now + TICK_SECONDS, ends.join), self._on_tick)
-        if now < max(ends.join, self._news_at + QUIET_SECONDS) or not self._enough_present(now):
+        due = max(self._listens_since + max(ends.join, QUIET_SECONDS), self._news_at + QUIET_SECONDS)
+        if now < due or not self._enough_present(now):
             return
         choice = best_pool(self.sites, self._reaches, present=self.present(now))
         if choice is not None and choice.whole:
@@ -175,7 +180,7 @@ class SiteCollector(Collector):
 
     def close(self, now: float) -> None:
         """Ends the round, and stores what became of each cluster."""
-        finished = self._finished()
+        finished = self.finished()
         present = sum(1 << place for place in self._heard) | finished
         for cluster, roster in () if self.over else self.sites.rosters.items():
             size, pooled = len(roster.members), self.sites.count(cluster, self.pool or 0)

@@ -44,7 +44,8 @@ class Member:
         )
 
     @property
-    def _released_here(self) -> bool:
+    def released_here(self) -> bool:
+        """Whether the label was spent in this roster before the site started."""
         return self._row.ledger.holds(self._label_id, round_id=self._opened.round_id, roster=self.roster.digest)
 
     def objection(self, *, void: Collection[bytes], state_id: bytes) -> str | None:
@@ -55,14 +56,14 @@ class Member:
         """
         if self.roster.roster.adversary != "malicious" or self.roster.state_of(self._row.keys.peer_id) != state_id:
             return "the roster was made for another state of this site, which may have voted already"
-        allowed = {round_id.hex() for round_id in (*void, *[self._opened.round_id] * self._released_here)}
+        allowed = {round_id.hex() for round_id in (*void, *[self._opened.round_id] * self.released_here)}
         if self._row.ledger.rounds(self._label_id) - allowed:
             return "this site has exchanged labels in another round, and has no proof that the sites voted it void"
         return None
 
-    def release(self, now: float) -> Iterator[Event]:
+    def release(self, now: float, *, void: Collection[bytes]) -> Iterator[Event]:
         """Yields the events that spend the label in this roster, unless they are stored already."""
-        if self._released_here:
+        if self.released_here:
             return
         manifest = self._opened.manifest
         yield JoinedAs(
@@ -76,6 +77,7 @@ class Member:
             port=0,
             sequence=0,
             over_by=manifest.opened + manifest.deadlines.report + GRACE_SECONDS,
+            void=tuple(sorted(void)),
         )
         yield self.exchange.release(peer=self.name, now=now, label_space=self._opened.label_space.digest)
 

@@ -43,7 +43,7 @@ from p2p_labeldp.protocol.sites.calls import BEAT_SECONDS, SLOWEST_SECONDS, Site
 from p2p_labeldp.protocol.sites.rosters import SiteRosters
 from p2p_labeldp.protocol.sites.rows import Member, RowSetup
 from p2p_labeldp.protocol.sites.votes import Votes
-from p2p_labeldp.protocol.stored_events import EnteredRound, GotBoxes, LeftRound, SentReports, Voted
+from p2p_labeldp.protocol.stored_events import EnteredRound, GotBoxes, GotReceipts, LeftRound, SentReports, Voted
 
 
 class Stage(Enum):
@@ -125,7 +125,7 @@ class SiteMachine(StateMachine):
             return
         entered = next((event for event in log if isinstance(event, EnteredRound)), None) or self._enter(now)
         for member in self._members:  # all labels are spent before the first call, whether anyone wants them or not
-            for event in member.release(now):
+            for event in member.release(now, void=void_rounds(log)):
                 self.persist(event)
         self._selected = list(zip(entered.selected[::2], entered.selected[1::2], strict=True))
         self.calls = SiteCalls(
@@ -141,12 +141,15 @@ class SiteMachine(StateMachine):
             self._recall(event, now)
         if self.state is Stage.CALLING:
             self.calls.begin(now)
-        if self.state is not Stage.REPORTING:
+        if self.state in (Stage.CALLING, Stage.VOTED):
             self._polls.begin(now)
 
     def _objection(self, log: list[Event]) -> str | None:
         """A site stays with the very rosters that it has entered, or it could vote once for each of their encodings."""
-        if any(isinstance(event, EnteredRound) and event.rosters != self.rosters.digest for event in log):
+        entered = {event.rosters for event in log if isinstance(event, EnteredRound)}
+        if not entered and any(member.released_here for member in self._members):
+            return "this site's state is older than the ledgers of its rows, so it may have voted already"
+        if entered - {self.rosters.digest}:
             return "this site is in a round with other rosters, and has no proof that the sites voted it void"
         void = void_rounds(log)
         return next(filter(None, (one.objection(void=void, state_id=self._state_id) for one in self._members)), None)
@@ -171,6 +174,8 @@ class SiteMachine(StateMachine):
                 self._sealed = event.sealed
                 sent = self.learner, SiteReports(self.rosters.digest, event.sealed), self._on_receipts
                 Retries(self, "reports", beat=BEAT_SECONDS, slowest=SLOWEST_SECONDS).add(lambda: sent, now)
+            case GotReceipts():
+                self._end(Reason.NOT_IN_POOL, now, receipts=event.receipts)
 
     def _store(self, event: Event, now: float) -> None:
         self.persist(event)
@@ -216,11 +221,6 @@ class SiteMachine(StateMachine):
         useful = sites & self.rosters.sites_in(self.rosters.kept(sites))
         return bool(useful >> self._me & 1) and not sites & ~self.calls.reach
 
-    @property
-    def able(self) -> bool:
-        """Whether the site has taken a pool that it can use, and so has voted for it."""
-        return self.voted is not None and self._can_use(pool.members_of(self.voted.pool, self._size))
-
     def _vote(self, proposed: int, now: float) -> None:
         vote = votes.sign(self.rosters, proposed if self._can_use(proposed) else 0, keys=self._keys)
         self._store(Voted(peer=self.name, at=now, pool=pool.bitmap(proposed, self._size), vote=vote), now)
@@ -241,7 +241,7 @@ class SiteMachine(StateMachine):
     def _on_receipts(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if is_final(reply) and not self.over:
             receipts = reply.receipts if isinstance(reply, SiteReceipts) else ()
-            self._end(Reason.NOT_IN_POOL, now, receipts=receipts)
+            self._store(GotReceipts(peer=self.name, at=now, receipts=receipts), now)
 
     def close(self, now: float) -> None:
         """Ends the round for this site without a decision or without receipts. Its labels stay spent."""

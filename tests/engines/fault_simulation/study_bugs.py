@@ -97,28 +97,38 @@ def the_reports_are_not_stored(patch):
 
 @bug("crashes", "selected two members")
 def the_selections_are_drawn_again_after_a_restart(patch):
-    start = SiteMachine.start
+    def forgetful(_self, log):
+        log[:] = [event for event in log if not isinstance(event, EnteredRound)]
 
-    def again(self, now):
-        self._log = [event for event in self._log if not isinstance(event, EnteredRound)]
-        start(self, now)
-
-    patch.setattr(SiteMachine, "start", again)
+    patch.setattr(SiteMachine, "_objection", forgetful)
 
 
 @bug("split", "voted twice")
-def a_site_without_its_state_takes_part_again(patch):
+def the_state_id_is_not_checked(patch):
     objection = Member.objection
-    own = lambda member: member.roster.state_of(member._row.keys.peer_id)  # noqa: E731
-    patch.setattr(Member, "objection", lambda self, void, state_id: objection(self, void=void, state_id=own(self)))
+
+    def lenient(self, void, state_id):
+        return objection(self, void=void, state_id=self.roster.state_of(bytes.fromhex(self.name)))
+
+    patch.setattr(Member, "objection", lenient)
+
+
+@bug("split", "voted twice")
+def a_site_with_an_empty_log_takes_part_again(patch):
+    objection = SiteMachine._objection
+    patch.setattr(SiteMachine, "_objection", lambda self, log: objection(self, log) if log else None)
 
 
 @bug("split", "two sets of rosters")
 def a_site_accepts_another_encoding_after_a_restart(patch):
+    """Only the rows check their rosters, so a site does not notice new bytes for a cluster in which it has no row."""
     objection = SiteMachine._objection
-    patch.setattr(
-        SiteMachine, "_objection", lambda self, log: objection(self, [e for e in log if type(e) is not EnteredRound])
-    )
+
+    def lenient(self, log):
+        same = {"rosters": self.rosters.digest}
+        return objection(self, [msgspec.structs.replace(e, **same) if type(e) is EnteredRound else e for e in log])
+
+    patch.setattr(SiteMachine, "_objection", lenient)
 
 
 @bug("split", "released again")

@@ -176,12 +176,17 @@ class StudyRun:
         return self._entered[site]
 
     def restart(self, site: int, *, erase: bool = False) -> None:
-        """Crashes a site, and starts it again a moment later. With ``erase`` it loses its log."""
+        """Crashes a site, and starts it again a moment later. With ``erase`` it loses its log.
+
+        An even site then has a copy from before the round, and an odd one has lost all its files except its key.
+        """
         if not self.network.alive(id_of(site)):
             return
         if erase:
             self._erased.add(site)
-            self._files[id_of(site).hex()] = MemoryStore(state_id="ff" * 16)
+            self._files[id_of(site).hex()] = MemoryStore(state_id=("00", "ff")[site % 2] * 16)
+            for row in range(len(self._scenario.clusters[site]) * (site % 2)):
+                self._files.pop(id_of((site, row)).hex(), None)
         self._away[site] = RESTART_SECONDS
         self.network.kill(id_of(site))
 

@@ -21,9 +21,19 @@ OF_THE_LEARNER = (*ABOUT_VOTES, "other_encodings", "second_round", "wrong_clocks
 OF_THE_RELAY = ("drops", "replays", "alters")
 """The lies that ``lies`` explains."""
 
-_WRITES_OF_A_SITE = ("EnteredRound", "JoinedAs", "Flipped", "GotBoxes", "Voted", "SentReports", "EndedIn", "LeftRound")
+_WRITES_OF_A_SITE = (
+    "EnteredRound",
+    "JoinedAs",
+    "Flipped",
+    "GotBoxes",
+    "Voted",
+    "SentReports",
+    "GotReceipts",
+    "EndedIn",
+    "LeftRound",
+)
 _WRITES_OF_THE_LEARNER = ("Proposed", "HeardVote", "AcceptedFrom", "Abstained")
-_ONCE_A_ROUND = ("EnteredRound", "Voted", "SentReports", "LeftRound", "Proposed")
+_ONCE_A_ROUND = ("EnteredRound", "Voted", "SentReports", "GotReceipts", "LeftRound", "Proposed")
 _BUSY_SECONDS = 2.0  # without faults, a round is over by then; so most partitions and stops must begin earlier
 _SPAN = Deadlines(join=PHASE_SECONDS, exchange=2 * PHASE_SECONDS, closing=3 * PHASE_SECONDS, report=6 * PHASE_SECONDS)
 
