@@ -110,6 +110,7 @@ def federate(
     if prepared.own is None and seed is not None:
         return _with_baselines(prepared)
     experiment.refuse_masks(config)
+    prepared.check_processes()
     played = experiment.play(prepared)
     return FederatedModel.of(
         experiment.finish(prepared, played),

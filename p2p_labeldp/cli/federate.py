@@ -155,6 +155,7 @@ def command(
                 )
             except UnsettledTable as exc:
                 raise table_notes.unsettled(exc) from exc
+            prepared.check_processes()
         trained = _played(prepared, quiet=quiet)
         done = None
         if prepared.own is not None or directory is not None:

@@ -25,6 +25,8 @@ _TABLE = {
     "population": EngineKind(has_peers=False, has_processes=False),
 }
 ENGINES = tuple(_TABLE)
+MAX_PROCESSES = 1500
+"""Largest number of peer processes for a user's table. Their round takes a few minutes on two cores."""
 
 
 def named(engine: str) -> EngineKind:
@@ -38,3 +40,14 @@ def check_peers(engine: str, peers: int | None) -> None:
     """Refuses a number of peers for each audited round if the engine has none."""
     if peers is not None and not named(engine).has_peers:
         raise ConfigurationError(f"{peers} given; it needs --engine processes or --engine virtual", field="peers")
+
+
+def check_processes(engine: str, *, peers: int, packed: int, most: int = MAX_PROCESSES) -> None:
+    """Refuses a table whose rows would be more than ``most`` processes, with ``packed`` peers in each."""
+    processes = -(-peers // packed)
+    if named(engine).has_processes and processes > most:
+        raise ConfigurationError(
+            f"{peers} rows for training would be {processes} processes, more than {most}; use --engine population, or"
+            f" --set network.peers_per_process={-(-peers // most)}, or --set data.peers={most}",
+            field="engine",
+        )

@@ -17,8 +17,7 @@ from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results import central_mechanisms
 
 ENGINES = table.ENGINES
-MAX_PROCESSES = 1500
-"""Largest number of peer processes for a user's table. Their round takes a few minutes on two cores."""
+MAX_PROCESSES = table.MAX_PROCESSES
 
 
 def with_kind(config: Config, kind: Kind | None) -> Config:
@@ -139,11 +138,4 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
             " fewer clusters, or --set clusters.minimum_size to a smaller size, which needs more noise",
             field="clusters.count",
         )
-    processes = -(-peers // config.network.peers_per_process)
-    if table.named(engine).has_processes and processes > MAX_PROCESSES:
-        packed = -(-peers // MAX_PROCESSES)
-        raise ConfigurationError(
-            f"{peers} rows for training would be {processes} processes, more than {MAX_PROCESSES}; use --engine"
-            f" population, or --set network.peers_per_process={packed}, or --set data.peers={MAX_PROCESSES}",
-            field="engine",
-        )
+    table.check_processes(engine, peers=peers, packed=config.network.peers_per_process, most=MAX_PROCESSES)

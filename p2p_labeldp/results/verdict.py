@@ -133,10 +133,24 @@ def _by_ranking(risk: RiskFigures, names: Sequence[str], rows: npt.NDArray[np.in
     reason = f"a row with {risk.case!r} ranks above a row with {other!r} in {100 * auc.value:.0f} of 100 pairs"
     if auc.value < USEFUL_AUC:
         return Usefulness.HARDLY, reason
-    error = math.sqrt((rows.sum() + 1) / (12 * rows.prod()))  # of the AUC of shuffled labels
-    if auc.low <= _USEFUL_LOW or auc.value < 0.5 + _CHANCE * error:
+    if auc.low <= _USEFUL_LOW or auc.value < 0.5 + _CHANCE * _shuffled_error(rows):
         return Usefulness.HARDLY, f"{reason}, but the held-out rows are too few to be sure"
     return Usefulness.USEFUL, reason
+
+
+def rows_to_be_sure(verdict: Verdict) -> int | None:
+    """Estimates how many rows it takes to confirm a useful AUC. None unless too few rows are all that a model lacks."""
+    if verdict.risk is None or verdict.risk.auc.value < USEFUL_AUC or verdict.usefulness is Usefulness.USEFUL:
+        return None
+    auc, rows = verdict.risk.auc, np.array([one.rows for one in verdict.classes])
+    # Both margins shrink with the root of the number of rows.
+    excess = max((auc.value - auc.low) / (auc.value - _USEFUL_LOW), _CHANCE * _shuffled_error(rows) / (auc.value - 0.5))
+    return math.ceil(int(rows.sum()) * max(excess, 1.1) ** 2 / 10) * 10
+
+
+def _shuffled_error(rows: npt.NDArray[np.int64]) -> float:
+    """Returns the standard error of the AUC of shuffled labels, from the number of rows of both classes."""
+    return math.sqrt((rows.sum() + 1) / (12 * rows.prod()))
 
 
 def _rare(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:

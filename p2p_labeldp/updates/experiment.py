@@ -94,6 +94,11 @@ class Prepared:
         )
         return msgspec.structs.replace(rows, shift=terms.shift, scale=terms.scale)
 
+    def check_processes(self) -> None:
+        """Refuses to run a large table with a process for each row. A deployment has its own limits."""
+        if self.own is not None:
+            table.check_processes(self.engine, peers=len(self.study), packed=self.study.peers_per_process)
+
     @property
     def notes(self) -> list[str]:
         """Lines for the screen on how a user's table was read. None of them depends on a protected cell."""

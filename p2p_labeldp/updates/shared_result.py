@@ -21,7 +21,7 @@ from p2p_labeldp.results import json_text
 from p2p_labeldp.results.risk_figures import figures_of
 from p2p_labeldp.results.saved_model import UPDATES_VERSION, SavedModel
 from p2p_labeldp.results.statement import Engine
-from p2p_labeldp.results.verdict import Usefulness, Verdict, verdict_of
+from p2p_labeldp.results.verdict import Usefulness, Verdict, rows_to_be_sure, verdict_of
 from p2p_labeldp.results.versions import versions
 from p2p_labeldp.updates import advice, guarantees
 from p2p_labeldp.updates.accounting.epsilon import PeerLedger, Rounds, side_by_side
@@ -182,8 +182,11 @@ def _verdict(model: SavedModel, public: PublicRows, terms: FederationTerms, chos
     verdict = verdict_of(
         model.predicted(scores), labels, label_space=space, commonest=public.commonest, flip=0, risk=risk
     )
-    return msgspec.structs.replace(
-        verdict,
-        sentence=verdict.sentence.replace("held-out rows", public.source),
-        advice=[] if verdict.usefulness is Usefulness.USEFUL else advice.for_a_useful_model(public, terms, chosen),
-    )
+    if verdict.usefulness is Usefulness.USEFUL:
+        remedies = []
+    elif (rows := rows_to_be_sure(verdict)) is not None:
+        remedies = [f"the AUC may be good enough already; about {rows:,} unprotected rows would show whether it is"]
+    else:
+        remedies = advice.for_a_useful_model(public, terms, chosen)
+    sentence = verdict.sentence.replace("held-out rows", public.source)
+    return msgspec.structs.replace(verdict, sentence=sentence, advice=remedies)

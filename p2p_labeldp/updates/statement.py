@@ -223,6 +223,8 @@ def _manifest(statement: UpdateStatement, file: Path, learner: bytes) -> Check:
         return failed(name, f"{EVIDENCE} has no manifest of this learner: {cause(exc)}")
     if opened.run_id.hex() != statement.run:
         return failed(name, "belongs to another run")
-    if differing := [one for one in _PARAMETERS if getattr(opened.manifest, one) != getattr(statement, one)]:
+    announced = opened.manifest.budget is not None or statement.engine is Engine.DEPLOYMENT  # else the launcher sets it
+    compared = (*_PARAMETERS, "budget") if announced else _PARAMETERS
+    if differing := [one for one in compared if getattr(opened.manifest, one) != getattr(statement, one)]:
         return failed(name, f"{', '.join(differing)} not as stated")
     return passed(name, f"signed by the learner, with the stated parameters; run {statement.run}")

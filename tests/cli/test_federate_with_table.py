@@ -150,6 +150,19 @@ def test_a_model_of_no_use_says_how_many_rows_or_which_epsilon_it_would_take(cap
     assert "the columns say little about the label" in result(capsys, "--seed=2")["verdict"]["advice"][0]
 
 
+def test_a_good_auc_on_few_rows_says_how_many_would_confirm_it(capsys):
+    verdict = result(capsys, *CLEAR, "--set=data.test_share=0.04")["verdict"]
+    assert verdict["risk"]["auc"]["value"] >= 0.7
+    assert int(re.search(r"about (\d+) unprotected rows would show", verdict["advice"][0])[1]) > 12
+
+
+def test_a_large_table_is_not_started_as_processes(capsys, monkeypatch):
+    monkeypatch.setattr(experiment, "play", lambda *_, **__: pytest.fail("the rounds began"))
+    Path("t.csv").write_text(patients.text(patients.rows(2000)), encoding="utf-8")
+    assert main(["federate", "t.csv", "--label=outcome", *patients.QUICK]) == 2
+    assert capsys.readouterr().err.startswith("p2p-labeldp: --engine: 1600 rows for training would be 1600 processes")
+
+
 def restate(change, keys=None):
     statement = json.loads(Path("run/guarantee.json").read_text())["statement"]
     change(statement)
@@ -210,6 +223,8 @@ def test_one_seed_gives_one_model_on_all_engines_and_a_learner_process_signs(cap
     restate(lambda one: one.update(epsilon_direction=3.0, epsilon_magnitude=3.0), keys)
     found = checks(capsys, "run")
     assert (found["signature"], found["local"], found["manifest"]) == ("ok", "ok", "failed")
+    restate(lambda one: one.update(epsilon_direction=4.0, epsilon_magnitude=2.0, engine="deployment"), keys)
+    assert checks(capsys, "run")["manifest"] == "failed"  # it does not announce the stated budget
 
 
 @pytest.mark.parametrize(
