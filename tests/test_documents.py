@@ -41,6 +41,7 @@ MINIMUM_BLOCKS = {
     "docs/architecture.md": 1,
     "docs/conditions.md": 3,
     "docs/deployment.md": 2,
+    "docs/figures.md": 4,
     "docs/guarantees.md": 1,
     "docs/masked-sums.md": 3,
     "docs/mechanisms.md": 4,

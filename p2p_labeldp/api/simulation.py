@@ -15,7 +15,7 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import DefaultShare, conditions_of, in_python, own_errors
+from p2p_labeldp.api.arguments import ARGUMENTS, DefaultShare, conditions_of, in_python, overrides_of, own_errors
 from p2p_labeldp.api.chosen_data import chosen_data, with_settings
 from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.seeds import Seed, seed_of
@@ -156,6 +156,7 @@ def simulate(
     labels: Predictions = "text",
     conditions: Mapping[str, float] | None = None,
     adversary: Adversary | None = None,
+    settings: Mapping[str, Any] | None = None,
 ) -> Simulated:
     """Runs a round in which every row is a peer, and trains a model on the reports.
 
@@ -182,6 +183,7 @@ def simulate(
             ``result.conditions`` then has their effects.
         adversary: For resampling, the learner against which epsilon holds: ``curious`` or ``malicious``, as
             ``exchange.adversary``. Default: as ``data`` says, otherwise ``curious``.
+        settings: Values of the configuration that have no argument here, by their keys: ``{"network.fan_out": 2}``.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -190,7 +192,10 @@ def simulate(
         raise ConfigurationError(f"{labels!r} given; it must be 'text' or 'as given'", field="labels")
     experiment.check_engine(engine)
     number = seed_of(seed)
-    base, table = chosen_data(X, y, data, classes)
+    for key in settings or {}:
+        if key in ARGUMENTS or key.startswith("conditions."):
+            raise ConfigurationError(f"{key} given, but the other arguments decide it; leave it out", field="settings")
+    base, table = chosen_data(X, y, data, classes, overrides_of(settings))
     kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
     if conditions is not None:
         base = msgspec.structs.replace(base, conditions=conditions_of(conditions))

@@ -181,6 +181,14 @@ def test_a_saved_run_explains_itself_and_can_be_verified(tmp_path, capsys):
     assert main(["verify", out]) == 0
 
 
+def test_simulate_takes_settings_but_none_that_an_argument_would_replace():
+    settings = {"network.fan_out": 3, "data.peers": 20}
+    done = p2p_labeldp.simulate(data="iris", engine="virtual", settings=settings, clusters=1)
+    assert (done.result.gossip.fan_out, done.result.peers) == (3, 20)
+    with pytest.raises(ConfigurationError, match=r"settings: clusters\.count given"):
+        p2p_labeldp.simulate(data="iris", settings={"clusters.count": 2})
+
+
 def test_simulate_takes_conditions_for_a_users_arrays():
     X = np.random.default_rng(0).normal(size=(40, 2))
     done = p2p_labeldp.simulate(X=X, y=X[:, 0] > 0, engine="virtual", seed=0, conditions={"delay": np.float64(0.05)})
