@@ -12,7 +12,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source, round_source, study
 from p2p_labeldp.cli.options import exit_status as statuses
-from p2p_labeldp.cli.options.dashboard import DashboardPlace, dashboard_at
+from p2p_labeldp.cli.options.dashboard import DashboardPlace, dashboard_at, stay_until_interrupted
 from p2p_labeldp.cli.options.dashboard import say as say_aloud
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.round_source import LearnerState, NewState, RoundOptions, Used, learner_store
@@ -123,12 +123,12 @@ def command(
     keys = Keys(secure().identity()) if key is None else study.keys_in(key)
     proposal = None if manifest is None else proposal_in(manifest)
     log = serving.open_log()
-    with statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
+    with ExitStack() as shown, statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
         store = None if key is None else stack.enter_context(closing(open_store(key)))
         if exit_status and store is not None and out is not None:
             statuses.end_if_saved(out, learner=keys.peer_id, store=store, say=say)
         directory = None if out is None else stack.enter_context(run_directory.claimed(out))
-        page = stack.enter_context(
+        page = shown.enter_context(
             dashboard_at(dashboard, title=configuration, kind="learner", say=say if log else say_aloud)
         )
         setup = LearnerSetup(
@@ -158,5 +158,6 @@ def command(
                 typer.echo(next_commands.for_saved_run(out))
         if store is not None:
             store.forget()
+        shown.callback(stay_until_interrupted, page)  # after the state file is closed and Ctrl-C is no longer caught
     if exit_status:
         statuses.end_with(reports=len(done.noisy.labels), members=done.result.peers, say=say)

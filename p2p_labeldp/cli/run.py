@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import sys
-from contextlib import nullcontext
-from typing import Annotated
+from contextlib import ExitStack, nullcontext
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from p2p_labeldp.cli.options import data_source, garbage_collection
-from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say
+from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say, stay_until_interrupted
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.config.public_features import asks_for_updates
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+
+if TYPE_CHECKING:
+    from p2p_labeldp.experiment import Run
 
 YOUNG_OBJECTS = garbage_collection.YOUNG_OBJECTS  # programs import it from here
 FEW_REPORTS = (
@@ -94,11 +97,11 @@ def command(
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.engines.failed_rounds import none_reported
-    from p2p_labeldp.reports.terminal import result_table
-    from p2p_labeldp.results import result, run_directory
+    from p2p_labeldp.results import run_directory
 
     clustered = None
-    with renaming_field({**source.options, **({"mechanism.kind": "--mechanism"} if mechanism else {})}):
+    options = {**source.options, **({"mechanism.kind": "--mechanism"} if mechanism else {})}
+    with renaming_field(options), ExitStack() as serving:
         experiment.check_engine(engine)
         check_watchable(dashboard, engine)
         if source.own:
@@ -116,10 +119,8 @@ def command(
                     typer.echo(f"note: {sentence}", err=True)
         with run_directory.claimed(out) if out is not None else nullcontext() as directory:
             privacy = "private" if seed is None else "study"
-            with (
-                dashboard_at(dashboard, title=source.title, kind=privacy, say=say) as page,
-                nullcontext(None) if quiet else progress.watching(sys.stderr) as watcher,
-            ):
+            page = serving.enter_context(dashboard_at(dashboard, title=source.title, kind=privacy, say=say))
+            with nullcontext(None) if quiet else progress.watching(sys.stderr) as watcher:
                 done = experiment.run(
                     chosen,
                     engine=engine,
@@ -134,21 +135,35 @@ def command(
             if directory is not None:
                 with progress.long_step(f"saving the run in {out}", say=not quiet):
                     experiment.save_run(done, directory)
+        _show(done, source, engine=engine, out=out, bundled=data_dir is None, as_json=as_json, quiet=quiet)
+        stay_until_interrupted(page)
+    if done.missed:
+        raise none_reported(done.missed, real_clock=done.result.clock == "real")
+
+
+def _show(
+    done: Run, source: data_source.Subject, *, engine: str, out: str | None, bundled: bool, as_json: bool, quiet: bool
+) -> None:
+    """Prints the result and, unless the round has failed, notes and what the user can do next."""
+    from p2p_labeldp.cli.output import table_notes
+    from p2p_labeldp.reports.terminal import result_table
+    from p2p_labeldp.results import result
+
+    seed, real_clock = source.seed, done.result.clock == "real"
     if as_json:
         if done.result.study:  # the table says so itself
             typer.echo(f"{result_table.STUDY} (anyone who knows seed {seed} can compute every flip)", err=True)
         typer.echo(result.to_json(done.result))
     else:
         result_table.show(done.result, title=f"{source.title} on the {engine} engine", file=sys.stdout)
-    real_clock = done.result.clock == "real"
     if done.missed:
-        raise none_reported(done.missed, real_clock=real_clock)
+        return
     if not quiet and real_clock and 0 < 2 * done.result.outcomes.get("reported", 0) < done.result.peers:
         typer.echo(FEW_REPORTS, err=True)
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)
     if not as_json and out is None:
-        typer.echo(_next(source, peers=done.result.peers, bundled=data_dir is None))
+        typer.echo(_next(source, peers=done.result.peers, bundled=bundled))
     elif out is not None and (not as_json or (source.own and not quiet)):
         typer.echo(next_commands.for_saved_run(out, claimed=bool(done.result.claim)), err=as_json)
 

@@ -13,7 +13,19 @@ from typing import Any
 
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Counted, Ended, Event, Pooled, Ready, Rejected, Signed, Tallied
+from p2p_labeldp.events import (
+    Accepted,
+    Counted,
+    Ended,
+    Event,
+    Pooled,
+    Ready,
+    Rejected,
+    Settled,
+    Signed,
+    SumEnded,
+    Tallied,
+)
 from p2p_labeldp.mechanisms.kinds import RESAMPLING as RESAMPLING
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
@@ -122,19 +134,21 @@ def add_up(facts: Iterable[Event]) -> Happened:
                 refused += 1
             case Signed():
                 holding[event.cluster] = event.holding_minimum
-        if isinstance(event, Signed | Ready | Tallied | Pooled | Accepted | Counted):
+        if isinstance(event, Signed | Ready | Tallied | Pooled | Accepted | Counted | Settled | SumEnded | Ended):
             first, last = times.get(type(event), (event.at, event.at))
             times[type(event)] = min(first, event.at), max(last, event.at)
     return Happened(phases=_phases(times), reasons=reasons, holding=holding, refused=refused)
 
 
 def _phases(times: Mapping[type[Event], tuple[float, float]]) -> list[Phase]:
-    if Signed not in times or Accepted not in times:
+    latest = max((last for _, last in times.values()), default=0.0)
+    if Signed not in times or latest <= 0:  # the population engine has no times
         return []
-    signed, accepted = times[Signed][1], times[Accepted]
-    if accepted[1] <= 0:  # the population engine has no times
-        return []
+    signed = times[Signed][1]
     phases = [Phase(name="join", begin=0.0, end=signed)]
+    if Accepted not in times:  # a real learner under the rule of 0.2.0 records no end of such a round
+        return [*phases, *[Phase(name="without any report", begin=signed, end=latest)] * (latest > signed)]
+    accepted = times[Accepted]
     if Counted in times:
         return [*phases, Phase(name="masked sums", begin=signed, end=accepted[1])]
     if Ready in times and Tallied in times and Pooled not in times:

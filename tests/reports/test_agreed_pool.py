@@ -112,3 +112,10 @@ def test_the_dashboard_counts_pools():
 
 def test_the_timeline_has_no_closing_phase():
     assert [phase.name for phase in add_up(round_events("curious")).phases] == ["join", "exchange and pools", "reports"]
+
+
+def test_a_round_without_reports_has_a_timeline_too():
+    signed = Signed(peer="learner", at=15.0, cluster=0, size=3, flip_probability=0.1, delta=0.1, holding_minimum=3)
+    settled = Settled(peer="learner", at=40.0, cluster=0, present=b"", finished=b"", agreed=False, best_pool=0)
+    phases = [(phase.name, phase.begin, phase.end) for phase in add_up([signed, settled]).phases]
+    assert phases == [("join", 0, 15), ("without any report", 15, 40)]

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 import sys
+import time
 from collections.abc import Callable
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
@@ -28,7 +29,7 @@ DashboardPlace: TypeAlias = Annotated[
         OPTION,
         metavar="[HOST:PORT]",
         help="Serve a web page that shows the running round, without authentication."
-        " Default: 127.0.0.1:7880, or a free port if it is in use.",
+        " Default: 127.0.0.1:7880, or a free port if it is in use. In a terminal, the page stays until Ctrl-C.",
     ),
 ]
 
@@ -72,6 +73,20 @@ def dashboard_at(
 
     where = None if place == ANYWHERE else parse_place(place, field=OPTION)
     return serving(where, title=Path(title).name, kind=Kind(kind), say=say)
+
+
+def stay_until_interrupted(page: Dashboard | None) -> None:
+    """Keeps the page of a finished round available until Ctrl-C, if a user runs the command in a terminal.
+
+    A script or a pipe waits for the command to end, so there the function returns at once.
+    """
+    if page is None or not all(stream is not None and stream.isatty() for stream in (sys.stdin, sys.stdout)):
+        return
+    with suppress(KeyboardInterrupt):
+        sys.stdout.flush()
+        say(f"the dashboard stays at {page.url} until you press Ctrl-C")
+        while True:
+            time.sleep(1)  # short, because the signal may reach another thread
 
 
 def check_watchable(place: str | None, engine: str) -> None:

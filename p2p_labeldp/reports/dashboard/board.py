@@ -4,6 +4,10 @@ The board is a set of cells: values with names such as ``phase``, ``cluster/3`` 
 version of its last change. A viewer sends the version that it has and gets the newer cells. So nothing is queued for
 slow viewers.
 
+Phases end when the peers are done, often long before their deadlines, so the page shows when their events occurred. A
+simulated clock stands still while peers work, and would show the whole exchange at one instant. So the time axis always
+has real seconds since the opening. Only the picture of gossip follows the round's own clock, which defines its periods.
+
 Label requests reveal whose label a report has. So ``Asked`` and ``Answered`` are only read in seeded runs, whose seed
 reveals the same. Labels are never read. The texts of refused messages are not read either, because they can contain the
 requesting peer's name or text from unknown senders.
@@ -23,7 +27,9 @@ LEARNER = "learner"
 GOSSIP = (Digest.__name__, Push.__name__)
 TIMED = ("join", "exchange", "closing", "report")
 BINS = 96
-"""Number of bins of the time axis up to the last deadline. One more bin has everything after it."""
+"""Number of columns that the page draws along the time axis. The cells ``time/MILLISECONDS`` are finer than these."""
+_LATEST_SECONDS = 1e7
+_MOST_PERIODS = 500  # of the picture of gossip; later periods are added to the last
 MOST_DRAWN = 2000
 """Maximum number of peers in the graph. A browser draws this many in a fraction of a second."""
 
@@ -42,13 +48,26 @@ STEPS: dict[type[Event], str] = {
 """Steps of a peer, in the order of a round. The agreed pool has ``pooled`` in place of ``ready``."""
 _BIT = {kind: 1 << number for number, kind in enumerate(STEPS)}
 _BEGINNINGS: dict[type[Event], int] = {
-    events.Asked: 1,
+    events.Signed: 1,
     events.Ready: 2,
     events.Pooled: 2,
     events.Reported: 3,
     events.Accepted: 3,
 }
 """Events that show that a phase has begun, by its number in ``TIMED``."""
+_PHASES_OF: dict[type[Event], tuple[str, ...]] = {
+    events.Opened: ("join",),
+    events.Joined: ("join",),
+    events.Signed: ("join", "exchange"),
+    events.Committed: ("exchange",),
+    events.Ready: ("closing",),
+    events.Tallied: ("closing",),
+    events.Pooled: ("exchange", "closing"),
+    events.Took: ("closing",),
+    events.Reported: ("report",),
+    events.Accepted: ("report",),
+}
+"""The phases that an event belongs to. They can overlap, because each cluster goes on as soon as it has its pool."""
 _BY_CLUSTER = (
     events.Joined,
     events.Committed,
@@ -80,12 +99,14 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
         fresh: Whether ``cells`` has all cells.
         now: Seconds since the round opened; None before that.
         cells: The changed cells.
+        real: Real seconds since the round opened. They differ from ``now`` on a simulated clock.
     """
 
     version: int
     fresh: bool
     now: float | None
     cells: Mapping[str, Any]
+    real: float | None = None
 
 
 class Board:
@@ -107,6 +128,10 @@ class Board:
         self._records: dict[int, list[int]] = {}  # number of records that each peer had in time, by cluster
         self._met: dict[Name, int] = {}  # number of records that each peer has
         self._known, self._pairs = 0, 0  # records that all peers have, and the maximum
+        self._gathered: set[Name] = set()  # peers that have got their roster; later records are not from gossip
+        self._period = 0.0  # seconds of a gossip period; 0 if gossip is not drawn
+        self._named: dict[str, Name] = {}  # peers by their short ids
+        self._set("spans", {})  # begin and end of each phase that has begun
         self._set("round", {"title": title, "kind": kind.value, "peers": 0, "clusters": 0, "graph": False})
         self._set("phase", {"name": "starting", "ends": ()})
         self._set("rules", {"pool": False, "earlier": False})  # which rules of resampling the rosters have
@@ -125,25 +150,33 @@ class Board:
         """
         self._simulated = 0.0 if simulated else None
         graph = self._kind is Kind.STUDY and 0 < peers <= MOST_DRAWN
-        self._set("round", {**self._cells["round"], "peers": peers, "clusters": clusters, "graph": graph})
+        sizes = {"peers": peers, "clusters": clusters}
+        self._set("round", {**self._cells["round"], **sizes, "graph": graph, "simulated": simulated})
         self._plan(ends)
 
     def hear(self, fact: Event, now: float) -> None:
         """Updates the displayed values with an event of the round."""
         if isinstance(fact, events.Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
             self._opening = now - fact.at
+        at = fact.at  # on the time axis
         if self._simulated is not None:
             self._simulated = max(self._simulated, fact.at)
+            at = 0.0 if self._opening is None else now - self._opening
+        self._extend(_PHASES_OF.get(type(fact), ()), at)
         self._begun = max(self._begun, _BEGINNINGS.get(type(fact), 0))
         match fact:
             case events.Opened():
                 if fact.deadlines:
                     self._plan(fact.deadlines)
-            case events.Met():
+                if self._kind is not Kind.LEARNER and self._cells["round"]["peers"] <= MOST_DRAWN:
+                    self._period = fact.gossip_period
+            case events.Met() if fact.peer not in self._gathered:
                 self._known += fact.records - self._met.get(fact.peer, 1)
                 self._met[fact.peer] = fact.records
-                self._converge(fact.at)
+                self._converge(at)
+                self._frame(fact.at)["known"][fact.peer] = fact.records
             case events.Gathered():
+                self._gathered.add(fact.peer)
                 self._records.setdefault(fact.cluster, []).append(fact.records)
                 self._count_records(fact.cluster)
             case events.Signed():
@@ -155,13 +188,14 @@ class Board:
             case events.Exchanged():
                 self._bump("traffic", requests=1, bytes=fact.sent + fact.received)
                 if fact.about in GOSSIP:
-                    self._mark(fact.at, "gossip", fact.sent + fact.received)
+                    self._mark(at, "gossip", fact.sent + fact.received)
+                    self._draw_exchange(fact)
             case events.Rejected():
                 self._bump("traffic", refused=1)
             case events.Traffic():
                 self._bump("traffic", messages=fact.messages, sent=fact.bytes)
             case _ if type(fact) in STEPS and (self._kind is Kind.STUDY or not isinstance(fact, events.Asked)):
-                self._step(fact)
+                self._step(fact, at)
 
     def know(self, records: int) -> None:
         """Sets the number of peers that a deployed learner knows."""
@@ -199,7 +233,8 @@ class Board:
                 break
             cells[name] = self._cells[name]
         elapsed = None if self._opening is None else self._elapsed(now, self._opening)
-        return Changes(version=self.version, fresh=version == 0, now=elapsed, cells=cells)
+        real = None if self._opening is None else max(now - self._opening, 0.0)
+        return Changes(version=self.version, fresh=version == 0, now=elapsed, cells=cells, real=real)
 
     # -- cells -----------------------------------------------------------------------------------------------------
 
@@ -242,6 +277,17 @@ class Board:
         self._ends = tuple(ends)
         self._set("phase", {**self._cells["phase"], "ends": self._ends})
 
+    def _extend(self, phases: tuple[str, ...], at: float) -> None:
+        """Extends these phases to the time ``at``. A phase also lasts at least until the next one begins."""
+        spans = dict(self._cells["spans"]) if phases else {}
+        for name in phases:
+            if name not in spans and (earlier := [one for one in TIMED[: TIMED.index(name)] if one in spans]):
+                spans[earlier[-1]] = spans[earlier[-1]][0], max(spans[earlier[-1]][1], at)
+            begin, end = spans.get(name, (at, at))
+            spans[name] = min(begin, at), max(end, at)
+        if phases and spans != self._cells["spans"]:
+            self._set("spans", spans)
+
     def _stay(self, name: str) -> None:
         self._last_phase = name
         self._set("phase", {"name": name, "ends": self._ends})
@@ -261,7 +307,7 @@ class Board:
 
     # -- peers -----------------------------------------------------------------------------------------------------
 
-    def _step(self, event: Event) -> None:
+    def _step(self, event: Event, at: float) -> None:
         done, bit = self._done.get(event.peer, 0), _BIT[type(event)]
         if done & bit:
             return
@@ -276,9 +322,11 @@ class Board:
         if isinstance(event, events.Joined):
             self._known += 1  # its own record
             self._pairs += 2 * row[step] - 1
-            self._converge(event.at)
+            self._converge(at)
+            self._named[event.id] = event.peer
+            self._frame(event.at)["joined"][event.peer] = event.cluster
         if type(event) in _ON_TIME_AXIS:
-            self._mark(event.at, _ON_TIME_AXIS[type(event)], 1)
+            self._mark(at, _ON_TIME_AXIS[type(event)], 1)
         if self._cells["round"]["graph"] and isinstance(event.peer, int):
             self._draw(event.peer, step, selected=event.mate if isinstance(event, events.Asked) else None)
 
@@ -308,8 +356,25 @@ class Board:
         """Updates the progress of gossip: peer records received, as a share of those that all members need."""
         share = self._known / max(self._pairs, 1)
         self._set("convergence", share)
-        if (number := self._bin(at)) is not None:
-            self._cell(f"time/{number}", dict)["met"] = share
+        self._cell(_time_cell(at), dict)["met"] = share
+
+    def _frame(self, at: float) -> dict[str, Any]:
+        """Returns, for the caller to modify, what happened in the gossip period that contains the time ``at``.
+
+        It has the cluster of each peer that ``joined``, the number of members ``known`` to each peer that learned of
+        some, and the pairs of peers that ``exchanged`` their records.
+        """
+        empty: dict[str, Any] = {"joined": {}, "known": {}, "exchanged": []}
+        if not self._period:
+            return empty
+        frame: dict[str, Any] = self._cell(f"gossip/{int(min(at / self._period, _MOST_PERIODS))}", lambda: empty)
+        return frame
+
+    def _draw_exchange(self, event: events.Exchanged) -> None:
+        """Adds a gossip exchange to its period. Like a saved run, the page shows who called whom only with a seed."""
+        answered = event.about == Digest.__name__ and event.received and event.to in self._named
+        if self._kind is Kind.STUDY and answered and event.peer != LEARNER and event.peer not in self._gathered:
+            self._frame(event.at)["exchanged"].append((event.peer, self._named[event.to]))
 
     def _count_records(self, cluster: int) -> None:
         """Updates a cluster's gossip statistics: how many members each peer had discovered in time for the roster."""
@@ -321,8 +386,11 @@ class Board:
 
     def _mark(self, at: float, what: str, amount: int) -> None:
         """Adds ``amount`` to the counter ``what`` in the timeline's interval that contains the time ``at``."""
-        if (number := self._bin(at)) is not None:
-            self._bump(f"time/{number}", **{what: amount})
+        self._bump(_time_cell(at), **{what: amount})
 
-    def _bin(self, at: float) -> int | None:
-        return min(int(max(at, 0.0) / self._ends[-1] * BINS), BINS) if self._ends else None
+
+def _time_cell(at: float) -> str:
+    """Returns the name of the cell for the time ``at``. Later cells are longer, so even a long round has few."""
+    milliseconds = int(min(max(at, 0.0), _LATEST_SECONDS) * 1000)
+    dropped = (milliseconds // (4 * BINS)).bit_length()
+    return f"time/{milliseconds >> dropped << dropped}"

@@ -5,11 +5,12 @@ let drawing = false;
 const DRAWN = [
   [drawRound, ["round"]],
   [drawResult, ["result"]],
-  [drawPhases, ["phase"]],
+  [drawPhases, ["phase", "spans", "result"]],
   [drawSteps, ["steps", "round", "known", "rules"]],
   [drawOutcomes, ["outcomes", "reasons"]],
   [drawResources, ["traffic", "resources", "round", "result"]],
-  [drawTime, ["time", "phase", "round", "convergence", "rules"]],
+  [drawTime, ["time", "phase", "spans", "round", "convergence", "rules"]],
+  [drawGossip, ["gossip", "round"]],
   [drawClusters, ["cluster", "round", "convergence", "rules"]],
   [drawGraph, ["peer", "round", "rules"]],
   [drawLegend, ["rules"]],
@@ -39,9 +40,10 @@ events.addEventListener("state", (event) => {
   const changes = JSON.parse(event.data);
   if (changes.fresh) cells.clear();
   for (const [key, value] of Object.entries(changes.cells)) cells.set(key, value);
-  behind = changes.now === null ? null : clock() - changes.now;
+  behind = changes.real === null ? null : clock() - changes.real;
+  ownTime = changes.now;
   const kinds = Object.keys(changes.cells).map((key) => key.split("/")[0]);
-  redraw(...kinds, ...(changes.fresh ? ["round", "result", "phase", "cluster", "peer", "time"] : []));
+  redraw(...kinds, ...(changes.fresh ? ["round", "result", "phase", "cluster", "peer", "time", "gossip"] : []));
   link("live", "live");
 });
 events.addEventListener("end", () => {
@@ -61,5 +63,5 @@ setInterval(() => {
   const phase = cells.get("phase");
   if (!phase || byId("link").dataset.state !== "live" || since() === null) return;
   tick();
-  if (cells.get("phase").name !== "over") redraw("time");
+  if (running()) redraw("time");
 }, slowly ? 1000 : 250);

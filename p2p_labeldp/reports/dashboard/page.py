@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import cache
 from importlib import resources
 
-SCRIPTS = ("drawing", "panels", "graph", "page")
+SCRIPTS = ("drawing", "panels", "timeline", "gossip", "graph", "page")
 """Files of the script, in the order of their dependencies."""
 
 

@@ -1,4 +1,4 @@
-/* Draws phases, numbers, the time axis and clusters from the cells. */
+/* Draws phases, numbers and clusters from the cells. */
 const PHASES = [
   ["starting", "Start", "peers start and listen"],
   ["join", "Join", "peers find the others of their cluster by gossip"],
@@ -19,14 +19,23 @@ const SEEN_BY_LEARNER = [["known", "known by gossip"], ["listed", "in a roster"]
 const RULE_OF = { holding: "earlier", ready: "earlier", answers: "earlier", pooled: "pool", pool: "pool", pools: "pool" };
 const exists = (name) => !(name in RULE_OF) || cells.get("rules")[RULE_OF[name]];
 
-const BINS = 96;  // as in board.py
-
-let behind = null; // this page's clock minus the round's, in seconds; null before the round opens
+let behind = null; // this page's clock minus the real seconds since the round opened; null before that
+let ownTime = null; // the latest time on the round's own clock, which can be simulated
 let announced = "";
 
 /* -- phases and the clock -- */
 
 function since() { return behind === null ? null : clock() - behind; }
+function running() { return PHASES.slice(1, 5).some(([name]) => name === cells.get("phase").name); }
+
+/* When each phase began and ended, as [name, title, begin, end]. While the round runs, its latest phase lasts until now. */
+function spans() {
+  const known = cells.get("spans");
+  const found = PHASES.filter(([name]) => name in known).map(([name, title]) => [name, title, ...known[name]]);
+  const last = found.at(-1);
+  if (last && running()) last[3] = Math.max(last[3], since() ?? 0);
+  return found;
+}
 
 function drawPhases() {
   const phase = cells.get("phase");
@@ -41,11 +50,12 @@ function drawPhases() {
   PHASES.forEach(([name, title, about], number) => {
     const item = list.children[number];
     const done = number < current || phase.name === "over";
-    const end = number >= 1 && number <= 4 ? phase.ends[number - 1] : undefined;
+    const span = cells.get("spans")[name];
     item.className = done ? "done" : "";
     if (number === current) item.setAttribute("aria-current", "step");
     else item.removeAttribute("aria-current");
-    item.lastChild.textContent = end === undefined ? "" : `until ${seconds(end)}`;
+    item.lastChild.textContent = !span ? "" : number === current ? `from ${seconds(span[0])}`
+      : `${span[0].toFixed(1)} to ${seconds(span[1])}`;
     item.title = about;
     if (done) item.firstChild.style.width = "";
   });
@@ -71,11 +81,12 @@ function tick() {
   const now = since();
   const about = number < 0 ? "" : PHASES[number][2];
   if (number >= 1 && number <= 4 && now !== null) {
-    const [begin, end] = [number === 1 ? 0 : phase.ends[number - 2], phase.ends[number - 1]];
-    const share = Math.min(Math.max((now - begin) / (end - begin), 0), 1);
-    byId("phases").children[number].firstChild.style.width = `${(100 * share).toFixed(1)}%`;
-    const left = end - now > 0 ? `${seconds(end - now)} left` : "waiting for the last reports";
-    say("clock", `${PHASES[number][1]}: ${about}. ${seconds(now)} since the round opened, ${left}.`);
+    const simulated = cells.get("round").simulated;
+    const [own, end] = [simulated ? ownTime : now, phase.ends[number - 1]];
+    byId("phases").children[number].firstChild.style.width = `${(100 * Math.min(own / end, 1)).toFixed(1)}%`;
+    const limit = simulated ? `The peers' simulated clock is at ${seconds(own)}, and this phase ends by ${seconds(end)} on it.`
+      : end > own ? `This phase ends in at most ${seconds(end - own)}.` : "The learner waits for the last reports.";
+    say("clock", `${PHASES[number][1]}: ${about}. The round opened ${seconds(now)} ago. ${limit}`);
   } else if (phase.name === "broken off") say("clock", "The command ended before the round was over.");
   else if (phase.name === "over") say("clock", epilogue());
   else say("clock", `${PHASES[number][1]}: ${about}.`);
@@ -83,8 +94,10 @@ function tick() {
 
 function epilogue() {
   const result = cells.get("result");
-  const took = result && result.seconds ? ` It took ${seconds(result.seconds)}.` : "";
-  return `The round is over.${took} This page no longer changes.`;
+  const round = Math.max(...spans().map(([, , , end]) => end), 0);
+  const phases = round ? ` Its phases took ${seconds(round)}.` : "";
+  const all = result && result.seconds >= round ? ` With the start and the training, it took ${seconds(result.seconds)}.` : "";
+  return `The round is over.${phases}${all} This page no longer changes.`;
 }
 
 /* -- numbers -- */
@@ -178,69 +191,6 @@ function drawResult() {
   byId("guarantee").closest(".scroll").hidden = !result.guarantee.length;
   say("accuracy", result.accuracy === null ? "No accuracy was measured: it needs reports and held-out rows."
     : `The model labels a share of ${result.accuracy} of the held-out rows rightly.`);
-}
-
-/* -- the time axis -- */
-
-function drawTime() {
-  const ends = cells.get("phase").ends;
-  if (!ends.length) return;
-  const learner = cells.get("round").kind === "learner";
-  const percent = (share) => `${(100 * share).toFixed(1)} %`;
-  const rows = [["met", "records of other members that peers hold", percent], ["gossip", learner ? "bytes of the learner's gossip" : "bytes of gossip", bytes],
-    ["answers", "answers held", whole], ["pools", "peers that got their pool", whole], ["reports", "reports accepted", whole]]
-    .filter(([name]) => exists(name) && !(learner && ["met", "answers", "pools"].includes(name)));
-  const bins = under("time/");
-  const edge = Math.max(byId("time").clientWidth, 240);
-  const [left, width, height, gap, top] = [4, edge - 8, 60, 30, 20];
-  const bottom = top + rows.length * (height + gap);
-  const total = ends[ends.length - 1];
-  const x = (at) => left + width * Math.min(at / total, 1.03) / 1.03;
-  const picture = draw("svg", { width: edge, height: bottom + 26, role: "img" });
-  const said = [];
-  rows.forEach(([name, title, unit], number) => {
-    const base = top + (number + 1) * (height + gap);
-    const share = name === "met";
-    const values = share ? held(bins, ends) : bins.map(([bin, cell]) => [bin, cell[name] || 0]);
-    const most = share ? 1 : Math.max(...values.map(([, value]) => value), 0);
-    const sum = share ? cells.get("convergence") || 0 : values.reduce((all, [, value]) => all + value, 0);
-    said.push(`${title}: ${unit(sum)}`);
-    picture.append(draw("text", { x: left + 6, y: base - height - 8 }, `${title}: ${unit(sum)}`));
-    picture.append(draw("line", { class: "axis", x1: left, x2: left + width, y1: base + .5, y2: base + .5 }));
-    for (const [bin, value] of values) {
-      if (!value) continue;
-      const tall = Math.max(height * value / most, 1.5);
-      picture.append(draw("rect", { class: name, x: x(bin * total / BINS) + .5, y: base - tall,
-        width: Math.max(width / BINS / 1.03 - 1, 1), height: tall }));
-    }
-  });
-  [0, ...ends].forEach((end, number) => {
-    picture.append(draw("line", { class: "axis", x1: x(end), x2: x(end), y1: top, y2: bottom + 4 }));
-    const room = number && x(end) - x([0, ...ends][number - 1]) < 36 ? "" : `${end.toFixed(0)} s`;
-    picture.append(draw("text", { class: "soft", x: x(end), y: bottom + 20, "text-anchor": number === 0 ? "start" : number === 4 ? "end" : "middle" },
-      room));
-    if (number < 4 && x(ends[number]) - x(end) > 70) {
-      picture.append(draw("text", { class: "soft", x: (x(end) + x(ends[number])) / 2, y: 11, "text-anchor": "middle" },
-        PHASES[number + 1][1]));
-    }
-  });
-  const now = since();
-  if (now !== null && PHASES.findIndex(([name]) => name === cells.get("phase").name) <= 4) {
-    picture.append(draw("line", { class: "now", x1: x(now), x2: x(now), y1: top, y2: bottom + 4 }));
-  }
-  picture.setAttribute("aria-label", `Seconds since the opening, from 0 to ${total.toFixed(0)}. ${said.join("; ")}.`);
-  byId("time").replaceChildren(picture);
-}
-
-/* A share is constant between two changes. It is drawn until the end of the join phase, or until now. */
-function held(bins, ends) {
-  const shares = new Map(bins.filter(([, cell]) => "met" in cell).map(([bin, cell]) => [bin, cell.met]));
-  const until = cells.get("phase").name === "join" ? Math.min(since() ?? 0, ends[0]) : ends[0];
-  const last = Math.floor(until / ends[3] * BINS);
-  const values = [];
-  let share = 0;
-  for (let bin = 0; bin <= last; bin += 1) values.push([bin, share = shares.get(bin) ?? share]);
-  return values;
 }
 
 /* -- clusters -- */

@@ -95,6 +95,9 @@ class Dashboard:
         self._stop = asyncio.Event()
         self._thread: threading.Thread | None = None
         self._hosts: list[Host] = []
+        self._over = False
+        self.url = ""
+        """Address of the page, once ``serving`` has started it."""
         self._spent = 0.0, 0.0  # CPU time of the processes, and when it was read
 
     # -- input -----------------------------------------------------------------------------------------------------
@@ -125,8 +128,8 @@ class Dashboard:
 
     def finished(self, result: Result) -> None:
         """Shows the final result."""
-        if self._viewers:
-            self._look()
+        self._over = True
+        self._look()  # also without viewers, because one can come while the page stays
         with self._lock:
             self._board.finish(closing_of(result))
 
@@ -177,7 +180,7 @@ class Dashboard:
 
     async def _sample_resources(self) -> None:
         """Samples CPU and memory use while there are viewers. The more a sample costs, the longer the next pause."""
-        while True:
+        while not self._over:
             took = await asyncio.to_thread(self._look) if self._viewers else 0.0
             await asyncio.sleep(max(LOOK_SECONDS, took / LOOK_SHARE))
 
@@ -281,7 +284,8 @@ def serving(
         port = dashboard.start(0)
     if not is_loopback(host):
         say(f"note: anyone who can reach {authority(host, port)} can watch; the page is neither signed nor encrypted")
-    say(f"dashboard: http://{authority(host, port)}/")
+    dashboard.url = f"http://{authority(host, port)}/"
+    say(f"dashboard: {dashboard.url}")
     try:
         yield dashboard
     finally:

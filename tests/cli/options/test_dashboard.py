@@ -1,12 +1,21 @@
 """``--dashboard`` works without a value. It is refused for fast engines and for unusable addresses."""
 
+import os
+import re
+import signal
 import socket
+import subprocess
+import sys
+import urllib.request
+from functools import partial
+from unittest.mock import Mock
 
 import pytest
+from free_ports import free_ports
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli import main
-from p2p_labeldp.cli.options.dashboard import ANYWHERE, spelt_out
+from p2p_labeldp.cli.options.dashboard import ANYWHERE, spelt_out, stay_until_interrupted
 from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Asked, Joined, Listening
@@ -92,3 +101,31 @@ def test_requests_for_a_users_table_are_drawn_only_in_a_seeded_run(capsys, monke
     assert cells["steps"]["joined"] == 1
     assert cells["round"]["graph"] is drawn
     assert ("peer/0" in cells) is drawn
+
+
+@pytest.mark.processes
+def test_in_a_terminal_the_page_stays_after_the_result_until_ctrl_c():
+    pty = pytest.importorskip("pty")
+    ours, theirs = pty.openpty()
+    small = ["--set=data.peers=6", "--set=clusters.count=1", "--set=clusters.minimum_size=3", "--quiet"]
+    command = [sys.executable, "-m", "p2p_labeldp", "run", "--dashboard", f"127.0.0.1:{free_ports(1)[0]}", *small]
+    interruptible = partial(signal.signal, signal.SIGINT, signal.SIG_DFL)  # a background job would ignore it
+    with subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs, preexec_fn=interruptible) as run:
+        os.close(theirs)
+        try:
+            printed = b""
+            while not (stays := re.search(rb"stays at (\S+) until", printed)):
+                printed += os.read(ours, 4096)  # raises an error if the command has ended
+            assert b"6 reported" in printed
+            with urllib.request.urlopen(stays[1].decode() + "events") as events:
+                assert b'"guarantee"' in next(line for line in events if line.startswith(b"data: "))
+            run.send_signal(signal.SIGINT)
+            assert run.wait() == 0
+        finally:
+            run.kill()
+            os.close(ours)
+
+
+def test_without_a_terminal_the_command_does_not_wait(capsys):
+    stay_until_interrupted(Mock())
+    assert capsys.readouterr().err == ""

@@ -18,6 +18,7 @@ from p2p_labeldp.events import (
     Met,
     Opened,
     Outcome,
+    Pooled,
     Ready,
     Reason,
     Rejected,
@@ -169,20 +170,54 @@ def test_all_events_are_counted():
     }  # fmt: skip
     assert shown["cluster/1"]["whole"] == 3
     bins = {name: cell for name, cell in shown.items() if name.startswith("time/")}
-    second = BINS / ENDS[-1]
     assert bins == {
-        f"time/{int(1 * second)}": {"met": 6 / 18},
-        f"time/{int(2 * second)}": {"gossip": 1500, "met": 12 / 18},
-        f"time/{int(4 * second)}": {"met": 17 / 18},
-        f"time/{int(13 * second)}": {"answers": 6},
-        f"time/{int(31 * second)}": {"reports": 5},
+        "time/1000": {"met": 6 / 18},
+        "time/2000": {"gossip": 1500, "met": 12 / 18},
+        "time/4000": {"met": 17 / 18},
+        "time/12992": {"answers": 6},
+        "time/30976": {"reports": 5},
     }
+    assert shown["spans"] == {"join": [0, 10], "exchange": [10, 20], "closing": [20, 31], "report": [31, 31]}
     assert shown["peer/5"] == [1, "abstained", 5, True]
 
 
-def test_events_after_the_last_deadline_are_in_the_last_bin():
-    shown = cells(told([Accepted(peer=0, at=at, cluster=0, label=0) for at in (40.0,)] + [Held(peer=1, at=9e9)]))
-    assert shown[f"time/{BINS}"] == {"reports": 1, "answers": 1}
+def test_a_long_round_has_few_cells_and_a_short_one_fine_ones():
+    for seconds in (2, 86_400):
+        reports = [Accepted(peer=peer, at=peer * seconds / 10_000, cluster=0, label=0) for peer in range(10_000)]
+        assert BINS <= sum(name.startswith("time/") for name in cells(told(reports, Kind.LEARNER))) < 40 * BINS
+
+
+def test_on_a_simulated_clock_phases_and_reports_have_the_real_time_at_which_they_happened():
+    """The deadlines are far away, and the clock stands still from the rosters to the reports."""
+    board = Board(title="tiny", kind=Kind.STUDY)
+    board.playing(peers=2, clusters=1, ends=ENDS, simulated=True)
+    board.hear(Opened(peer="learner", id="aa", deadlines=ENDS), 100.0)
+    board.hear(Signed(peer="learner", at=4, cluster=0, size=2, flip_probability=0.1, delta=0.2, holding_minimum=2), 101)
+    board.hear(Pooled(peer="learner", at=4, cluster=0, pool=b"\3"), 102.0)
+    board.hear(Accepted(peer=0, at=4, cluster=0, label=0), 102.5)
+    board.hear(Accepted(peer=1, at=4, cluster=0, label=0), 103.0)
+    shown = cells(board)
+    assert shown["spans"] == {"join": [0, 1], "exchange": [1, 2], "closing": [2, 2.5], "report": [2.5, 3]}
+    assert shown["time/2496"] == shown["time/3000"] == {"reports": 1}
+
+
+@pytest.mark.parametrize(("kind", "exchanged"), [(Kind.STUDY, [[0, 1]]), (Kind.PRIVATE, []), (Kind.LEARNER, None)])
+def test_the_picture_of_gossip_has_each_period_but_no_records_from_the_learner(kind, exchanged):
+    recorded = [
+        Opened(peer="learner", id="aa", deadlines=ENDS, gossip_period=2.0),
+        *(Joined(peer=peer, at=1.0, cluster=0, id=f"id{peer}") for peer in range(3)),
+        Exchanged(peer=0, at=2.5, to="id1", about="Digest", sent=50, received=200),
+        Exchanged(peer=2, at=2.5, to="id1", about="Ask", sent=50, received=200),
+        Met(peer=0, at=2.5, cluster=0, records=2),
+        Gathered(peer=0, at=3.0, cluster=0, records=2),
+        Met(peer=0, at=3.0, cluster=0, records=3),
+    ]
+    periods = {name: cell for name, cell in cells(told(recorded, kind)).items() if name.startswith("gossip/")}
+    expected = {
+        "gossip/0": {"joined": {"0": 0, "1": 0, "2": 0}, "known": {}, "exchanged": []},
+        "gossip/1": {"joined": {}, "known": {"0": 2}, "exchanged": exchanged},
+    }
+    assert periods == ({} if exchanged is None else expected)
 
 
 def test_a_restarted_peer_counts_once():

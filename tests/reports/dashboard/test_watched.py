@@ -1,16 +1,26 @@
-"""Chromium shows real rounds until they end. Skipped if there is no Chromium."""
+"""Chromium shows real rounds. Skipped if there is no Chromium.
+
+No test expects the page to catch a phase that passes by itself, because a busy computer could miss it.
+"""
 
 import asyncio
 from contextlib import ExitStack
+from dataclasses import replace
 
 import aiohttp
 import msgspec
 import pytest
+import unhurried
 from end_to_end.forked import Command
 from free_ports import free_ports
 from reports.dashboard.browser import CHROMIUM, browser
 
+from p2p_labeldp import config, experiment
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.engines.phase_lengths import phases
+from p2p_labeldp.events import Accepted, Opened, Pooled, Signed
+from p2p_labeldp.reports.dashboard import Kind, serving
+from p2p_labeldp.reports.dashboard.board import BINS
 
 pytestmark = [
     pytest.mark.processes,
@@ -20,13 +30,6 @@ pytestmark = [
 PHASES = ["Start", "Join", "Exchange", "Closing", "Report", "Training", "The round is over"]
 
 
-def settings(**seconds):
-    return [text for name, value in seconds.items() for text in ("--set", f"exchange.deadlines.{name}={value}")]
-
-
-# Without a quorum, the first phases last long enough for the page to announce them.
-STUDY = [*settings(join=20, exchange=6, closing=4, report=4), "--set=network.clock=real", "--set=exchange.quorum=0"]
-DEPLOYED = settings(join=30, exchange=8, closing=8, report=3)  # the peers start one after another
 RECORD = """
     window.spoken = [];
     const note = () => spoken.push(document.getElementById("announce").textContent);
@@ -54,12 +57,16 @@ async def all_cells(url):
     return cells, stream
 
 
-async def followed(tab, url):
-    """Returns the phases that screen readers announced, after the command has ended."""
+async def opened(tab, url):
+    """Opens the page, and begins to record what it announces to screen readers."""
     await tab.open(url)
     await tab.until("document.getElementById('steps').children.length")
     await tab.run(RECORD)
-    await tab.until("document.getElementById('link').dataset.state === 'ended'")
+
+
+async def announced(tab):
+    """Returns the phases that the page has announced, once the server has ended."""
+    await tab.until("document.getElementById('link').dataset.state === 'ended' && !drawing")
     return [text.partition(":")[0].partition(".")[0] for text in await tab.run("spoken") if text]
 
 
@@ -83,26 +90,52 @@ async def focused_by_tab(tab, presses):
     return found
 
 
-async def test_a_seeded_run_is_shown_to_its_end_with_the_graph_of_label_requests(tmp_path):
-    small = ["--set", "data.peers=12", "--set", "clusters.count=1", "--set", "clusters.minimum_size=3"]
+async def test_each_phase_is_announced_and_gets_its_bar_when_it_begins(tmp_path):
+    begins = {
+        "Join": Opened(peer="learner", id="aa"),
+        "Exchange": Signed(peer="learner", cluster=0, size=3, flip_probability=0.1, delta=0.1, holding_minimum=3),
+        "Closing": Pooled(peer="learner", cluster=0, pool=b"\7"),
+        "Report": Accepted(peer=0, cluster=0, label=0),
+    }
     async with browser(tmp_path) as new_tab:
         tab = await new_tab()
-        (place,) = free_places(1)
-        with Command("run", "--dashboard", place, *small, *STUDY, logs=tmp_path / "logs") as run:
-            url = await said(run, r"dashboard: (\S+)\s")
-            assert url == f"http://{place}/"
-            watching = asyncio.ensure_future(all_cells(url))
-            spoken = await followed(tab, url)
-            await asyncio.to_thread(run.output)
-        assert run.process.exitcode == 0, run.said()
-        assert [phase for phase in PHASES if phase in spoken] == spoken
-        # Peers report as soon as the pool is fixed, so the last two phases can pass between two updates of the page.
-        assert {"Join", "Exchange", "The round is over"} <= set(spoken)
-        cells, _ = await watching
-        asked = {name: node for name, node in cells.items() if name.startswith("peer/") and node[2] is not None}
-        assert len(asked) == cells["steps"]["asked"] > 0
+        with serving(("127.0.0.1", 0), title="tiny", kind=Kind.STUDY, say=print) as page:
+            pace = replace(phases(peers=3, engine="processes"), clock="simulated")
+            page.playing(peers=3, clusters=1, engine="processes", pace=pace)
+            await opened(tab, page.url)
+            for count, (name, event) in enumerate(begins.items(), start=1):
+                page.happened(event)
+                await tab.until(f"spoken.at(-1).startsWith('{name}')")
+                assert await tab.run("document.querySelectorAll('#time .span').length") == count
+        assert (await announced(tab))[:5] == PHASES[:5]
+        assert tab.complaints == []
+
+
+@pytest.fixture
+def finished_run():
+    """The page of a round with the default clock and deadlines, which stays after the round."""
+    small = config.load("breast-cancer", ["data.peers=12", "clusters.count=1", "clusters.minimum_size=3"])
+    with serving(("127.0.0.1", 0), title="tiny", kind=Kind.STUDY, say=print) as page:
+        page.finished(experiment.run(small, engine="processes", seed=0, progress=page).result)
+        yield page
+
+
+async def test_a_seeded_run_is_shown_with_its_phases_gossip_and_label_requests(tmp_path, finished_run):
+    async with browser(tmp_path) as new_tab:
+        tab = await new_tab()
+        await opened(tab, finished_run.url)
+        await asyncio.to_thread(finished_run.close)
+        assert await announced(tab) == ["The round is over"]
+        begins = await tab.run("[...document.querySelectorAll('#time .span')].map((bar) => bar.x.baseVal.value)")
+        assert len(begins) == 4
+        assert begins == sorted(begins)
+        reports = await tab.run("[...document.querySelectorAll('#time .reports')].map((bar) => bar.x.baseVal.value)")
+        assert min(reports) > begins[-1] - 1200 / BINS  # in the column in which their phase begins, or later
+        assert "until" not in await tab.run("document.getElementById('phases').textContent")
+        assert "12 of 12 know" in await tab.run("document.querySelector('#frames figure:last-child').textContent")
+        assert await tab.run("[...document.querySelectorAll('#frames .inside')].some((one) => one.getAttribute('d'))")
         assert await tab.run("document.querySelectorAll('#graph .node').length") == 12
-        assert await tab.run("document.querySelectorAll('#graph path.ask').length") == len(asked)
+        assert await tab.run("document.querySelectorAll('#graph path.ask').length") == 12
         assert "seed 0" in await tab.run("document.getElementById('remarks').textContent")
         assert await tab.run("document.querySelectorAll('#guarantee tr').length") == 4
         assert await tab.run("document.querySelectorAll('#clusters tbody tr').length") == 1
@@ -138,11 +171,11 @@ async def test_the_dashboard_of_a_deployed_learner_names_no_peer(tmp_path, capsy
     async with browser(tmp_path / "browser") as new_tab:
         tab = await new_tab()
         with ExitStack() as running:
-            serving = ("learner", "by-hand", "--json", "--listen", at, "--dashboard", page, *DEPLOYED)
-            learner = running.enter_context(Command(*serving, logs=tmp_path / "learner"))
+            arguments = ("learner", "by-hand", "--json", "--listen", at, "--dashboard", page, *unhurried.SETTINGS)
+            learner = running.enter_context(Command(*arguments, logs=tmp_path / "learner"))
             url = await said(learner, r"dashboard: (\S+)\s")
             watching = asyncio.ensure_future(all_cells(url))
-            following = asyncio.ensure_future(followed(tab, url))
+            await opened(tab, url)  # the round waits for its three peers
             address = await said(learner, r"([0-9a-f]{64}@\S+);")
             contact, peers = (), []
             for number, place in enumerate(places):
@@ -153,17 +186,17 @@ async def test_the_dashboard_of_a_deployed_learner_names_no_peer(tmp_path, capsy
                 peers.append(running.enter_context(peer))
                 contact = ("--contact", f"{ids[0]}@{places[0]}")
             result, *_ = [await asyncio.to_thread(party.output) for party in (learner, *peers)]
-            spoken = await following
+            spoken = await announced(tab)
         assert learner.process.exitcode == 0, learner.said()
         reported = msgspec.json.decode(result)["outcomes"].get("reported", 0)  # three on an idle computer
-        # Closing ends as soon as the pool is certified, so it can pass between two updates of the page.
-        assert {"Join", "Exchange", "Report", "The round is over"} <= set(spoken)
+        assert [phase for phase in PHASES if phase in spoken] == spoken
+        assert spoken[-1] == "The round is over"
         cells, stream = await watching
         assert cells["steps"]["accepted"] == reported
         assert not any(name.startswith("peer/") for name in cells)
         named = [one for one in (*ids, address) if one[:16].encode() in stream]  # by the short ids in events
         assert named == []
-        assert await tab.run("document.getElementById('asks').hidden")
+        assert await tab.run("document.getElementById('asks').hidden && document.getElementById('spread').hidden")
         assert not await tab.run("document.getElementById('unshown').hidden")
         assert await tab.run("document.querySelectorAll('#graph .node').length") == 0
         assert tab.complaints == []
