@@ -40,9 +40,10 @@ if TYPE_CHECKING:
     from p2p_labeldp.api.audits import audit
     from p2p_labeldp.api.estimator import LabelDPClassifier
     from p2p_labeldp.api.federation import federate
+    from p2p_labeldp.api.learner_round import open_round
     from p2p_labeldp.api.notebook import account, compare, measure, plan, simulate
     from p2p_labeldp.api.released_labels import ReleasedLabels, release_labels
-    from p2p_labeldp.api.take_part import open_round, take_part
+    from p2p_labeldp.api.take_part import take_part
     from p2p_labeldp.config import Config, load
     from p2p_labeldp.errors import ConfigurationError, LabelDPError
     from p2p_labeldp.experiment import Run, run
@@ -83,7 +84,8 @@ _HOMES = {
     "api.federation": ("federate",),
     "api.notebook": ("account", "compare", "measure", "plan", "simulate"),
     "api.released_labels": ("ReleasedLabels", "release_labels"),
-    "api.take_part": ("open_round", "take_part"),
+    "api.learner_round": ("open_round",),
+    "api.take_part": ("take_part",),
     "config": ("Config", "load"),
     "errors": ("ConfigurationError", "LabelDPError"),
     "experiment": ("Run", "run"),

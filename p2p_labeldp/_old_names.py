@@ -274,6 +274,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "RESAMPLING": "mechanisms.resampling:KIND",
         "UNIFORM_RR": "mechanisms.uniform_rr:KIND",
     },
+    "api.take_part": dict.fromkeys(("OpenRound", "open_round"), "api.learner_round"),
     "auditing": dict.fromkeys(("Attack", "attack_dictionary", "attack_direction"), "updates.reconstruction_attack"),
     "cli.account_reconstruction": {"MAX_WORK": "updates.attack_summary"},
     "cli.audit": {"MAX_CLUSTER_SIZE": "api.arguments:MAX_AUDITED_SIZE", "MAX_TRIALS": "api.arguments"},

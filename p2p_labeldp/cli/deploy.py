@@ -6,19 +6,19 @@ import ipaddress
 import math
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
-from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options import data_source, update_source
 from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
-from p2p_labeldp.config.public_features import refuse_updates
-from p2p_labeldp.deployment.shard import read_content
+from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.engines.processes import machine_limits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
@@ -32,6 +32,9 @@ The files contain a new key and the example of every peer. So use this only for 
 examples. With several owners, each one runs `peer` with a key of its own.
 
 A table is read as by `run`. The learner gets its clusters, classes and how its columns are read, but no label.
+
+If the configuration or --set has a key of `updates`, the containers run private updates, which keep the features
+private too. A table and --epsilon are then read as by `federate`, and the learner gets the held-out rows only.
 
 Example:
 
@@ -50,6 +53,7 @@ Examples:
 \b
     p2p-labeldp deploy compose patients.csv --label diagnosis --epsilon 1 --out round
     p2p-labeldp deploy compose breast-cancer --peers 100 --shards 8 --out round
+    p2p-labeldp deploy compose patients.csv --label diagnosis --set updates.central_epsilon=2 --out run
 """
 
 K8S_HELP = """Write the files for a Kubernetes cluster.
@@ -159,7 +163,7 @@ def k8s(
     of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
     reader = as_yaml([kubernetes.reader(image=image)], heading="For `kubectl cp`. Create it after the round.")
     secret = {
-        "peers.yaml": as_yaml(of_peers, heading=f"{what}. Contains their keys and labels."),
+        "peers.yaml": as_yaml(of_peers, heading=f"{what}. Contains their keys and examples."),
         "learner.yaml": as_yaml(of_learner, heading="The learner. Contains its key."),
     }
     write(out, public={"result.yaml": reader}, secret=secret)
@@ -196,7 +200,12 @@ def _plan(
         shards, fields["--shards"] = peers, "--shards (not given, so --peers)"
     with renaming_field(fields):
         source = table.subject(configuration, seed=None, overrides=overrides, deployed=True)
-    refuse_updates(source.config, source.changes, source=source.file)
+    if update_source.is_asked_for(source):
+        source = update_source.for_updates(source, table, overrides)
+        with renaming_field(fields):
+            return _plan_updates(
+                replace(source, options={**source.options, **fields}), shards, examples, hosts, learner
+            )
     with renaming_field({**source.options, **fields}):
         chosen = source.config
         if source.own:
@@ -205,8 +214,7 @@ def _plan(
         shards = min(peers, _SHARDS) if shards is None else shards
         planning.check_sizes(peers=peers, shards=shards)
         names, cores = hosts(peers, shards), machine_limits.read().cores
-        files = None if examples is None else [str(Path(examples, f"{i}.json")) for i in range(peers)]
-        held = None if files is None else [read_content(file, field="--examples") for file in files]
+        held = _read_examples(examples, peers)
         plan = planning.make(
             chosen, peers=peers, hosts=names, learner=learner, examples=held, settings=source.changes, cores=cores
         )
@@ -215,10 +223,39 @@ def _plan(
     return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
 
 
+def _plan_updates(
+    source: data_source.Subject,
+    shards: int | None,
+    examples: str | None,
+    hosts: Callable[[int, int], list[str]],
+    learner: str,
+) -> tuple[Plan, Config, str]:
+    """Like ``_plan``, for private updates."""
+    from p2p_labeldp.deployment import update_plan
+    from p2p_labeldp.deployment.plan import check_sizes
+
+    prepared = update_source.prepared(source, lambda line: typer.echo(line, err=True))
+    peers = len(prepared.study)
+    shards = min(peers, _SHARDS) if shards is None else shards
+    check_sizes(peers=peers, shards=shards)
+    names = hosts(peers, shards)
+    plan = update_plan.make(prepared, hosts=names, learner=learner, examples=_read_examples(examples, peers))
+    _note(update_plan.promise(prepared, plan))
+    return plan, source.config, plan.public_round or ""
+
+
+def _read_examples(directory: str | None, peers: int) -> list[ShardContent] | None:
+    if directory is None:
+        return None
+    return [read_content(str(Path(directory, f"{i}.json")), field="--examples") for i in range(peers)]
+
+
 def _note_losses(plan: Plan, chosen: Config) -> None:
     """Says if the round cannot do without one of its shards, and how to plan for peers that leave."""
     from p2p_labeldp.experiment import config_checks, preparation
 
+    if plan.updates:  # there, peers that leave cost only their own reports
+        return
     for note in config_checks.majority_notes(preparation.for_real_parties(chosen)):
         _note(note)
     shards, needed, mechanism = len(plan.shards), plan.shards_needed, chosen.mechanism

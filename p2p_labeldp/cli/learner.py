@@ -35,6 +35,9 @@ With --key the learner saves its round in a state file. After a crash, start the
 and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete.
 With --exit-status the same command continues instead, and a round without reports gives 3, or 4 if labels are spent.
 
+If the configuration or --set has a key of `updates`, the learner runs private updates, for peers with --updates. Its
+TABLE then gives only columns and scales, data.peers is the number of peers, and --epsilon is the central epsilon.
+
 With an invitation (NAME.invite) it is the learner of a study among organisations: it keeps the lobby, starts by the
 invitation's rule and repeats void rounds. That needs --key and --out. After SIGTERM the same command continues.
 
@@ -46,6 +49,7 @@ Examples:
     p2p-labeldp learner by-hand --dashboard
     p2p-labeldp manifest create by-hand --key learner.key --out round.manifest
     p2p-labeldp learner by-hand --key learner.key --manifest round.manifest
+    p2p-labeldp learner updates --set data.peers=3 --key learner.key --out results/run-1
     p2p-labeldp learner heart.invite --key learner.key --out heart
 """
 
@@ -100,8 +104,9 @@ def command(
             raise typer.Exit(study_learner.start(configuration, key, open_store, at, serving, out=out, as_json=as_json))
 
     say = serving.say
-    chosen = round_source.chosen(configuration, overrides, table, say)
+    chosen = round_source.round_or_run(configuration, overrides, table, say)
 
+    from p2p_labeldp.cli import update_learner
     from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
@@ -112,7 +117,11 @@ def command(
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result, run_directory
+    from p2p_labeldp.updates.public_run import PublicRun
 
+    if isinstance(chosen, PublicRun):
+        unused = {"manifest": manifest, "dashboard": dashboard}
+        answers.refuse_given(unused, "given, but private updates do not use it; leave it out")
     host, port = parse_place(listen, field="--listen")
     if key is None and (state is not None or new_state):
         raise ConfigurationError(
@@ -126,7 +135,8 @@ def command(
     with ExitStack() as shown, statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
         store = None if key is None else stack.enter_context(closing(open_store(key)))
         if exit_status and store is not None and out is not None:
-            statuses.end_if_saved(out, learner=keys.peer_id, store=store, say=say)
+            end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
+            end_if_saved(out, learner=keys.peer_id, store=store, say=say)
         directory = None if out is None else stack.enter_context(run_directory.claimed(out))
         page = shown.enter_context(
             dashboard_at(dashboard, title=configuration, kind="learner", say=say if log else say_aloud)
@@ -143,6 +153,11 @@ def command(
             bind=bind_of(serving.bind),
             tls=serving.tls(),
         )
+        if isinstance(chosen, PublicRun):
+            update_learner.lead(
+                chosen, setup, stopping, say=say, out=directory, as_json=as_json, exit_status=exit_status
+            )
+            return
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
         work = partial(lead, prepared, setup, say=say, progress=page, out=directory)
         done = event_loop.run(stopping.around(work, cancel=exit_status and store is not None))

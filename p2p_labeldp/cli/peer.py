@@ -12,7 +12,7 @@ import typer
 
 from p2p_labeldp import events
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn_without_limit
+from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.deployment.shard import ShardContent, read_content
@@ -20,9 +20,15 @@ from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.network.options import address_of, bind_of, keys_of
 
 if TYPE_CHECKING:
+    from contextlib import AbstractContextManager
+
     from p2p_labeldp.network.peer_setup import PeerSetup
+    from p2p_labeldp.network.polling_peer import PollingPeer
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.network.tls import Tls
+    from p2p_labeldp.sites.endings import Exit
+    from p2p_labeldp.updates.peer import UpdatePeer
+    from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 HELP = """\
 EXAMPLE is a JSON file: {"features": [17.99, 10.38, ...], "label": "malignant"}. The label leaves this process only
@@ -40,6 +46,10 @@ The state file records that the label was released: each label is released only 
 file belongs to the key, and this command does not start with a key whose state file is missing. It also holds the
 peer's round: after a crash, start the same command again. The peer then continues or abstains. SIGTERM ends it.
 
+With --updates the peer takes part in private updates instead, and in nothing else: its features stay private too. It
+only calls the learner, so it needs no --listen and no open port. --max-epsilon then limits one report, and
+--max-local-epsilon the total of all its reports, in all runs.
+
 Example:
 
 \b
@@ -49,6 +59,8 @@ Example:
     p2p-labeldp peer bob.json --key bob.key --classes malignant,benign \\
         --listen 127.0.0.1:7802 --learner ID@127.0.0.1:7800 --max-epsilon 1 \\
         --contact ALICES_ID@127.0.0.1:7801
+    p2p-labeldp peer carol.json --key carol.key --classes malignant,benign \\
+        --updates --learner ID@127.0.0.1:7800 --max-epsilon 6 --max-local-epsilon 18
 """
 
 
@@ -58,8 +70,11 @@ def command(
     example: Annotated[str, typer.Argument(metavar="EXAMPLE", help="JSON file with features and label.")],
     key: Annotated[str, typer.Option(metavar="FILE", help="Key file, made by keygen.")],
     classes: Annotated[str, typer.Option(metavar="A,B", help="Classes this peer expects, in order.")],
-    listen: Annotated[str, typer.Option(metavar="HOST:PORT", help="Address at which others reach this peer.")],
-    learner: Annotated[str, typer.Option(metavar="ID@HOST:PORT", help="The learner this peer expects.")],
+    listen: Annotated[
+        str | None,
+        typer.Option(metavar="HOST:PORT", help="Address at which others reach this peer. Needed without --updates."),
+    ] = None,
+    learner: Annotated[str, typer.Option(metavar="ID@HOST:PORT", help="The learner this peer expects.")] = ...,  # type: ignore[assignment]  # required
     contact: Annotated[
         list[str] | None, typer.Option(metavar="ID@HOST:PORT", help="Peer to contact first; may be repeated.")
     ] = None,
@@ -111,6 +126,9 @@ def command(
     exit_status: Annotated[
         bool, typer.Option("--exit-status", help="Without a report, exit with a status as `join` does instead of 0.")
     ] = False,
+    updates: Annotated[
+        bool, typer.Option("--updates", help="Take part in private updates, and never in a round of labels.")
+    ] = False,
     *,
     limits: Limits,
     serving: Serving,
@@ -127,6 +145,29 @@ def command(
     own_example = read_example(example, label_space, label_id=label_id)
     policy, place, tls = limits.policy(enrolment_key), serving.operator_place(), serving.tls()
     secret, peer_id = keys_of(key)
+    if updates:
+        from p2p_labeldp.updates import peer as update_peer
+
+        unused = {"listen": listen, "bind": serving.bind, "contact": contact, "label_budget": label_budget}
+        open_peer = partial(
+            update_peer.opened,
+            own_example,
+            label_space,
+            secret=secret,
+            key=Path(key),
+            learner=address_of(learner, "--learner"),
+            enrolment=enrolment,
+            state=state,
+            new_state=new_state,
+        )
+        own_limits = update_peer.policy_of(policy, **unused, another_roster=another_roster)
+        status = _send_updates(open_peer, own_limits, serving, as_json=as_json)
+        return int(status) if exit_status else 0
+    if listen is None:
+        raise ConfigurationError(
+            "missing; give the HOST:PORT at which others reach this peer, or --updates for private updates",
+            field="--listen",
+        )
     opened = deployed_peers.opened(
         own_example,
         label_space,
@@ -166,8 +207,36 @@ def command(
     return int(status) if exit_status else 0
 
 
+def _send_updates(
+    open_peer: Callable[..., AbstractContextManager[UpdatePeer]],
+    policy: UpdatePolicy,
+    serving: Serving,
+    *,
+    as_json: bool,
+) -> Exit:
+    """Runs a peer of private updates to its outcome."""
+    from p2p_labeldp.cli.output import update_peer as output
+    from p2p_labeldp.network.stop_signals import Stopping
+    from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT
+
+    log, as_text = serving.open_log(), not (serving.quiet or serving.log_json)
+    tell = log.hear if log else _say if as_text else None
+    ends: list[events.Ended] = []
+    place, tls, announce = serving.operator_place(), serving.tls(), output.announcer(serving.say, budget=policy.budget)
+    with open_peer(policy=policy, on_run=announce) as party, Stopping() as stopping:
+        serving.say(f"this peer is {party.name}")
+        if policy.budget is None:
+            warn(NO_TOTAL_LIMIT.format("--max-local-epsilon"), serving.log_json)
+        take_part([party], tell=tell, ended=ends.append, stopping=stopping, operator=place, tls=tls)
+        status, line = output.ending(ends[0], spent=party.spent, budget=policy.budget, stopped=stopping.asked)
+    tell_outcome(ends[0], as_json=as_json)
+    if as_text:
+        typer.echo(line, err=True)
+    return status
+
+
 def take_part(
-    parties: Sequence[PeerSetup],
+    parties: Sequence[PeerSetup | PollingPeer],
     *,
     tell: Callable[[events.Event], None] | None,
     ended: Callable[[events.Ended], None],
@@ -211,6 +280,8 @@ def _say(event: events.Event) -> None:
             text = f"received the pool: {int.from_bytes(event.pool).bit_count()} members"
         case events.Reported():
             text = "reported"
+        case events.Contributed():
+            text = f"answered round {event.round + 1}"
         case events.Rejected():
             text = f"refused: {event.about}"
         case _:

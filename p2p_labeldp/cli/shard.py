@@ -4,30 +4,38 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.garbage_collection import rare_collections
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import TrustLearner, warn_without_limit
+from p2p_labeldp.cli.options.policy import TrustLearner, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.deployment.shard import Member, Shard, read
-from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.network.options import address_of, bind_of, bytes_of, policy_of
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.protocol.peer.policy import Policy
+    from p2p_labeldp.updates.peer import UpdatePeer
+
+    _OpenPeer = Callable[..., AbstractContextManager[PeerSetup | UpdatePeer]]
+    """Opens a member's state file, given the arguments that the functions ``opened`` of both pipelines share."""
 
 HELP = """\
 FILE is a JSON file written by `deploy`. It has learner (ID@HOST:PORT), classes, host, limits (the options of `peer`)
 and peers, each with key, port, example and contacts. It contains secrets, so only its owner should be able to read it.
 Each peer has its own state file in --state. Without a limit on epsilon the learner chooses how much is revealed, and
 this command warns.
+
+With "updates": true in FILE, the peers take part in private updates and in nothing else, as with `peer --updates`.
 
 With --exit-status, the status is 0 when every peer has an outcome. After SIGTERM the same command continues.
 
@@ -67,11 +75,14 @@ def command(
     log = serving.open_log()
     on_event = None if serving.quiet and log is None else Announcer(serving.say, None if log is None else log.hear)
     with statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
-        setups = [_party(shard, member, Path(state), policy=policy, bind=bind) for member in shard.peers]
+        open_peer = _for_updates(shard, policy, serving) if shard.updates else _for_labels(shard, policy, bind)
+        setups = [_party(shard, member, Path(state), open_peer) for member in shard.peers]
         waiting = {party.name: party for party in map(stack.enter_context, setups)}
         if log is None:
             serving.say(f"{len(waiting)} peers at {shard.host}")
-        warn_without_limit(policy, option="limits.max_epsilon in FILE (--max-epsilon of `peer`)", log_json=bool(log))
+        if not shard.updates:
+            option = "limits.max_epsilon in FILE (--max-epsilon of `peer`)"
+            warn_without_limit(policy, option=option, log_json=bool(log))
 
         def ended(outcome: Ended) -> None:
             del waiting[outcome.peer]
@@ -88,30 +99,60 @@ def command(
         statuses.end_stopped(serving.say)
 
 
-def _party(
-    shard: Shard, member: Member, state: Path, *, policy: Policy, bind: str | None
-) -> AbstractContextManager[PeerSetup]:
-    from p2p_labeldp.cli.peer import example_of
-    from p2p_labeldp.crypto.keys import Keys
+def _for_labels(shard: Shard, policy: Policy, bind: str | None) -> _OpenPeer:
     from p2p_labeldp.network import deployed_peers
     from p2p_labeldp.protocol.address import parse_place
+
+    def open_peer(member: Member, **common: Any) -> AbstractContextManager[PeerSetup]:
+        if member.enrolment:
+            raise ConfigurationError("a peer has an enrolment, which only private updates use here", field="FILE")
+        place = parse_place(f"{shard.host}:{member.port}", field="FILE")
+        contacts = [address_of(text, "FILE") for text in member.contacts]
+        return deployed_peers.opened(**common, place=place, contacts=contacts, policy=policy, bind=bind)
+
+    return open_peer
+
+
+def _for_updates(shard: Shard, policy: Policy, serving: Serving) -> _OpenPeer:
+    from p2p_labeldp.cli.output.update_peer import announcer
+    from p2p_labeldp.updates import peer
+
+    contacts = any(member.contacts or member.port for member in shard.peers)
+    with renaming_field({"--listen": "FILE: port or contacts"}):
+        limits = peer.policy_of(policy, bind=serving.bind, listen=contacts)
+    announce = announcer(serving.say, budget=limits.budget)
+    if limits.budget is None:
+        warn(peer.NO_TOTAL_LIMIT.format("limits.max_local_epsilon in FILE"), serving.log_json)
+
+    def open_peer(member: Member, **common: Any) -> AbstractContextManager[UpdatePeer]:
+        try:
+            enrolment = bytes.fromhex(member.enrolment or "")
+        except ValueError:
+            raise ConfigurationError("the enrolment of a peer is not hexadecimal", field="FILE") from None
+        return peer.opened(**common, policy=limits, enrolment=enrolment, on_run=announce)
+
+    return open_peer
+
+
+def _party(
+    shard: Shard, member: Member, state: Path, open_peer: _OpenPeer
+) -> AbstractContextManager[PeerSetup | UpdatePeer]:
+    from p2p_labeldp.cli.peer import example_of
+    from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.randomness import Secret
 
     label_space = LabelSpace(classes=tuple(shard.classes))
     example = example_of(member.example, label_space, label_id=member.label_id, whose="of a peer", field="FILE")
-    place, secret = parse_place(f"{shard.host}:{member.port}", field="FILE"), bytes_of(member.key)
+    secret = bytes_of(member.key)
     if secret is None:
         raise ConfigurationError("the key of a peer is invalid; 64 hexadecimal digits are needed", field="FILE")
     with refusing_path(state, "written to", field="--state"):
         state.mkdir(parents=True, exist_ok=True)
-    return deployed_peers.opened(
-        example,
-        label_space,
+    return open_peer(
+        member,
+        example=example,
+        label_space=label_space,
         secret=secret,
         key=state / Keys(Secret(secret).identity()).peer_id.hex(),
-        place=place,
         learner=address_of(shard.learner, "FILE"),
-        contacts=[address_of(text, "FILE") for text in member.contacts],
-        policy=policy,
-        bind=bind,
     )

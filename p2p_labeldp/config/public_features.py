@@ -13,6 +13,9 @@ from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.updates import Updates
 from p2p_labeldp.errors import ConfigurationError
 
+UPDATES_SUFFIX = ".updates.json"
+"""End of the name of the file that ``deploy`` writes for the learner of private updates."""
+
 
 def asks_for_updates(config: Config, overrides: Sequence[str] = (), *, source: str | None = None) -> bool:
     """Returns whether a configuration has settings of private updates.
@@ -42,8 +45,13 @@ def _has_section(file: Path) -> bool:
 def refuse_updates(config: Config, overrides: Sequence[str] = (), *, source: str | None = None) -> None:
     """Raises ``ConfigurationError`` if ``asks_for_updates`` holds. Real parties call it before they open a round."""
     if asks_for_updates(config, overrides, source=source):
-        raise ConfigurationError(
-            "given, but this is a round of labels, in which every peer sends its features; simulate private updates"
-            " with `federate`, or remove these settings if the features are public",
-            field="updates",
-        )
+        raise not_for_labels()
+
+
+def not_for_labels() -> ConfigurationError:
+    """Returns the error for settings of private updates in a place that can only open a round of labels."""
+    return ConfigurationError(
+        "given, but this is a round of labels, in which every peer sends its features; start private updates with"
+        " `learner` or `deploy` from a configuration or table, or remove these settings if the features are public",
+        field="updates",
+    )

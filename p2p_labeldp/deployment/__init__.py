@@ -1,6 +1,7 @@
 """Writes the files that start one round in containers.
 
 - ``plan``: assigns peers to containers and checks resource limits
+- ``update_plan``: the same for a run of private updates
 - ``shard``: settings and secrets of one container of peers
 - ``compose``: the Docker Compose file, for one computer
 - ``kubernetes``: the Kubernetes files

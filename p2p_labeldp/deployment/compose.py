@@ -13,6 +13,11 @@ _AS_JSON = ("--json", "--log-json")
 SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERATOR, *_AS_JSON]
 
 
+def shard_options(plan: Plan) -> list[str]:
+    """Returns the options of the command ``shard``. Peers of private updates listen nowhere."""
+    return [word for word in SHARD_OPTIONS if not (plan.updates and word in ("--bind", EVERYWHERE))]
+
+
 def shard_host(index: int) -> str:
     """Returns the host name of a container of peers."""
     return f"peers-{index}"
@@ -80,7 +85,7 @@ def _shard(plan: Plan, index: int, *, image: str, user: str) -> dict[str, Any]:
     service = _service(name, image=image, user=user, mib=plan.shard_mib, files=plan.open_files)
     service["attach"] = False  # `up` shows the learner only
     service["secrets"] = [f"shard-{index}"]
-    service["command"] = ["shard", f"/run/secrets/shard-{index}", *SHARD_OPTIONS]
+    service["command"] = ["shard", f"/run/secrets/shard-{index}", *shard_options(plan)]
     return service
 
 

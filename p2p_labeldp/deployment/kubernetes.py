@@ -10,7 +10,7 @@ A pod with a claim runs with ``--exit-status``. SIGTERM then keeps its round and
 
 from typing import Any
 
-from p2p_labeldp.deployment.compose import OPERATOR, SHARD_OPTIONS, learner_arguments
+from p2p_labeldp.deployment.compose import OPERATOR, learner_arguments, shard_options
 from p2p_labeldp.deployment.plan import FIRST_PORT, INDEXES, LEARNER_PORT, SECRET_BYTES, Plan
 from p2p_labeldp.deployment.shard import encoded
 from p2p_labeldp.errors import ConfigurationError
@@ -43,15 +43,21 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
     With ``storage_class``, which must allow ReadWriteMany, each pod has its own folder in one volume claim.
 
     Raises:
-        ConfigurationError: A shard is too large for a Secret.
+        ConfigurationError: A shard is too large for a Secret, or peers of private updates have no storage class.
     """
+    if plan.updates and storage_class is None:
+        raise ConfigurationError(
+            "missing; peers of private updates need lasting storage, because a new pod without their ledgers would"
+            " spend their budgets again. Name a class with ReadWriteMany; `kubectl get storageclass` lists them",
+            field="--storage-class",
+        )
     count = len(plan.shards)
     secrets = [_secret(f"{PEERS}-{i}", f"shard-{i}.json", text) for i, text in enumerate(map(encoded, plan.shards))]
     sources = [{"secret": {"name": f"{PEERS}-{i}"}} for i in range(count)]
     pod = _pod(
         PEERS,
         image=image,
-        arguments=["shard", "/secrets/shard.json", *SHARD_OPTIONS],
+        arguments=["shard", "/secrets/shard.json", *shard_options(plan)],
         mib=plan.shard_mib,
         port=FIRST_PORT,
         mounts=[
@@ -75,7 +81,11 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
     if storage_class is None:
         return [service, *secrets, job]
     pod["containers"][0]["volumeMounts"][0]["subPathExpr"] = "shard-$(JOB_COMPLETION_INDEX)"
-    return [service, *secrets, _keep_state(job, "ReadWriteMany", storage_class, final=_INVALID_INPUT), job]
+    objects = [*secrets, _keep_state(job, "ReadWriteMany", storage_class, final=_INVALID_INPUT), job]
+    if plan.updates:  # nobody calls these peers
+        del pod["subdomain"], pod["containers"][0]["ports"]
+        return objects
+    return [service, *objects]
 
 
 def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | None = None) -> list[dict[str, Any]]:
@@ -83,7 +93,16 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
 
     ``configuration`` is the text of the file ``plan.learner_file``. Without ``storage_class``, the volume claim has the
     default class of the Kubernetes cluster.
+
+    Raises:
+        ConfigurationError: The unprotected rows of private updates are too large for a ConfigMap.
     """
+    if plan.updates and (size := len(configuration.encode())) > SECRET_BYTES:  # a ConfigMap has the same limit
+        raise ConfigurationError(
+            f"the learner's unprotected rows take {size} bytes, and a ConfigMap can have {SECRET_BYTES}; hold out fewer"
+            " rows, or name a smaller public table",
+            field="data.test_share",
+        )
     pod = _pod(
         LEARNER,
         image=image,

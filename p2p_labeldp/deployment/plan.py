@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config import Config
+from p2p_labeldp.config.public_features import UPDATES_SUFFIX
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
@@ -25,6 +26,7 @@ from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimit
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks, public_round, signed_round, tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
 
@@ -64,7 +66,8 @@ class Plan:
         learner_key: The learner's secret, in hex.
         shards: Settings of each container of peers.
         public_round: Text of the file that the learner gets in place of the configuration, with the clusters and
-            without labels. None if the learner's image has all data that the configuration names.
+            without labels, or the public side of a run of private updates. None if the learner's image has all data
+            that the configuration names.
         smallest_cluster: Number of members of the smallest cluster.
         cluster_sizes: Number of members of each cluster. They are spread evenly over the shards.
         tolerated_loss: Share of its members that a cluster may lose in this round.
@@ -84,8 +87,15 @@ class Plan:
         return sum(len(shard.peers) for shard in self.shards)
 
     @property
+    def updates(self) -> bool:
+        """Whether the parties run private updates instead of a round of labels."""
+        return bool(self.shards[0].updates)
+
+    @property
     def learner_file(self) -> str:
         """Name of the file that describes the round to the learner."""
+        if self.updates:
+            return f"run{UPDATES_SUFFIX}"
         return "round.toml" if self.public_round is None else f"round{public_round.SUFFIX}"
 
     @property
@@ -114,6 +124,8 @@ class Plan:
     @property
     def open_files(self) -> int:
         """Limit of open files of a container."""
+        if self.updates:  # the learner's connections; a peer has no server, but a state file with its log
+            return SHARED_FILES + MAX_CONNECTIONS + 4 * self.largest
         return SHARED_FILES + PEER_FILES * max(self.largest, 8)
 
 
@@ -212,12 +224,12 @@ def make(
             ShardContent(features=row.tolist(), label=parameters.classes[int(label)])
             for row, label in zip(local.features, local.labels, strict=True)
         ]
-    _check_examples(examples, classes=parameters.classes, dimension=local.features.shape[1])
+    check_examples(examples, classes=parameters.classes, dimension=local.features.shape[1])
     # A peer's host and port are public and give its index, so the index must not show the order of the examples.
     examples = sorted(examples, key=lambda example: (example.features, example.label))
     random.SystemRandom().shuffle(examples)
     learner_key = secure().to_hex()
-    at_learner = Address(_id(learner_key), learner, LEARNER_PORT)
+    at_learner = Address(id_of(learner_key), learner, LEARNER_PORT)
     keys = [secure().to_hex() for _ in range(peers)]
     # The peers are dealt to the shards in turn, one cluster after the other. So each shard gets the same number of a
     # cluster's members, up to one. Clusters depend on features only, and the order within a cluster stays random.
@@ -225,7 +237,7 @@ def make(
         clusters = Clustering.from_payload(parameters.clustering).assign([one.features for one in examples]).tolist()
     dealt = sorted(range(peers), key=clusters.__getitem__)
     addresses = {
-        i: Address(_id(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
+        i: Address(id_of(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
         for turn, i in enumerate(dealt)
     }
     colluders = tolerated_colluders.for_known_peers(prepared)
@@ -307,11 +319,13 @@ def _limits(chosen: Config, num_classes: int, colluders: int) -> ShardLimits:
     )
 
 
-def _id(key: str) -> bytes:
+def id_of(key: str) -> bytes:
+    """Returns the id of the party whose secret is ``key``, in hex."""
     return Keys(Secret(bytes.fromhex(key)).identity()).peer_id
 
 
-def _check_examples(examples: Sequence[ShardContent], *, classes: Sequence[str], dimension: int) -> None:
+def check_examples(examples: Sequence[ShardContent], *, classes: Sequence[str], dimension: int) -> None:
+    """Refuses an example with another class or number of features."""
     for i, example in enumerate(examples):
         if example.label not in classes:  # the message names the file, never the label
             raise ConfigurationError(f"the label in {i}.json is not one of {', '.join(classes)}", field="--examples")

@@ -27,23 +27,32 @@ class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
 
 
 class Member(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Settings of one peer in a container. ``key`` is its secret, in hex."""
+    """Settings of one peer in a container. ``key`` is its secret, in hex.
+
+    A peer of private updates has the port 0 and no contacts, and it can have an ``enrolment``, in hex.
+    """
 
     key: str
     port: int
     example: ShardContent
     contacts: list[str] = []
     label_id: str = "label"
+    enrolment: str | msgspec.UnsetType = msgspec.UNSET
 
 
 class Shard(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Settings of one container of peers: the learner's address, the classes, its host name, its peers and limits."""
+    """Settings of one container of peers: the learner's address, the classes, its host name, its peers and limits.
+
+    With ``updates``, the peers take part in private updates, and never in a round of labels. Version 0.2.0 refuses a
+    file with this key, so it cannot send their features by mistake.
+    """
 
     learner: str
     classes: list[str]
     host: str
     peers: list[Member]
     limits: ShardLimits = ShardLimits()
+    updates: bool | msgspec.UnsetType = msgspec.UNSET
 
 
 def encoded(shard: msgspec.Struct) -> str:

@@ -133,6 +133,11 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None]) -> Pu
     Raises:
         ConfigurationError: The table cannot be read or is ambiguous, or a setting does not fit it.
     """
+    return of_features(config, *features_in(config, say=say), suggest=suggest)
+
+
+def features_in(config: Config, *, say: Callable[[str], None]) -> tuple[npt.NDArray[np.float64], TableReading]:
+    """Returns the features of the table ``data.csv``, which has no labels, and how its columns were read."""
     assert config.data.csv is not None
     with renaming_field({"label space": "data.classes"}):
         classes = LabelSpace(classes=config.data.classes or ()).classes
@@ -147,8 +152,7 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None]) -> Pu
     for column in found.readings:
         if isinstance(column, CategoryColumn) and known <= {name.casefold() for name in column.categories}:
             say(f"warning: column {column.name!r} holds the classes; if it is the label, a learner must not have it")
-    reading = TableReading(label="label", classes=classes, columns=tuple(found.readings))
-    return of_features(config, found.matrix(), reading, suggest=suggest)
+    return found.matrix(), TableReading(label="label", classes=classes, columns=tuple(found.readings))
 
 
 def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableReading, *, suggest: bool) -> PublicRound:

@@ -8,16 +8,16 @@ labels, which would send its features.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
 from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
-from p2p_labeldp.network import key_state
+from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.network.peers import PATIENCE_SECONDS, run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
@@ -25,23 +25,34 @@ from p2p_labeldp.network.shared_clock import SharedClock
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import RunClosed
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.updates.engines.interface import ContributorSpec, computes_of
 from p2p_labeldp.updates.protocol.contributor import Contributor, PeerRandomness
-from p2p_labeldp.updates.protocol.manifest import open_federation
+from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_federation
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy
+
+NO_TOTAL_LIMIT = (
+    "no limit on the total epsilon is set, so the learner alone chooses how much of the features and the label is"
+    " revealed; set {}, such as 18"
+)
+"""Warning for a peer without a budget, with a place for the setting's name."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class UpdatePeer(PollingPeer):
-    """A deployed peer of private updates. The ``label_id`` of its example names its data in the ledger."""
+    """A deployed peer of private updates. The ``label_id`` of its example names its data in the ledger.
+
+    ``on_run`` is called with the run when the peer has accepted its manifest.
+    """
 
     example: Example
     coins: PeerRandomness
     policy: UpdatePolicy
     enrolment: bytes = b""
+    on_run: Callable[[OpenedFederation], None] | None = None
 
     @property
     def ledger(self) -> UpdateLedger:
@@ -58,6 +69,8 @@ class UpdatePeer(PollingPeer):
         compute, dummy = computes_of(opened.manifest, self.example.features, self.example.label)
         if self.store is not None and self.store.facts():
             self.store.forget()  # the note that the last run is over
+        if self.on_run is not None and self.policy.against(opened, study=False) is None:
+            self.on_run(opened)
         return Contributor(
             opened=opened,
             compute=compute,
@@ -83,6 +96,25 @@ class UpdatePeer(PollingPeer):
         return Ended(peer=self.name, outcome=Outcome.REPORTED) if over else None
 
 
+def policy_of(limits: Policy, **unused: object) -> UpdatePolicy:
+    """Returns a peer's limits as they apply to updates: ``epsilon`` to one report, and ``local_epsilon`` to all.
+
+    Raises:
+        ConfigurationError: A limit that only labels have is set, or one of the options in ``unused``.
+    """
+    unused |= {"colluders": limits.colluders is not None, "trust_learner": limits.trust_learner}
+    unused["minimum_size"] = limits.minimum_size != Policy().minimum_size
+    for name, given in unused.items():
+        if given:
+            raise ConfigurationError(
+                "given, but a peer of private updates does not use it; leave it out. Such a peer listens on no port,"
+                " and its limits are --max-epsilon for one report and --max-local-epsilon for all",
+                field=f"--{name.replace('_', '-')}",
+            )
+    with renaming_field({"epsilon": "--max-epsilon", "budget": "--max-local-epsilon"}):
+        return UpdatePolicy(epsilon=limits.epsilon, budget=limits.local_epsilon, enrolment_key=limits.enrolment_key)
+
+
 @contextmanager
 def opened(
     example: Example,
@@ -92,19 +124,27 @@ def opened(
     key: Path,
     learner: Address,
     policy: UpdatePolicy,
-    enrolment: bytes = b"",
+    enrolment: str | bytes | None = None,
     state: str | Path | None = None,
     new_state: bool = False,
+    on_run: Callable[[OpenedFederation], None] | None = None,
 ) -> Iterator[UpdatePeer]:
     """Gives a deployed peer, and keeps its state file open meanwhile. See ``deployed_peers.opened``.
+
+    ``enrolment`` is the name of its file, or its content.
 
     Raises:
         ConfigurationError: The state file does not belong to the key, is in use, or has served for labels.
     """
     coins = Secret(secret)
     keys = Keys(coins.identity())
+    if isinstance(enrolment, str):
+        enrolment = options.read_enrolment(enrolment, expected_peer=keys.peer_id)[0]
     if enrolment:
-        policy = replace(policy, enrolment_key=policy.enrolment_key or admission.signer_of(enrolment, keys)[0])
+        try:
+            policy = replace(policy, enrolment_key=policy.enrolment_key or admission.signer_of(enrolment, keys)[0])
+        except ProtocolError as exc:
+            raise ConfigurationError("is not valid; create one with `p2p-labeldp enrol`", field="enrolment") from exc
     with closing(key_state.open_beside(key, peer_id=keys.peer_id.hex(), state=state, new_state=new_state)) as store:
         if not all(isinstance(event, RunClosed) for event in store.facts()):
             raise ConfigurationError(
@@ -120,7 +160,8 @@ def opened(
             example=example,
             coins=coins,
             policy=policy.pinned(classes=label_space.classes, features=len(example.features), learner=learner.peer_id),
-            enrolment=enrolment,
+            enrolment=enrolment or b"",
+            on_run=on_run,
         )
 
 

@@ -1,12 +1,11 @@
 """No real party runs a round of labels, which sends every feature, for a configuration of private updates."""
 
-import asyncio
 from pathlib import Path
 
 import msgspec
 import pytest
 
-from p2p_labeldp import config, experiment, open_round
+from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.config.public_features import asks_for_updates
 from p2p_labeldp.deployment import plan
@@ -17,9 +16,8 @@ LINE = "updates: given, but this is a round of labels, in which every peer sends
 COMMANDS = [
     "learner --key learner.key --listen 127.0.0.1:1 --out out",
     "manifest create --key learner.key --out out",
-    "deploy compose --out out",
-    "deploy k8s --out out",
 ]
+SOURCES = ["updates", "defaults.toml", "iris --set updates.rounds=20", "t.csv --classes a,b --set updates.rounds=20"]
 
 
 @pytest.fixture(autouse=True)
@@ -38,11 +36,17 @@ def is_refused(capsys, line):
     return status == 2 and LINE in said and not Path("out").exists() and not Path("learner.key.state").exists()
 
 
-@pytest.mark.parametrize("command", COMMANDS)
-@pytest.mark.parametrize("source", ["updates", "masked-updates", "defaults.toml", "iris --set updates.rounds=20", None])
-def test_a_command_refuses_with_one_line_even_if_the_settings_have_their_defaults(capsys, command, source):
-    table = f"t.csv {'--label y' if command.startswith('deploy') else '--classes a,b'} --set updates.rounds=20"
-    assert is_refused(capsys, f"{command} {source or table}")
+@pytest.mark.parametrize("source", [*SOURCES, "masked-updates", "run.updates.json"])
+def test_no_manifest_of_labels_is_signed_even_if_the_settings_have_their_defaults(capsys, source):
+    assert is_refused(capsys, f"{COMMANDS[1]} {source}")
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_a_learner_runs_updates_even_if_the_settings_have_their_defaults(monkeypatch, source):
+    runs = []
+    monkeypatch.setattr("p2p_labeldp.cli.update_learner.lead", lambda run, *_, **__: runs.append(run))
+    assert main(f"{COMMANDS[0]} {source} --set data.peers=20".split()) == 0
+    assert [run.terms().population for run in runs] == [20]
 
 
 def test_a_learner_refuses_the_file_of_an_earlier_deployment_until_the_setting_is_removed(capsys):
@@ -53,14 +57,7 @@ def test_a_learner_refuses_the_file_of_an_earlier_deployment_until_the_setting_i
     assert main([*COMMANDS[1].split(), "r.public.json", "--set", "updates.budget=none"]) == 0
 
 
-def test_the_functions_refuse():
-    async def lead():
-        arguments = {"classes": [0, 1], "epsilon": 1.0, "listen": "127.0.0.1:0", "settings": {"updates.rounds": 20}}
-        async with open_round([[float(i)] for i in range(30)], **arguments):
-            pass
-
-    with pytest.raises(ConfigurationError, match="this is a round of labels"):
-        asyncio.run(lead())
+def test_the_plan_of_a_round_of_labels_refuses():
     with pytest.raises(ConfigurationError, match=LINE):
         plan.make(config.load("updates"), peers=455, hosts=["a"], learner="b", examples=None, settings=(), cores=1)
 

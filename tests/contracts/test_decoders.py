@@ -63,6 +63,7 @@ READ_ELSEWHERE = {
     "updates/statement.py": "a run's own directory; tests/cli/test_federate_with_table.py",
     "results/saved_model.py": "a run's own directory; tests/results/test_saved_model.py",
     "updates/engines/learner.py": "the launcher's order, from a pipe of its own",
+    "updates/public_run.py": "the file that deploy wrote for its learner; tests/updates/deployed/test_parties.py",
     "updates/protocol/masked_rounds.py": "the virtual learner's openings; tests/updates/engines/test_masked.py",
     "updates/engines/zygote.py": "the launcher's specs, from a pipe of its own",
     "engines/processes/learner.py": "the launcher's terms, from a pipe of its own",

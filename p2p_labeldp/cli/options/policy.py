@@ -97,17 +97,18 @@ def warn_without_limit(
         log_json: Whether stderr has JSON lines, so that the warning must go through the log.
     """
     if policy.trusts_in_vain:
-        _warn("--trust-learner has no effect without --max-epsilon or --max-colluder-epsilon", log_json)
+        warn("--trust-learner has no effect without --max-epsilon or --max-colluder-epsilon", log_json)
     given = (policy.epsilon, policy.local_epsilon, policy.colluder_epsilon, budget)
     least = min((limit for limit in given if limit is not None), default=None)
     if least is not None and least <= _LARGEST_LIMIT:
         return
     found = "no limit on epsilon is set" if least is None else f"a limit of epsilon {least:g} protects hardly at all"
     text = f"{found}, so the learner alone chooses how much is revealed, up to the true label; set {option}, such as 1"
-    _warn(text, log_json)
+    warn(text, log_json)
 
 
-def _warn(text: str, log_json: bool) -> None:
+def warn(text: str, log_json: bool) -> None:
+    """Writes a warning to stderr, through the log if that has JSON lines."""
     if log_json:
         logging.getLogger(__name__).warning(text)
     else:

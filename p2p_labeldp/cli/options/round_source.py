@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
-from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options import data_source, update_source
 from p2p_labeldp.cli.output.answers import refuse_given
-from p2p_labeldp.config.public_features import refuse_updates
+from p2p_labeldp.config.public_features import UPDATES_SUFFIX, not_for_labels, refuse_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.config import Config
     from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.network.store import Store
+    from p2p_labeldp.updates.public_run import PublicRun
 
 LearnerState: TypeAlias = Annotated[
     str | None,
@@ -54,29 +55,59 @@ class RoundOptions(data_source.TableOptions):
 def chosen(
     source: str, overrides: list[str] | None, options: RoundOptions, say: Callable[[str], None]
 ) -> Config | PublicRound:
-    """Returns the round of a configuration, of a table of public features, or of a file that ``deploy`` wrote."""
+    """Returns the round of labels of a configuration, of a table of public features, or of a file of ``deploy``."""
+    if source.endswith(UPDATES_SUFFIX):
+        raise not_for_labels()
+    asked = _subject(source, overrides, options)
+    if asked is not None and update_source.is_asked_for(asked):
+        raise not_for_labels()
+    return _of_labels(source, asked, overrides, options, say)
+
+
+def round_or_run(
+    source: str, overrides: list[str] | None, options: RoundOptions, say: Callable[[str], None]
+) -> Config | PublicRound | PublicRun:
+    """Like ``chosen``, but returns a run of private updates if the settings ask for one."""
+    if (run := update_source.in_file(source, overrides or (), options)) is not None:
+        return run
+    asked = _subject(source, overrides, options)
+    if asked is None or not update_source.is_asked_for(asked):
+        return _of_labels(source, asked, overrides, options, say)
+    options = replace(options, label="label") if asked.own else options
+    return update_source.of_learner(update_source.for_updates(asked, options, overrides or ()), say)
+
+
+def _subject(source: str, overrides: list[str] | None, options: RoundOptions) -> data_source.Subject | None:
+    """Checks the options, and returns the configuration or table that they select; None for a file of ``deploy``."""
     table, public = source.lower().endswith(data_source.TABLES), source.endswith(_PUBLIC)
     if table and options.classes is None:
         raise ConfigurationError("missing; name the classes of the peers' labels, such as no,yes", field="--classes")
-    if not table:
+    if table:  # a configuration with a table must name a label, but no column is read as such
+        options = replace(options, label="label")
+    else:
         unused = replace(options, epsilon=None, clusters=options.clusters if public else None)
         refuse_given(asdict(unused), f"given, but {source!r} is not a table; leave it out")
-    if not (table or public):
-        config = options.subject(source, seed=None, overrides=overrides, deployed=True).config
-        refuse_updates(config, overrides or (), source=source)
-        return config
+    return None if public else options.subject(source, seed=None, overrides=overrides, deployed=True)
+
+
+def _of_labels(
+    source: str,
+    asked: data_source.Subject | None,
+    overrides: list[str] | None,
+    options: RoundOptions,
+    say: Callable[[str], None],
+) -> Config | PublicRound:
+    if asked is not None and not asked.own:
+        return asked.config
 
     from p2p_labeldp.experiment import public_round
 
-    if public:
+    if asked is None:
         target = [] if options.epsilon is None else [f"mechanism.target_epsilon={options.epsilon}"]
         with renaming_field(data_source.OF_BOTH if target else {}):
             found = public_round.read(source, [*(overrides or []), *target])
         refuse_updates(found.config, overrides or ())
         return found
-    # A configuration with a table must name a label, but no column is read as such.
-    asked = replace(options, label="label").subject(source, seed=None, overrides=overrides, deployed=True)
-    refuse_updates(asked.config, asked.changes)
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
         found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say)
     say(f"each peer's features, in order: {', '.join(found.reading.features)}")

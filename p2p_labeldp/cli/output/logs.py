@@ -39,6 +39,8 @@ LOGGED: dict[str, tuple[str, ...]] = {
     "Ready": ("holding",),
     "Took": (),
     "Reported": (),
+    "Contributed": ("round",),
+    "Averaged": ("round", "answers"),
     "Accepted": ("cluster",),
     "Rejected": ("about",),
     "Ended": ("outcome", "reason"),

@@ -35,5 +35,9 @@ def of(ended: Ended | None, *, spent: bool, stopped: bool) -> tuple[Exit, str]:
         status = Exit.REFUSED
     elif (ended.outcome, ended.reason) == (Outcome.FAILED, Reason.CRASHED):
         status = Exit.FAULT
-    cause = _CAUSES.get(ended.reason or ended.outcome, "the exchange with the other members failed")
-    return status, f"no report: {cause}. {label}"
+    return status, f"no report: {cause_of(ended)}. {label}"
+
+
+def cause_of(ended: Ended) -> str:
+    """Returns in words why a peer did not report."""
+    return _CAUSES.get(ended.reason or ended.outcome, "the exchange with the other members failed")

@@ -1,0 +1,203 @@
+"""``open_round``: a real learner in the caller's event loop, in any thread.
+
+It runs the code of the command ``learner``. Signals and output are left to the caller. Cancelling it does what SIGTERM
+does to the command.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
+from contextlib import ExitStack, asynccontextmanager, closing
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, TypeAlias
+
+import numpy as np
+
+from p2p_labeldp import config as configs
+from p2p_labeldp.api.arguments import overrides_of
+from p2p_labeldp.api.federated_model import FederatedModel
+from p2p_labeldp.api.parties import label_space_of, naming_arguments, numbers, place_of, running, secret_in
+from p2p_labeldp.api.simulation import Simulated, account_of
+from p2p_labeldp.config.public_features import asks_for_updates, given_updates
+from p2p_labeldp.config.reading import gives_tolerated_loss
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.events import Adversary, Event
+from p2p_labeldp.experiment import deployed_learner, public_round, signed_round
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.network import key_state, options
+from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.randomness import Secret, secure
+from p2p_labeldp.results import run_directory
+from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.updates import deployed_learner as update_learner
+from p2p_labeldp.updates import public_run
+from p2p_labeldp.updates.public_rows import PublicRows
+from p2p_labeldp.updates.public_run import PublicRun
+
+_log = logging.getLogger("p2p_labeldp.api.take_part")  # the name under which programs have configured it
+
+_Lead: TypeAlias = Coroutine[Any, Any, Simulated | FederatedModel]
+_DATA = {"data": {"name": "public features"}}
+_LINGER_SECONDS = 1.0  # for peers that lost their receipt; shorter than for the command, because a caller waits
+
+
+@dataclass(frozen=True, slots=True)
+class OpenRound:
+    """A learner that listens. ``address`` is the text that peers give as ``learner=`` or ``--learner``."""
+
+    address: str
+    _task: asyncio.Task[Simulated | FederatedModel]
+
+    async def result(self) -> Any:
+        """Waits for the end, and returns what ``simulate`` returns, or for private updates what ``federate`` does.
+
+        The result has no accuracy, because the learner has no true labels.
+        """
+        return await asyncio.shield(self._task)
+
+
+@asynccontextmanager
+async def open_round(
+    features: Any,
+    *,
+    classes: Sequence[Any],
+    epsilon: float,
+    listen: str,
+    peers: int | None = None,
+    clusters: int | None = None,
+    adversary: Adversary | None = None,
+    key: str | Path | None = None,
+    out: str | Path | None = None,
+    settings: Mapping[str, Any] | None = None,
+    bind: str | None = None,
+    tls_certificate: str | None = None,
+    tls_key: str | None = None,
+    tls_authority: str | None = None,
+    on_event: Callable[[Event], None] | None = None,
+) -> AsyncIterator[OpenRound]:
+    """Opens one round as its learner, for ``async with``. Leaving the block ends the round with the reports so far.
+
+    If ``settings`` has a key of ``updates``, the learner runs private updates. ``features`` then give the centres and
+    scales, which every peer sees, so they must not be protected rows. ``epsilon`` is then the central epsilon, and
+    ``peers`` is needed.
+
+    Args:
+        features: Public numbers to fit the clusters to, shape (n, d): the peers' rows, or similar ones. No labels.
+        classes: The classes, in the order that the peers expect.
+        epsilon: Target against the learner alone.
+        listen: ``HOST:PORT`` at which peers reach the learner. Port 0 takes a free port.
+        peers: The round goes on as soon as this many peers are there. Default: when the time to join has passed.
+        clusters: Number of clusters before small ones are merged. Default: a number that suits the peers.
+        adversary: The learner against which epsilon holds: ``malicious``, the default, or ``curious``, which needs
+            fewer messages. Peers with a limit may accept the latter only with ``trust_learner``.
+        key: Key file, created if it is missing. With it, the same call resumes a round after a crash.
+        out: New directory for the result, as ``verify``, ``report`` and ``predict`` read it.
+        settings: Values of the configuration by their keys: ``{"mechanism.kind": "masked_counts"}``.
+        bind: Address to listen on, if it differs from the host in ``listen``.
+        tls_certificate: Use TLS with this certificate file, together with the next two files.
+        tls_key: The certificate's private key.
+        tls_authority: Certificate authority of the peers.
+        on_event: Gets the learner's events.
+
+    Raises:
+        ConfigurationError: An argument is wrong, or the key is in use. No round was opened.
+    """
+
+    def public_side() -> PublicRound | PublicRun:
+        rows, names = numbers(features, dimensions=2), getattr(features, "columns", None)
+        reading = public_round.numbers(
+            rows.shape[1] if names is None else list(map(str, names)), label_space_of(classes)
+        )
+        given: dict[str, Any] = {"clusters.count": clusters, "exchange.adversary": adversary}
+        updates = asks_for_updates(configs.from_mapping(_DATA), overrides_of(settings))
+        if updates:
+            given |= {"updates.central_epsilon": epsilon, "data.peers": peers}
+        else:
+            given |= {"mechanism.target_epsilon": epsilon, "exchange.quorum": peers}
+        values = {name: np.asarray(value).tolist() for name, value in given.items() if value is not None}
+        overrides = overrides_of(values | dict(settings or {}))
+        config = configs.from_mapping(_DATA, overrides, deployed=True)
+        if not updates:
+            suggest = "clusters.count" not in {*values, *(settings or {})}
+            return public_round.of_features(config, rows, reading, suggest=suggest)
+        public_run.refuse_unused(overrides)
+        public = PublicRows.of(reading, rows, (), "public rows")
+        return public_run.of_public_rows(config, public, given=given_updates(overrides))
+
+    stopped = asyncio.Event()
+    address: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
+    with ExitStack() as files:
+        with naming_arguments():
+            (host, port), tls = place_of(listen), options.tls_of(tls_certificate, tls_key, tls_authority)
+            public = await asyncio.to_thread(public_side)
+            prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
+            directory = None if out is None else files.enter_context(run_directory.claimed(out))
+            keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
+            kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
+            setup = LearnerSetup(
+                keys=keys,
+                host=host,
+                port=port,
+                store=None if kept is None else files.enter_context(closing(kept)),
+                bind=options.bind_of(bind),
+                tls=tls,
+                linger=_LINGER_SECONDS,
+                announce=address.set_result,
+                sink=on_event,
+            )
+            if isinstance(public, PublicRun):
+                lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)
+            else:
+                assert prepared is not None
+                prepared = signed_round.with_earlier_defaults(
+                    prepared,
+                    public,
+                    signed_manifest(setup),
+                    loss_is_given=gives_tolerated_loss(None, overrides_of(settings)),
+                    say=_log.warning,
+                )
+                lead = _lead_labels(prepared, setup, stopped, out=directory, classes=classes)
+        async with running(lead, stopped) as task:
+            either: list[asyncio.Future[Any]] = [address, task]
+            await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
+            if task.done():
+                with naming_arguments():
+                    task.result()
+            yield OpenRound(str(address.result()), task)
+
+
+async def _lead_labels(
+    prepared: PreparedRun,
+    setup: LearnerSetup,
+    stopped: asyncio.Event,
+    *,
+    out: RunDirectory | None,
+    classes: Sequence[Any],
+) -> Simulated:
+    done = await deployed_learner.lead(prepared, setup, stopped, say=lambda _line: None, out=out)
+    if setup.store is not None:
+        setup.store.forget()
+    return Simulated(
+        result=done.result,
+        noisy=done.noisy,
+        model=done.model,
+        label_space=prepared.split.label_space,
+        values=np.array(classes),
+        reading=done.reading,
+        accountant=await asyncio.to_thread(account_of, done, prepared.kind, seeded=False),
+    )
+
+
+async def _lead_updates(
+    run: PublicRun, setup: LearnerSetup, stopped: asyncio.Event, *, out: RunDirectory | None, classes: Sequence[Any]
+) -> FederatedModel:
+    ended = await update_learner.lead(run, setup, stopped, say=lambda _line: None, out=out)
+    if setup.store is not None:
+        setup.store.forget()
+    notes = [run.public.declaration]
+    return FederatedModel.of(ended.done, classes=classes, notes=notes, keys=setup.keys, manifest=ended.manifest)

@@ -1,0 +1,98 @@
+"""What ``take_part`` and ``open_round`` share: reading their arguments, and running a party during a block."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import re
+from collections.abc import AsyncIterator, Coroutine, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager
+from pathlib import Path
+from typing import Any, TypeVar
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp import durable_files
+from p2p_labeldp.api import array_warnings
+from p2p_labeldp.api.frames import feature_matrix
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.network import options
+from p2p_labeldp.network.stop_signals import first_of
+from p2p_labeldp.protocol.address import parse_place
+from p2p_labeldp.randomness import secure
+
+_T = TypeVar("_T")
+_ARGUMENTS = {
+    "X": "features",
+    "label space": "classes",
+    "mechanism.target_epsilon": "epsilon",
+    "exchange.quorum": "peers",
+    "data.peers": "peers",
+    "updates.central_epsilon": "epsilon",
+    "clusters.count": "clusters",
+    "exchange.adversary": "adversary",
+}
+
+# Without any handler, Python would print the warnings of a waiting peer. A program that configures logging gets them.
+logging.getLogger("p2p_labeldp.network").addHandler(logging.NullHandler())
+
+
+@asynccontextmanager
+async def running(work: Coroutine[Any, Any, _T], stopped: asyncio.Event) -> AsyncIterator[asyncio.Task[_T]]:
+    """Runs a party during the block. Then it stops the party and waits for it, also if the block was cancelled."""
+    task = asyncio.create_task(work)
+    try:
+        yield task
+    except BaseException:
+        stopped.set()
+        await first_of(asyncio.gather(task, return_exceptions=True))  # the block's exception is the one to raise
+        raise
+    stopped.set()
+    await first_of(task)
+
+
+@contextmanager
+def naming_arguments() -> Iterator[None]:
+    """Makes errors name arguments of these functions, instead of options and configuration keys."""
+    try:
+        yield
+    except ConfigurationError as exc:
+        text = re.sub(r"--([\w-]+)", lambda option: option[1].replace("-", "_"), str(exc))
+        field, _, message = text.partition(": ") if exc.field else ("", "", text)
+        raise type(exc)(message, field=_ARGUMENTS.get(field, field) or None) from exc
+
+
+def label_space_of(classes: Sequence[Any]) -> LabelSpace:
+    """Returns the classes as texts, in their order."""
+    if isinstance(classes, str):
+        raise ConfigurationError(f"{classes!r} given; a list is needed, such as ['no', 'yes']", field="classes")
+    return LabelSpace(classes=tuple(map(str, classes)))
+
+
+def numbers(features: Any, *, dimensions: int) -> npt.NDArray[np.float64]:
+    """Returns one row or a table of features as an array with so many ``dimensions``."""
+    found = feature_matrix(features, None)
+    if found.ndim != dimensions or not found.size:
+        needed = "(d,)" if dimensions == 1 else "(n, d)"
+        raise ConfigurationError(f"shape {found.shape} given; {needed} is needed", field="features")
+    if hasattr(features, "columns") or hasattr(features, "keys"):  # a frame, or one of its rows
+        array_warnings.warn(array_warnings.about_index(features.columns if found.ndim == 2 else features.keys()))
+    return found
+
+
+def place_of(listen: str) -> tuple[str, int]:
+    """Splits ``host:port``, where the port can be 0."""
+    if listen.endswith(":0"):
+        return parse_place(f"{listen[:-1]}1", field="listen")[0], 0
+    return parse_place(listen, field="listen")
+
+
+def secret_in(key: Path) -> bytes:
+    """Returns the secret in a key file, which is created if it is missing."""
+    with refusing_path(key, "written", field="key"):
+        if not key.exists():
+            key.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            durable_files.create(key, secure().to_hex().encode() + b"\n")
+    return options.keys_of(str(key))[0]

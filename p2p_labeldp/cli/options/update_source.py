@@ -1,0 +1,93 @@
+"""Finds out whether the arguments of `learner` or `deploy` ask for private updates, and reads the data for them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import asdict, replace
+from typing import TYPE_CHECKING
+
+from p2p_labeldp.cli.options.data_source import Subject, TableOptions
+from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.config.public_features import UPDATES_SUFFIX, asks_for_updates, given_updates
+from p2p_labeldp.errors import renaming_field
+
+if TYPE_CHECKING:
+    from p2p_labeldp.updates.experiment import Prepared
+    from p2p_labeldp.updates.public_run import PublicRun
+
+_EPSILON = {"updates.central_epsilon": "--epsilon"}
+
+
+def is_asked_for(source: Subject) -> bool:
+    """Returns whether a configuration or table comes with settings of private updates."""
+    return asks_for_updates(source.config, source.changes, source=source.file)
+
+
+def for_updates(source: Subject, options: TableOptions, overrides: Sequence[str]) -> Subject:
+    """Reads the options again as `federate` does: ``--epsilon`` is the central epsilon, and there are no clusters."""
+    from p2p_labeldp.updates import public_run
+
+    refuse_given({"clusters": options.clusters}, "given, but private updates have no clusters; leave it out")
+    public_run.refuse_unused(overrides)
+    if options.epsilon is None:
+        return source
+    with renaming_field(_EPSILON):
+        changes = _with_epsilon(overrides, options)
+        plain = replace(options, epsilon=None, csv=source.title if source.own else None)
+        again = plain.subject(source.file, seed=None, overrides=changes, deployed=True)
+    return replace(again, options={**again.options, **_EPSILON})
+
+
+def _with_epsilon(overrides: Sequence[str], options: TableOptions) -> list[str]:
+    return [*overrides, *[f"updates.central_epsilon={options.epsilon}"] * (options.epsilon is not None)]
+
+
+def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
+    """Reads labelled data, and says which rows are not protected. No line depends on a protected row."""
+    from p2p_labeldp.cli.output import table_notes
+    from p2p_labeldp.data.user_tables import UnsettledTable
+    from p2p_labeldp.updates import public_run
+
+    try:
+        with renaming_field(source.options):
+            found = public_run.prepared_for(source.config, given=given_updates(source.changes, source=source.file))
+    except UnsettledTable as exc:
+        raise table_notes.unsettled(exc) from exc
+    for note in found.notes:
+        say(f"note: {note}")
+    for warning in (*found.warnings, *public_run.unused_settings(source.config)):
+        say(f"warning: {warning}")
+    return found
+
+
+def of_learner(source: Subject, say: Callable[[str], None]) -> PublicRun:
+    """Returns the run of a configuration, or of a public table, which has labels only if ``data.label`` is set."""
+    from p2p_labeldp.experiment import preparation, public_round
+    from p2p_labeldp.updates import public_run
+    from p2p_labeldp.updates.public_rows import PublicRows
+
+    if not source.own:
+        return public_run.of(prepared(source, say))
+    config, data = source.config, source.config.data
+    with renaming_field({**source.options, "data.csv": "TABLE"}):
+        if any(change.partition("=")[0].strip() == "data.label" for change in source.changes):
+            public = PublicRows.of_table(source.title, label=data.label or "", choices=preparation.choices_of(data))
+        else:
+            rows, reading = public_round.features_in(config, say=say)
+            public = PublicRows.of(reading, rows, (), "public rows")
+        run = public_run.of_public_rows(config, public, given=given_updates(source.changes))
+    say(f"note: {public.declaration}")
+    say(f"each peer's features, in order: {', '.join(public.reading.features)}")
+    return run
+
+
+def in_file(file: str, overrides: Sequence[str], options: TableOptions) -> PublicRun | None:
+    """Returns the run in a file that `deploy` wrote for private updates; None if ``file`` has another suffix."""
+    if not file.endswith(UPDATES_SUFFIX):
+        return None
+    from p2p_labeldp.updates import public_run
+
+    refuse_given(asdict(replace(options, epsilon=None)), f"given, but {file!r} is not a table; leave it out")
+    public_run.refuse_unused(overrides)
+    with renaming_field({} if options.epsilon is None else _EPSILON):
+        return public_run.read(file, _with_epsilon(overrides, options))

@@ -1,0 +1,57 @@
+"""What `peer --updates` and a shard of private updates tell their owner.
+
+How often a peer was sampled must stay between it and the learner. So only the last line of `peer` has the epsilon that
+is spent, and no log of a shard does.
+"""
+
+from collections.abc import Callable, Iterator
+
+from p2p_labeldp.cli.output import peer_ending
+from p2p_labeldp.events import Ended, Outcome, Reason
+from p2p_labeldp.sites.endings import Exit
+from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+
+
+def announcer(say: Callable[[str], None], *, budget: float | None) -> Callable[[OpenedFederation], None]:
+    """Returns a function that says the guarantees of a run, once for all peers of a process."""
+    said: set[bytes] = set()
+
+    def announce(run: OpenedFederation) -> None:
+        if run.run_id not in said:
+            said.add(run.run_id)
+            for line in _guarantees(run, budget):
+                say(line)
+
+    return announce
+
+
+def _guarantees(run: OpenedFederation, budget: float | None) -> Iterator[str]:
+    manifest, report = run.manifest, run.mechanism.epsilon
+    total = min(limit for limit in (manifest.rounds * report, manifest.budget, budget) if limit is not None)
+    yield (
+        f"accepted a run of private updates: {manifest.rounds:,} rounds among {manifest.population:,} peers, each of"
+        f" which reports in a round with probability {manifest.sampling_rate:.3g}"
+    )
+    yield (
+        f"local epsilon {report:.6g} for one report and at most {total:.6g} for the run, at delta 0, against the"
+        " learner and everyone else; it covers features and label"
+    )
+    yield "the central epsilon holds only if the learner adds its noise, which a peer cannot check"
+
+
+def ending(ended: Ended | None, *, spent: float, budget: float | None, stopped: bool) -> tuple[Exit, str]:
+    """Returns the exit status and the last line of a peer whose reports have ``spent`` that epsilon in all runs."""
+    ledger = f"Epsilon spent in all runs: {spent:.6g}" + ("" if budget is None else f" of {budget:.6g}")
+    status, _ = peer_ending.of(ended, spent=spent > 0, stopped=stopped)
+    if status is Exit.REPORTED:
+        return status, f"the run is over. {ledger}"
+    if status is Exit.STOPPED or ended is None:
+        return status, f"stopped by a signal; the same command continues. {ledger}"
+    cause = _CAUSES.get(ended.reason or ended.outcome) or peer_ending.cause_of(ended)
+    return status, f"left the run: {cause}. {ledger}"
+
+
+_CAUSES: dict[Outcome | Reason, str] = {
+    Outcome.LATE: "all its places were taken, or its rounds were over",
+    Reason.CRASHED: "this peer could not store its state",
+}

@@ -1,0 +1,60 @@
+"""The part of `learner` that runs private updates, after the options are read and the state file is open."""
+
+import hashlib
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+import typer
+
+from p2p_labeldp.cli.options import exit_status as statuses
+from p2p_labeldp.cli.output import next_commands
+from p2p_labeldp.network import event_loop
+from p2p_labeldp.network.learner import LearnerSetup
+from p2p_labeldp.network.stop_signals import Stopping
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.reports import updates_summary
+from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.sites.endings import Exit
+from p2p_labeldp.updates import deployed_learner, learner, saved_run, shared_result, statement
+from p2p_labeldp.updates.public_run import PublicRun
+
+
+def lead(
+    run: PublicRun,
+    setup: LearnerSetup,
+    stopping: Stopping,
+    *,
+    say: Callable[[str], None],
+    out: RunDirectory | None,
+    as_json: bool,
+    exit_status: bool,
+) -> None:
+    """Runs all rounds, prints the result, and then erases the run from the state file."""
+    if out is None:
+        say("warning: without --out, the model is not saved")
+    work = partial(deployed_learner.lead, run, setup, say=say, out=out)
+    ended = event_loop.run(stopping.around(work, cancel=exit_status and setup.store is not None))
+    if ended is None:
+        statuses.end_stopped(say)
+    done, _, peers = ended
+    typer.echo(shared_result.to_json(done.result) if as_json else "\n".join(updates_summary.lines(done.result)))
+    if out is not None and not as_json:
+        typer.echo(next_commands.for_saved_run(str(out.path)))
+    if setup.store is not None:
+        setup.store.forget()
+    if exit_status and not peers:
+        raise typer.Exit(Exit.FREE.value)
+
+
+def end_if_saved(out: str, *, learner: bytes, store: Store, say: Callable[[str], None]) -> None:
+    """Ends a learner that starts again after it has saved its result in ``out``."""
+    if saved_run.is_signed_by(out, learner) and _holds_no_other_run(store, Path(out)):
+        store.forget()  # the learner can have been stopped before it erased the run
+        say(f"the run is over, and its result is in {out}")
+        raise typer.Exit(Exit.REPORTED.value)
+
+
+def _holds_no_other_run(store: Store, out: Path) -> bool:
+    saved = learner.saved_run(store.facts())
+    return saved is None or hashlib.sha256(saved.manifest).hexdigest() == statement.verify(out).statement.run

@@ -1,0 +1,88 @@
+"""Plans a run of private updates in containers. The result is a ``Plan``, as for a round of labels.
+
+Protected rows go into the secret files of the shards and nowhere else. The learner's file, the limits of the containers
+and every note follow from the settings, the unprotected rows and the number of peers.
+"""
+
+from __future__ import annotations
+
+import math
+import random
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.deployment.plan import LEARNER_PORT, Plan, check_examples, id_of
+from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.randomness import secure
+from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.updates import public_run
+from p2p_labeldp.updates.experiment import Prepared
+from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY
+
+
+def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Sequence[ShardContent] | None) -> Plan:
+    """Creates all keys and assigns the peers to containers. The arguments are those of ``plan.make``.
+
+    The peers are enrolled with a key that is forgotten at once, so that nobody else can ever take one of their places.
+
+    Raises:
+        ConfigurationError: The deployment is impossible.
+    """
+    run, study, policy = public_run.of(prepared), prepared.study, prepared.config.policy
+    if policy.enrolment_key is not None:
+        raise ConfigurationError(
+            "given, but `deploy` enrols its peers with a key of its own; remove this setting",
+            field="policy.enrolment_key",
+        )
+    classes = list(study.terms.classes)
+    if examples is None:
+        rows = zip(study.features.tolist(), study.labels.tolist(), strict=True)
+        examples = [ShardContent(features=row, label=classes[label]) for row, label in rows]
+    check_examples(examples, classes=classes, dimension=len(study.terms.shift))
+    limits, office, learner_key = _limits(prepared), Keys(secure().identity()), secure().to_hex()
+
+    def member(example: ShardContent) -> Member:
+        key = secure().to_hex()
+        return Member(key=key, port=0, example=example, enrolment=admission.enrol(id_of(key), office).hex())
+
+    members = list(map(member, examples))
+    random.SystemRandom().shuffle(members)  # the learner sees a peer's container, which must not show its row's number
+    at_learner = str(Address(id_of(learner_key), learner, LEARNER_PORT))
+    shards = tuple(
+        Shard(
+            learner=at_learner, classes=classes, host=host, limits=limits, peers=members[i :: len(hosts)], updates=True
+        )
+        for i, host in enumerate(hosts)
+    )
+    run = replace(run, config=replace(run.config, policy=replace(policy, enrolment_key=office.peer_id.hex())))
+    return Plan(settings=(), learner_key=learner_key, shards=shards, public_round=run.to_json())
+
+
+def promise(prepared: Prepared, plan: Plan) -> str:
+    """Says in one sentence what the planned run guarantees."""
+    chosen, report = prepared.config.updates, prepared.mechanism.epsilon
+    total = min(chosen.rounds * report, chosen.budget or math.inf, plan.shards[0].limits.max_local_epsilon or math.inf)
+    return (
+        f"private updates in {chosen.rounds:,} rounds: central epsilon {places_up(prepared.noise.stated.epsilon)} at"
+        f" delta {chosen.delta:g} against {CENTRAL_ADVERSARY}; local epsilon at most {places_up(total)} against"
+        f" {LOCAL_ADVERSARY}"
+    )
+
+
+def _limits(prepared: Prepared) -> ShardLimits:
+    """Returns the limits of the policy, and otherwise what the run needs, so that its learner cannot ask for more."""
+    policy, chosen, report = prepared.config.policy, prepared.config.updates, prepared.mechanism.epsilon
+    for name, limit in (("epsilon", policy.epsilon), ("local_epsilon", policy.local_epsilon)):
+        if limit is not None and limit < report:
+            raise ConfigurationError(
+                f"{limit:g} given, but one report has an epsilon of {report:g}, so all peers would refuse the run;"
+                " lower updates.epsilon_direction or updates.epsilon_magnitude",
+                field=f"policy.{name}",
+            )
+    total = policy.local_epsilon or chosen.budget or chosen.rounds * report
+    return ShardLimits(max_epsilon=policy.epsilon or report, max_local_epsilon=total)

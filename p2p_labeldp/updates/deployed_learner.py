@@ -1,0 +1,148 @@
+"""Runs private updates as the learner of independently operated peers, and saves the result."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from typing import NamedTuple
+
+import msgspec
+
+from p2p_labeldp import randomness
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Averaged, Event
+from p2p_labeldp.network.host import Host
+from p2p_labeldp.network.learner import LearnerSetup, hosting
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.stored_events import Checkpoint
+from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.results.statement import Engine
+from p2p_labeldp.updates import learner, saved_run, shared_result
+from p2p_labeldp.updates.engines.interface import FederationTerms, trained
+from p2p_labeldp.updates.protocol.manifest import open_federation
+from p2p_labeldp.updates.public_run import PublicRun
+
+_SECONDS_BETWEEN_LOOKS = 2.0
+_MOST_SILENT_SECONDS = 15.0
+
+
+class Led(NamedTuple):
+    """The end of a run: its result, its signed manifest, and the number of peers that were admitted."""
+
+    done: shared_result.Finished
+    manifest: bytes
+    peers: int
+
+
+async def lead(
+    run: PublicRun,
+    setup: LearnerSetup,
+    stopped: asyncio.Event,
+    *,
+    say: Callable[[str], None],
+    out: RunDirectory | None = None,
+) -> Led:
+    """Opens a run as the learner of a deployment, or continues the one in its state file, and waits for its end.
+
+    If it is cancelled, the run stays in the state file, as after a crash. Otherwise the caller must erase it there.
+
+    Args:
+        stopped: Ends the run early when it is set. The model is then that of the last finished round.
+        say: Receives lines of progress. They count answers, but not reports: who was sampled must stay secret.
+        out: Directory for the result.
+
+    Raises:
+        ConfigurationError: The settings or the state file do not allow a run; none was opened.
+        OSError: The state file or ``out`` can't be written.
+    """
+    log = [] if setup.store is None else setup.store.facts()
+    terms = _as_signed(await asyncio.to_thread(run.terms), setup, log)
+    status = _Status(terms, say, finished=sum(len(event.cohorts) for event in log if isinstance(event, Checkpoint)))
+
+    def announce(address: Address) -> None:
+        what = f"it resumes its run after round {status.finished}" if log else _invitation(terms, run.join_seconds)
+        say(f"the learner is {address!s}; {what}")
+        say(f"classes: {','.join(terms.classes)}")
+        report, total = terms.epsilon_direction + terms.epsilon_magnitude, terms.budget or math.inf
+        limits = f"--max-epsilon {report:.12g} --max-local-epsilon {min(total, terms.rounds * report):.12g}"
+        say(f"private updates; these options of a peer fit the run: --updates {limits}")
+        if terms.enrolment_key is None:
+            say(f"the first {terms.population:,} keys get the places, whoever has them; enrolments prevent that")
+        if setup.announce is not None:
+            setup.announce(address)
+
+    def on_event(event: Event) -> None:
+        status.hear(event)
+        if setup.sink is not None:
+            setup.sink(event)
+
+    async with hosting(replace(setup, announce=announce, sink=on_event)) as host:
+        following = asyncio.create_task(status.follow(host))
+        try:
+            aggregator = await learner.served(
+                terms,
+                keys=setup.keys,
+                coins=randomness.secure(),  # no saved secret, so that a stolen state file does not give past noise
+                host=host,
+                stopped=stopped,
+                store=setup.store,
+                join_seconds=run.join_seconds,
+            )
+        finally:
+            following.cancel()
+    peers = aggregator.records
+    say(f"the run is over after {aggregator.number:,} of {terms.rounds:,} rounds; {status.admitted(peers)}")
+    if peers < terms.population:
+        say("warning: the noise was chosen for all peers, so the missing ones cost accuracy; the guarantees still hold")
+
+    def conclude() -> shared_result.Finished:
+        model = trained(aggregator)
+        done = shared_result.finished(run.config, run.public, terms, model, engine=Engine.DEPLOYMENT, seed=None)
+        if out is not None:
+            saved_run.save(done, out, keys=setup.keys, manifest=aggregator.envelope)
+        return done
+
+    return Led(await asyncio.to_thread(conclude), aggregator.envelope, peers)
+
+
+def _invitation(terms: FederationTerms, join_seconds: float) -> str:
+    return f"the first round waits up to {max(join_seconds, terms.round_seconds):.0f} s for {terms.population:,} peers"
+
+
+def _as_signed(terms: FederationTerms, setup: LearnerSetup, log: list[Event]) -> FederationTerms:
+    """Takes the computed numbers from an interrupted run's manifest, because another computer can round differently."""
+    saved = learner.saved_run(log)
+    with suppress(ProtocolError):  # ``served`` says that the state is damaged
+        if saved is not None:
+            signed = open_federation(saved.manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
+            if math.isclose(signed.sigma, terms.sigma) and math.isclose(signed.projection, terms.projection):
+                return msgspec.structs.replace(terms, sigma=signed.sigma, projection=signed.projection)
+    return terms
+
+
+class _Status:
+    """Says how far the run is whenever that has changed, and at least every 15 seconds."""
+
+    def __init__(self, terms: FederationTerms, say: Callable[[str], None], *, finished: int) -> None:
+        self.finished = finished
+        self._terms, self._say = terms, say
+        self._answers = ""
+
+    def hear(self, event: Event) -> None:
+        if isinstance(event, Averaged):
+            self.finished, self._answers = event.round + 1, f", {event.answers:,} answered the last round"
+
+    def admitted(self, peers: int) -> str:
+        return f"{peers:,} of {self._terms.population:,} peers joined"
+
+    async def follow(self, host: Host) -> None:
+        said, said_at = "", -math.inf
+        while True:
+            await asyncio.sleep(_SECONDS_BETWEEN_LOOKS)
+            state = f"{self.finished:,} of {self._terms.rounds:,} rounds; {self.admitted(host.records)}{self._answers}"
+            if state != said or host.now + _SECONDS_BETWEEN_LOOKS >= said_at + _MOST_SILENT_SECONDS:
+                said, said_at = state, host.now
+                self._say(f"{host.now:4.0f} s  {state}")
