@@ -1,12 +1,16 @@
-"""Time and CPU time of whole commands that run rounds of peer processes, with default settings.
+"""Time and CPU time of whole commands that run rounds, with default settings.
 
-    python benchmarks/rounds.py [demo] [packed] [real] [masked] [64] [1000] [loaded] [by-hand] [--beside PYTHON]
+    python benchmarks/rounds.py [demo] [packed] [learner] [learner-packed] [virtual] [learner-virtual] [real] [masked]
+                                [64] [1000] [loaded] [by-hand] [--beside PYTHON]
 
 ``--beside`` also runs each round with the Python of another environment, such as an earlier release, and prints ratios.
+Names with ``learner`` set ``network.discovery=learner``. Version 0.2.0 has only that way, so it runs without the key.
+``virtual`` has 10,000 peers in 100 clusters on the virtual engine.
 ``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
 
 Targets on idle cores: wall time is at most 1.2 times the CPU time over the cores. Masked counts take at most twice the
-demo's CPU time. Three peers by hand need at most 2 s from joining to reporting.
+demo's CPU time. Three peers by hand need at most 2 s from joining to reporting. Beside 0.2.0, the ratios are at most
+1.0 for ``demo`` and ``packed``, 0.7 for these with ``learner``, and 0.6 for ``virtual``.
 """
 
 from __future__ import annotations
@@ -24,9 +28,15 @@ from functools import partial
 
 PROGRAM = "-P", "-m", "p2p_labeldp"
 COMMAND = sys.executable, *PROGRAM
+SHORTCUT = "network.discovery=learner"
+TEN_THOUSAND = ["data.name=synthetic", "data.peers=10000", "clusters.count=100"]
 ROUNDS = {
     "demo": [],
     "packed": ["network.peers_per_process=228"],
+    "learner": [SHORTCUT],
+    "learner-packed": [SHORTCUT, "network.peers_per_process=228"],
+    "virtual": TEN_THOUSAND,
+    "learner-virtual": [SHORTCUT, *TEN_THOUSAND],
     "real": ["network.clock=real"],
     "masked": ["mechanism.kind=masked_counts"],
     "64": ["data.peers=64", "clusters.count=2"],
@@ -43,13 +53,16 @@ def cpu_seconds() -> float:
 def run(name: str, python: str = sys.executable) -> tuple[float, float]:
     """Prints the figures of one round, and returns its wall time and CPU time."""
     began, before = time.monotonic(), cpu_seconds()
-    settings = [f"--set={setting}" for setting in ROUNDS[name]]
+    settings = [f"--set={setting}" for setting in ROUNDS[name] if python == sys.executable or setting != SHORTCUT]
+    settings += ["--engine=virtual"] * name.endswith("virtual")
     result = json.loads(subprocess.check_output([python, *PROGRAM, "run", "--json", "--quiet", *settings]))
     took, cpu = time.monotonic() - began, cpu_seconds() - before
     print(
         f"{name}, version {result['versions']['p2p_labeldp']}: {result['outcomes']}, {took:.1f} s, {cpu:.1f} s of CPU,"
         f" {took * (os.cpu_count() or 1) / cpu:.2f} times the CPU time over the cores, {result['messages']:,} messages"
     )
+    if "gossip" in result:
+        print("    {knew_cluster} of {members} knew their cluster after {periods} periods".format(**result["gossip"]))
     print("   ", ", ".join(f"{phase} {seconds:.1f}" for phase, seconds in result["seconds"].items()), flush=True)
     return took, cpu
 
@@ -120,13 +133,14 @@ def main() -> None:
     parser.add_argument("names", nargs="*")
     parser.add_argument("--beside", metavar="PYTHON")
     options, known = parser.parse_args(), [*ROUNDS, "loaded", "by-hand"]
-    names, cpu = options.names or known, {}
+    names, cpu, others = options.names or known, {}, {}
     if not set(names) <= set(known):
         parser.error(f"the names are {', '.join(known)}")
     for name in filter(ROUNDS.__contains__, names):
         took, cpu[name] = run(name)
         if options.beside and name != "real":  # earlier releases have only that clock
-            other_took, other_cpu = run(name, options.beside)
+            same = tuple(setting for setting in ROUNDS[name] if setting != SHORTCUT)  # one run serves both ways
+            other_took, other_cpu = others[same] = others.get(same) or run(name, options.beside)
             print(f"    {took / other_took:.2f} of its wall time, {cpu[name] / other_cpu:.2f} of its CPU time")
     if {"demo", "masked"} <= cpu.keys():
         print(f"masked counts take {cpu['masked'] / cpu['demo']:.2f} times the CPU time of resampling")

@@ -67,6 +67,7 @@ class Scene:
         ring: Makes the key rings; ``Keys`` makes real ones.
         impostor: Keys that sign in place of the learner that the peers expect.
         forge: Function of the signed manifest. Returns the manifest that the learner sends.
+        fan_out: As for ``Collector``. By default the learner does not wait for gossip.
     """
 
     def __init__(
@@ -82,6 +83,7 @@ class Scene:
         ring=transparent_keys,
         impostor=None,
         forge=lambda envelope: envelope,
+        fan_out=0,
     ):
         self._own, self._made = own or (lambda _, party: party), made or (lambda *_: None)
         self.tamper = tamper
@@ -108,6 +110,7 @@ class Scene:
             round_keys=round_keys,
             rng=random.Random(study.seed + 1),
             adversary=study.terms.adversary,
+            fan_out=fan_out,
         )
         where = Address(self.learner, "learner", 1)
         self._add(self.collector, where.address(), lambda _: False)
@@ -140,7 +143,7 @@ class Scene:
             end = events.Ended(peer=ordinal, outcome=events.Outcome.REFUSED, reason=events.Reason.POLICY)
             self.network.facts += [events.Rejected(peer=ordinal, about=about), end]
             return
-        peer = self.peers[ordinal] = party.peer(opened)
+        peer = self.peers[ordinal] = party.peer(opened, fan_out=reply.fan_out)
         peer = self._made(ordinal, peer) or peer
         me = Address(self.ids[ordinal], spec.host, spec.port).address()
         self._add(peer, me, self.deaf.get(ordinal, lambda _: False))

@@ -18,7 +18,7 @@ from p2p_labeldp.events import Event, Exchanged, Met
 if sys.platform == "win32":
     raise ImportError("the engine 'processes' needs Linux or macOS")
 
-WAIT_SECONDS = 0.1  # longest delay of a delayed event
+WAIT_SECONDS = 0.1  # has no effect any more
 DELAYED = (Exchanged, Met)
 FIRST, MIDDLE, LAST = b"<", b"-", b">"
 PIECE_BYTES = select.PIPE_BUF - 32  # process ids have 10 digits or fewer
@@ -28,14 +28,14 @@ class EventPipe:
     """Writes events as JSON lines to the pipe ``fd``. Call it with each event, while an event loop runs.
 
     An event is written before its peer continues, so it is not lost if the process crashes. To save system calls, the
-    most frequent events are buffered until another kind follows or ``WAIT_SECONDS`` have passed. These are the events
-    about requests and new peer records.
+    most frequent events are buffered until another kind follows or the loop's present step ends. These are the events
+    about requests and new peer records. A longer delay would have to wake the process again, which costs more.
     """
 
     def __init__(self, fd: int) -> None:
         self._fd = fd
         self._waiting = b""
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: asyncio.Handle | None = None
 
     def __call__(self, fact: Event) -> None:
         line = events.encode(fact) + b"\n"
@@ -50,7 +50,7 @@ class EventPipe:
         if not isinstance(fact, DELAYED):
             self.flush()
         elif self._timer is None:
-            self._timer = asyncio.get_running_loop().call_later(WAIT_SECONDS, self.flush)
+            self._timer = asyncio.get_running_loop().call_soon(self.flush)
 
     def flush(self) -> None:
         """Writes all buffered events to the pipe."""

@@ -2,7 +2,7 @@
 
 Each tick of a timer (``pace``) starts push-pull exchanges with ``fan_out`` partners. A peer without new records sends
 only one hash of its set, and a list of its records only if the hashes differ. All members need all peer records.
-Therefore their first exchanges are with the cluster's hubs.
+Therefore a peer that has new records takes them to one of the cluster's hubs, and otherwise asks a random member.
 
 Under the agreed pool, gossip spreads only peer records. Everything here about *ready records* and the closing phase
 serves the rule of 0.2.0 (``legacy``), in which members learn by gossip who is ready.
@@ -40,7 +40,7 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.retries import is_final
 
-HUB_VISITS = {Topic.DIRECTORY: 3, Topic.CLOSING: 2}  # how many of a peer's first exchanges go to hubs
+HUB_VISITS = {Topic.DIRECTORY: 6, Topic.CLOSING: 2}  # most exchanges of a peer that go to hubs
 FIRST_VISIT_PERIODS = 2  # pause after the first visit in the closing phase, until all members have visited the hubs
 FOLLOW_UPS = 2  # named members that are asked at once, in each tick; a limit, because they can name others again
 LONELY_STRANGERS = 3  # peers of other clusters that are asked in each tick, while no member is known
@@ -68,6 +68,7 @@ class Dissemination:
         period: Seconds between exchanges at the normal pace.
         slow_until: Time until which the pace is slow.
         fan_out: Number of partners in each period.
+        awaited: Whether the learner signs the rosters as soon as gossip has spread.
         on_news: Called with ``now`` when there are new records of the peer's cluster.
         on_roster: Called with another member's reply and ``now``, if it seems to have another roster or timetable.
         on_proof: Called with an unverified proof that the learner signed two rosters or timetables, and ``now``.
@@ -87,6 +88,7 @@ class Dissemination:
         period: float,
         slow_until: float = 0.0,
         fan_out: int = 1,
+        awaited: bool = False,
         rng: random.Random,
         on_news: Callable[[float], None],
         on_roster: Callable[[RosterReply, float], None],
@@ -112,7 +114,7 @@ class Dissemination:
         self._enough = enough
         self._fan_out = fan_out
         self._max_pending = fan_out * MAX_PENDING[Topic.DIRECTORY]
-        self._pace = Pace(machine=machine, rng=rng, period=period, slow_until=slow_until)
+        self._pace = Pace(machine=machine, rng=rng, period=period, slow_until=slow_until, awaited=awaited)
         self._rng = rng
         self._on_news = on_news
         self._on_roster = on_roster
@@ -206,6 +208,14 @@ class Dissemination:
             if entry is not None and member != self._me:
                 self._send(address_of(entry), proof, now)
 
+    def compared(self, now: float, *, complete: bool) -> None:
+        """Called when the learner has compared its records with this peer's. A complete peer pauses its exchanges, but
+        still replies to others. Any other peer returns to the normal pace."""
+        if complete:
+            self._pace.rest(now)
+        else:
+            self._pace.restore(now)
+
     def full_pace(self, now: float, *, within: float) -> None:
         """Speeds gossip up, if necessary, so that all records can spread in ``within`` seconds."""
         if self.closing is not None and self.closing.timed:
@@ -223,7 +233,7 @@ class Dissemination:
         entry = members.any_but(self._me, self._rng)
         if entry is None:
             return self._outsider()
-        hub = self._hub(Topic.DIRECTORY, list(members.signers))
+        hub = None if self._pace.quiet else self._hub(Topic.DIRECTORY, list(members.signers))
         partner = address_of(entry if hub is None else members.get(hub) or entry)
         if self.complete_roster:
             return [partner]
@@ -246,7 +256,7 @@ class Dissemination:
         known = self._known(topic)
         have = root = b""
         records: tuple[bytes, ...] = ()
-        if is_member and self._pace.quiet and topic is Topic.DIRECTORY and not in_full:
+        if is_member and self._pace.is_idle and topic is Topic.DIRECTORY and not in_full:
             root = known.root(salt)
         elif is_member or in_full or self._other_clusters.is_first_contact(to):
             have = known.have(salt)

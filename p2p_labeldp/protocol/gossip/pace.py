@@ -3,6 +3,7 @@
 Each tick without new records doubles the pause, up to a few periods, and new records restore the normal pace. So there
 is almost no traffic once all members know all records, but a late peer still spreads its record quickly.
 
+If the learner waits for gossip, a peer slows down a little later, and it pauses when it has the learner's records.
 A learner that does not wait for gossip sends the members' records with an early roster. In its rounds, gossip is slow
 until shortly before the join deadline.
 """
@@ -14,6 +15,8 @@ from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Manifest
 
 SLOWEST = 3  # longest pause between exchanges without new records, in periods
+_RESTING = 10  # pause of a peer that has the same records as the learner, in periods
+_STEADY_TICKS = 2  # further ticks at the normal pace if the learner waits, because the slowest peer delays the rosters
 JITTER = 0.75, 1.25  # random factor of each pause
 FIRST_TICK_PERIODS = 1.5  # periods over which a phase's first exchanges are spread; all go to the same few hubs
 TICKS_A_PHASE = 9  # about six exchanges bring all new records to all members
@@ -37,9 +40,19 @@ class Pace:
     rng: random.Random
     period: float  # seconds between exchanges at the normal pace
     slow_until: float
+    awaited: bool = False  # whether the learner waits for gossip
     quiet: int = 0  # ticks since the last new record
     reply_seconds: float = 0.0  # time that the last exchanges took, on average
     busy_times: float = BUSY_TIMES
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether the peer has had no new records for so long that its partners probably have the same set."""
+        return self.quiet > self._steady_ticks
+
+    @property
+    def _steady_ticks(self) -> int:
+        return _STEADY_TICKS if self.awaited else 0
 
     def wait(self, now: float, periods: int = 1) -> None:
         """Sets the next tick about so many periods from now."""
@@ -47,9 +60,13 @@ class Pace:
 
     def slow_down(self, now: float, *, allowed: bool) -> None:
         """Sets the next tick. If it is ``allowed``, the pause is twice as long as the last one."""
-        periods = min(1 << self.quiet, SLOWEST) if allowed else 1
-        self.quiet = min(self.quiet + 1, SLOWEST)
+        periods = min(1 << max(0, self.quiet - self._steady_ticks), SLOWEST) if allowed else 1
+        self.quiet = min(self.quiet + 1, self._steady_ticks + SLOWEST)
         self.wait(now, SLOWEST if now < self.slow_until else periods)
+
+    def rest(self, now: float) -> None:
+        """Pauses until there are new records, or for ``_RESTING`` periods."""
+        self.wait(now, _RESTING)
 
     def hasten(self, now: float) -> None:
         """Brings the next tick forward to about one period from now."""

@@ -324,7 +324,8 @@ class GossipSet(Generic[Content]):
         theirs, ours = set(split_ids(have)), salted_ids(self._words.tobytes(), salt)
         proofs = [proof for name, proof in self._contradicted.items() if salted_id(name, salt) in theirs]
         lacking = [envelope for proof in proofs for envelope in proof]
-        lacking += [self._entries[i].envelope for i, record_id in enumerate(ours) if record_id not in theirs]
+        if not theirs.issuperset(ours):
+            lacking += [self._entries[i].envelope for i, record_id in enumerate(ours) if record_id not in theirs]
         wanted = theirs.difference(ours)
         if wanted:
             wanted.difference_update([salted_id(name, salt) for name in self._refused])

@@ -30,7 +30,8 @@ def distance(peer_id: bytes, point: bytes) -> int:
 
 def nearest_first(ids: Iterable[bytes], point: bytes) -> list[bytes]:
     """Sorts ids by their XOR distance to ``point``."""
-    return sorted(ids, key=lambda peer_id: distance(peer_id, point))
+    target, number = int.from_bytes(point[:DISTANCE_BYTES]), int.from_bytes  # as in `distance`, without its calls
+    return sorted(ids, key=lambda peer_id: number(peer_id[:DISTANCE_BYTES]) ^ target)
 
 
 def hubs(members: Collection[bytes], point: bytes) -> list[bytes]:

@@ -5,7 +5,7 @@ deadline it signs one roster for each cluster. It then helps each cluster to agr
 one report of each member of that pool, and replies with a signed receipt. A repeated report gets the same receipt.
 
     state       until             messages that it answers
-    GATHERING   join deadline     GetManifest, CallBack, Push
+    GATHERING   join deadline     GetManifest, CallBack, Push, Digest
     ROSTERED    closing deadline  GetManifest, GetRoster, GetPool, and Report in a cluster that has agreed on its pool
     ACCEPTING   report deadline   the same, and Report in a cluster under the rule of 0.2.0
     ENDED
@@ -44,6 +44,7 @@ from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, OpenedManife
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     CallBack,
+    Digest,
     Done,
     GetManifest,
     GetPool,
@@ -241,6 +242,8 @@ class Collector(StateMachine):
                 reply: Message = self._reply_with_manifest(message, sender, now)
             case CallBack():
                 reply = self._discovery.call_back(Address(sender, message.host, message.port), now)
+            case Digest() if self._fan_out:
+                reply = self._discovery.introduce(message, sender)
             case Push():
                 reply = self._discovery.take_record(message, now)
             case GetRoster():

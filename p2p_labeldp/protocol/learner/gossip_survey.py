@@ -6,7 +6,8 @@ everyone, but the learner has all records. It sends a member a digest with only 
 says whether the member's own set has the same hash. No record travels in either direction. Peers of 0.2.0 reply too.
 
 The members of a cluster become complete at about the same time. The learner therefore asks only one of them at each
-tick, and two more for every one that is complete. That costs little more than one question for each member.
+tick, and two more for every one that is complete, until one is not. That costs little more than one question for each
+member. A member that learns in this way that it has all records pauses its own gossip.
 
 No guarantee depends on the replies. A member that lies can only delay the rosters until the learner's time limit.
 """
@@ -43,6 +44,7 @@ class _Cluster:
     to_ask: deque[PeerEntry]
     open: int  # members that are neither complete nor given up
     complete: set[bytes] = field(default_factory=set)
+    spreading: bool = False  # whether a member was incomplete since the last tick
 
 
 class GossipSurvey:
@@ -100,7 +102,7 @@ class GossipSurvey:
     def _on_tick(self, now: float) -> None:
         self._machine.set_alarm(_ALARM, now + _TICK_PERIODS * self._period)
         for number in self._records:
-            self._cluster(number)
+            self._cluster(number).spreading = False
             self._ask(number, 1, now)
 
     def _cluster(self, number: int) -> _Cluster:
@@ -126,7 +128,8 @@ class GossipSurvey:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             self._pending -= 1
             if not self._over:
-                self._ask(number, _FOLLOW_UPS if self._take(cluster, member, reply, now) else 0, now)
+                go_on = self._take(cluster, member, reply, now) and not cluster.spreading
+                self._ask(number, _FOLLOW_UPS if go_on else 0, now)
                 if not cluster.open and not any(self._cluster(other).open for other in self._records):
                     self._finished(now)
 
@@ -142,6 +145,7 @@ class GossipSurvey:
             cluster.open -= 1
             self._last_complete = now
             return True
+        cluster.spreading |= isinstance(reply, Offer)
         self._silences[member.signer] = 0 if isinstance(reply, Offer) else self._silences[member.signer] + 1
         if self._silences[member.signer] < _MAX_SILENCES:
             cluster.to_ask.append(member)

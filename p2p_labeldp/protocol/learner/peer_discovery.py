@@ -14,7 +14,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import address_of, open_record
+from p2p_labeldp.protocol.gossip.directory import address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.learner.call_backs import CallBacks
@@ -157,6 +157,18 @@ class PeerDiscovery:
         if known is None or member not in known or len(known) > MAX_EARLY_MEMBERS:
             return ()
         return tuple(entry.envelope for entry in known)
+
+    def introduce(self, digest: Digest, sender: bytes) -> Message:
+        """Names two members to a peer that was given no first contact, so that it can take part in gossip.
+
+        One is the first member that the learner heard of, which connects all such peers. The other is random, in case
+        the first is gone. Only a member of the cluster gets these addresses, and it gets no records.
+        """
+        known = self._records.of(digest.cluster)
+        if known is None or sender not in known or (other := known.any_but(sender, self._rng)) is None:
+            return Refusal("not_yet", retry=True)
+        first = next(entry for entry in known if entry.signer != sender)
+        return Offer((), b"", tuple(map(contact_of, dict.fromkeys((first, other)))))
 
     def _pull(self, to: Address, cluster: int | None, now: float) -> None:
         """Requests the records of ``cluster`` from a peer. With None, the peer's cluster is unknown, and it sends its

@@ -24,9 +24,11 @@ from p2p_labeldp.protocol.messages import (
     MAX_ENVELOPE_BYTES,
     AnyMessage,
     Contradiction,
+    Digest,
     Done,
     GetRoster,
     Message,
+    Offer,
     Push,
     Refusal,
     RosterReply,
@@ -85,6 +87,16 @@ class EarlyPhases:
             return peer.learner, Push(peer.opened.round_id, Topic.DIRECTORY, (own.envelope,)), replied
 
         peer.request(RECORD_ALARM, make, now, peer.deadlines.join)
+
+    def note_survey(self, digest: Digest, sender: bytes, reply: Message, now: float) -> None:
+        """Adapts the pace of gossip if the learner's digest shows whether this peer has all records of its cluster.
+
+        Only a round with a quorum allows that, because there the learner could end gossip with the roster anyway.
+        """
+        peer = self._peer
+        surveyed = sender == peer.learner.peer_id and digest.root and digest.cluster == peer.cluster
+        if surveyed and isinstance(reply, Offer) and peer.opened.manifest.quorum and peer.state is PeerState.JOINING:
+            self._gossip.compared(now, complete=not reply.differs)
 
     def take_roster(self, message: RosterReply | Refusal, now: float) -> Message:
         """Handles an early roster from the learner, or its notice that this peer is alone in its cluster."""

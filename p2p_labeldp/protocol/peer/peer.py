@@ -142,11 +142,12 @@ class Peer(Participant):
             own=self._own.envelope,
             round_id=self.opened.round_id,
             learner=self.learner.peer_id,
-            contacts=self._contacts,
+            contacts=self._contacts or ((self.learner,) if fan_out else ()),  # the learner then names two members
             enough=self.opened.manifest.minimum_size,
             period=self.period,
             slow_until=0.0 if fan_out else pace.slow_until(self.opened.manifest),
             fan_out=max(fan_out, 1),
+            awaited=bool(fan_out and self.opened.manifest.quorum),
             rng=self.rng,
             on_news=self._on_news,
             on_roster=self._on_other_roster,
@@ -221,6 +222,7 @@ class Peer(Participant):
                 reply: Message = Refusal("takes_no_part")
             case Digest():
                 reply = self._gossip.reply_to_digest(message, sender, now)
+                self._early.note_survey(message, sender, reply, now)
             case Push():
                 reply = self._gossip.reply_to_push(message, now)
             case Call() if self.rule is None:

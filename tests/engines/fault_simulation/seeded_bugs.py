@@ -44,7 +44,7 @@ SHOWN_BY = {
     "timers_ring_after_messages": ("stops", 7),
     "learner_forgets_what_it_accepted": ("mixed", 114),
     "report_sealed_again_on_retry": ("mixed", 103),
-    "the_round_does_not_end": ("mixed", 39),
+    "the_round_does_not_end": ("mixed", 73),
 }
 """Preset and seed of the first scenario that shows a bug, for the bugs that few scenarios show. The search
 starts there. After a change to the protocol that changes the scenarios, it takes longer."""
@@ -422,7 +422,7 @@ def size_of_the_pool_not_checked(patch):
     lenient_about(patch, minimum=lambda _: 1)
 
 
-@pool_bug("it is not in its pool", first=166)
+@pool_bug("it is not in its pool", first=129)
 def own_place_not_checked(patch):
     lenient_about(patch, me=lambda given: given["selected"])
 

@@ -54,8 +54,7 @@ async def test_no_write_exceeds_pipe_buf(writes):
     assert b"".join(data for _, data in found) == lines(*told, Rejected(peer=1, about="x" * events.MAX_ABOUT))
 
 
-async def test_events_about_requests_are_written_after_a_moment(monkeypatch):
-    monkeypatch.setattr(event_pipe, "WAIT_SECONDS", 0.0)
+async def test_events_about_requests_are_written_after_a_moment():
     read_fd, write_fd = os.pipe()
     pipe = EventPipe(write_fd)
     pipe(exchanged(1))

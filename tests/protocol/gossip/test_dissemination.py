@@ -45,10 +45,22 @@ def asked(*, knows=(), contacts=(), hub=HUB, seed=1, reply=nothing, until=15.0):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_peer_asks_a_hub_first_but_only_a_few_times(seed):
-    everybody, visits = asked(knows=MATES, seed=seed), HUB_VISITS[Topic.DIRECTORY]
-    assert everybody[:visits] == [HUB] * visits
+def test_a_peer_takes_new_records_to_a_hub_but_only_a_few_times(seed):
+    """The hub sends a new record in each reply, as a malicious one would to keep the peer to itself."""
+    hub, new = 2, iter(range(100, 200))
+
+    def trickle(number):
+        return Offer((record(next(new)),) if number == hub else (), b"")
+
+    everybody, visits = asked(knows=MATES, hub=hub, seed=seed, reply=trickle), HUB_VISITS[Topic.DIRECTORY]
+    assert everybody[:visits] == [hub] * visits
     assert len(set(everybody[visits:])) > 1
+
+
+def test_a_hub_without_new_records_is_asked_once():
+    found = [asked(knows=MATES, seed=seed) for seed in SEEDS]
+    assert {everybody[0] for everybody in found} == {HUB}
+    assert sum(everybody[1] == HUB for everybody in found) < len(SEEDS) / 2  # one in ten is drawn like any other
 
 
 def test_a_silent_hub_is_not_asked_again():

@@ -1,0 +1,81 @@
+"""The settings of gossip, and what the result of a run says about it."""
+
+from functools import cache
+
+import pytest
+
+from p2p_labeldp import config, experiment
+from p2p_labeldp.cli import main
+from p2p_labeldp.config import sections
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.protocol.messages import MAX_FAN_OUT
+from p2p_labeldp.reports import summary
+from p2p_labeldp.reports.dashboard import final_result
+from p2p_labeldp.results import result as results
+from p2p_labeldp.updates import experiment as updates
+
+
+@cache
+def demo(*settings, engine="virtual"):
+    chosen = config.load("breast-cancer", ["output.reports=true", *settings])
+    return experiment.run(chosen, engine=engine, seed=0).result
+
+
+def test_in_the_demo_peers_know_their_cluster_and_the_result_says_so():
+    found = demo()
+    assert (found.gossip.discovery, found.gossip.fan_out, found.gossip.members) == ("gossip", 1, 455)
+    assert found.gossip.knew_cluster >= 450
+    said = f"{found.gossip.knew_cluster} of 455 peers knew their whole cluster after {found.gossip.periods:g} gossip"
+    assert summary.gossip(found)[0].startswith(said)
+    assert summary.gossip(found)[0] in final_result.closing_of(found)["remarks"]
+    assert results.from_json(results.to_json(found)).gossip == found.gossip
+
+
+def test_the_terminal_and_the_report_page_have_the_sentence(tmp_path, capsys):
+    small = ["--set=data.peers=40", "--set=clusters.count=1", "--engine=virtual"]
+    assert main(["run", *small, "--out", str(tmp_path / "run")]) == 0
+    assert "40 of 40 peers knew their whole cluster after" in capsys.readouterr().out
+    assert main(["report", str(tmp_path / "run")]) == 0
+    assert "40 of 40 peers knew their whole cluster after" in (tmp_path / "run" / "report.html").read_text()
+
+
+def test_a_ring_takes_more_periods_and_a_larger_fan_out_fewer():
+    usual = demo().gossip.periods
+    assert demo("topology.kind=ring").gossip.periods > 1.3 * usual
+    assert demo("network.fan_out=3").gossip.periods < 0.7 * usual
+
+
+def test_the_learners_shortcut_skips_gossip_and_gives_the_same_reports():
+    short = demo("network.discovery=learner")
+    assert (short.gossip.discovery, short.messages < demo().messages) == ("learner", True)
+    assert short.gossip.knew_cluster < 45
+    assert summary.gossip(short)[0].endswith("the learner supplied the missing records")
+    assert short.reports == demo().reports == demo("network.fan_out=3").reports == demo(engine="population").reports
+    assert demo(engine="population").gossip is None
+
+
+@pytest.mark.parametrize(
+    ("settings", "engine", "field"),
+    [
+        (["network.fan_out=0"], "virtual", "network.fan_out"),
+        ([f"network.fan_out={MAX_FAN_OUT + 1}"], "virtual", "network.fan_out"),
+        (["network.discovery=dns"], "virtual", "network.discovery"),
+        (["network.discovery=learner", "network.fan_out=2"], "virtual", "network.fan_out"),
+        (["network.discovery=learner", "exchange.quorum=0"], "virtual", "network.discovery"),
+        (["network.discovery=learner"], "population", "network.discovery"),
+        (["network.fan_out=2"], "population", "network.fan_out"),
+    ],
+)
+def test_a_setting_that_is_impossible_or_has_no_effect_is_refused(settings, engine, field):
+    with pytest.raises(ConfigurationError) as refused:
+        experiment.prepare(config.load("breast-cancer", settings), engine=engine, seed=0)
+    assert refused.value.field == field
+
+
+def test_the_largest_fan_out_of_a_configuration_is_that_of_the_protocol():
+    assert sections.Network(fan_out=MAX_FAN_OUT).fan_out == MAX_FAN_OUT
+
+
+def test_private_updates_refuse_the_settings_of_gossip():
+    with pytest.raises(ConfigurationError, match="no effect on private updates"):
+        updates.prepare(config.load("updates", ["network.fan_out=2"]), engine="virtual", seed=0)
