@@ -88,3 +88,10 @@ def test_only_this_module_imports_matplotlib():
         path.relative_to(root).as_posix() for path in root.rglob("*.py") if "import matplotlib" in path.read_text()
     }
     assert importers == {"reports/plots.py"}
+
+
+def test_the_legend_fits_into_the_figure_also_with_a_long_name():
+    figure = bands_against_size([*BANDS[:2], ESTIMATED], title="t", stated="claimed by mine.py:Resampling, not proved")
+    figure.draw_without_rendering()
+    legend = figure.legends[0].get_window_extent()
+    assert 0 <= legend.x0 < legend.x1 <= figure.bbox.width
