@@ -16,6 +16,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.feature_columns import Features
 from p2p_labeldp.data.user_tables.identifier_columns import FEW, is_numbered, words
+from p2p_labeldp.data.user_tables.revealing_columns import revealed_by, revealing_boxes
 from p2p_labeldp.data.user_tables.rows import Rows
 
 TELLS = 0.98
@@ -26,6 +27,7 @@ _MIN_ROWS = 20  # with fewer rows, a feature often predicts the label by chance
 _MIN_CLASS = 5  # the same for the rows of one class
 _SHORT_NAME = 5  # letters
 _PREFIX = r"(is|has|had|was|no[nt]?|un|sub|pre|post|prev|old|new|true)"
+_MOST_LINES = 5  # columns that give some labels away and get a line of their own
 _PERSON = (
     r"(patient|person|subj(ect)?|user|customer|client|member|participant|case|student|employee|pat|fall|mrn|ssn|svnr"
     r"|record|respondent|proband|teilnehmer|donor|individual|pseudonym)"
@@ -113,7 +115,7 @@ def repeated_rows(columns: Iterable[npt.NDArray[np.float64]]) -> list[str]:
 def diagnostics(
     features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer], *, remedy: str = ""
 ) -> list[str]:
-    """Names single features that determine the label. Reads labels, so its lines are for the local screen only.
+    """Names features that give all labels away, or some. Reads labels, so its lines are for the local screen only.
 
     ``features`` has shape (n, d), and ``labels`` has the class index of each row. ``remedy`` is as for ``warnings``.
     """
@@ -122,21 +124,28 @@ def diagnostics(
     step = -(-len(labels) // _MOST_ROWS)
     features, labels = features[::step], labels[::step]
     commonest = np.bincount(labels).max() / len(labels)
-    lines = []
+    found: dict[str, str] = {}  # the start of a sentence for each column
+    partly: dict[str, str] = {}
     for name, column in zip(names, features.T, strict=True):
         counts = _counts(column, labels)
         accuracy = counts.max(axis=1).sum() / len(labels)
         if accuracy >= TELLS and accuracy - commonest > (1 - commonest) / 2:
-            revealed = f"the label of {accuracy:.0%} of the rows"
+            found[name] = f"{name!r} alone reveals the label of {accuracy:.0%} of the rows"
         elif _marks_a_class(counts):
-            revealed = "which rows have one of the classes"
-        else:
-            continue
-        lines.append(
-            f"{name!r} alone reveals {revealed}: features are public, so these labels are not protected; "
-            + (remedy or "leave it out unless they may be public")
-        )
-    return lines
+            found[name] = f"{name!r} alone reveals which rows have one of the classes"
+        elif revealed := revealed_by(name, column, labels):
+            partly.setdefault(name.partition("=")[0], f"{name!r} alone reveals {revealed}")
+    named = {name.partition("=")[0] for name in found}
+    for boxes, revealed in revealing_boxes(features, names, labels):
+        if not named.intersection(boxes):
+            partly = {name: text for name, text in partly.items() if name not in boxes}
+            found[", ".join(boxes)] = f"{', '.join(map(repr, boxes))} together reveal {revealed}"
+    further = [name for name in partly if name not in named]
+    starts = [*found.values(), *(partly[name] for name in further[:_MOST_LINES])]
+    if further[_MOST_LINES:]:
+        starts.append(f"each of {', '.join(map(repr, further[_MOST_LINES:]))} also reveals some labels")
+    remedy = remedy or "leave it out unless they may be public"
+    return [f"{start}: features are public, so these labels are not protected; {remedy}" for start in starts]
 
 
 def _counts(column: npt.NDArray[np.float64], labels: npt.NDArray[np.integer]) -> npt.NDArray[np.int64]:

@@ -1,0 +1,87 @@
+"""Columns that were derived from the outcome get a warning, and ordinary risk factors get none.
+
+The seeds are fixed. With other seeds, a column without effect gets a warning in fewer than 1 of 10,000 tables.
+"""
+
+import numpy as np
+import pandas as pd
+import pytest
+from sklearn import datasets
+
+from p2p_labeldp import release_labels, simulate
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.data.user_tables import diagnostics
+from p2p_labeldp.errors import PrivacyWarning
+
+ROWS = 600
+RANDOM = np.random.default_rng(0)
+DRAW, OTHER, NORMAL = RANDOM.random(ROWS), RANDOM.random(ROWS), RANDOM.normal(size=ROWS)
+ILL, RARE = DRAW < 0.3, DRAW < 0.08
+BOX = RANDOM.integers(12, size=ROWS)
+DAYS = np.where(ILL, 60 * -np.log(OTHER), 20 + 260 * OTHER)  # people are lost at all times
+
+
+def named(labels, **columns):
+    lines = diagnostics(np.column_stack([*columns.values()]).astype(float), tuple(columns), labels.astype(int))
+    assert all("not protected" in line for line in lines)
+    return [name for name in columns if any(repr(name.partition("=")[0]) in line for line in lines)]
+
+
+@pytest.mark.parametrize(
+    ("labels", "columns"),
+    [
+        pytest.param(ILL, {"severe": ILL & (OTHER < 0.2)}, id="a value that only cases have"),
+        pytest.param(DRAW < 0.55, {"grade": (DRAW < 0.55) * (BOX // 8)}, id="the same if most rows are cases"),
+        pytest.param(ILL, {"dose": ILL * (OTHER < 0.4) * (9 + NORMAL)}, id="a number that only cases have"),
+        pytest.param(ILL, {"ever": DRAW < 0.34}, id="the outcome over a longer time"),
+        pytest.param(RARE, {"ever": DRAW < 0.3}, id="the outcome over a much longer time"),
+        pytest.param(ILL, {"second_opinion": ILL ^ (OTHER < 0.04)}, id="a copy with errors"),
+        pytest.param(BOX == 0, {f"cause___{i}": i == BOX for i in range(1, 12)}, id="boxes of REDCap"),
+        pytest.param(BOX == 0, {f"why [{i}]=yes": i == BOX for i in range(1, 12)}, id="boxes of a survey"),
+        pytest.param(ILL, {"time": DAYS}, id="a follow-up time"),
+        pytest.param(ILL, {"monthsInCare": DAYS}, id="a time with another name"),
+        pytest.param(RARE, {"sugar": np.where(RARE, 5.5, 3.5) + 3 * OTHER}, id="a limit that defines the diagnosis"),
+    ],
+)
+def test_a_column_that_gives_some_labels_away_is_named(labels, columns):
+    assert named(labels, weight=NORMAL, **columns) == list(columns)
+    assert named(np.random.default_rng(1).permutation(labels), **columns) == []
+
+
+@pytest.mark.parametrize(
+    ("labels", "columns"),
+    [
+        (ILL, {"smokes": np.where(ILL, 0.7, 0.15) > OTHER, "marker": NORMAL + 2.5 * ILL}),
+        (RARE, {"child": ~RARE & (OTHER < 0.3)}),
+        (ILL, {"years_smoking": NORMAL + 2 * ILL, "age_years": NORMAL - 2 * ILL}),
+        (ILL, {f"history___{i}": np.roll(OTHER, i) < np.where(ILL, 0.4, 0.2) for i in range(10)}),
+    ],
+)
+def test_risk_factors_get_no_warning(labels, columns):
+    assert named(labels, **columns) == []
+
+
+@pytest.mark.parametrize("name", ["iris", "wine", "breast_cancer", "digits"])
+def test_measurements_that_separate_the_classes_well_get_no_warning(name):
+    data = getattr(datasets, f"load_{name}")()
+    assert diagnostics(data.data, tuple(map(str, data.feature_names)), data.target) == []
+
+
+def test_many_such_columns_share_a_line():
+    columns = np.column_stack([ILL & (np.roll(OTHER, i) < 0.3) for i in range(9)]).astype(float)
+    assert len(diagnostics(columns, tuple("abcdefghi"), ILL.astype(int))) == 6
+
+
+def test_commands_and_functions_warn_and_no_file_has_the_warning(tmp_path, capsys):
+    frame = pd.DataFrame({"weight": NORMAL, "severe": 1 * (ILL & (OTHER < 0.4))})
+    for call in (lambda: simulate(X=frame, y=ILL), lambda: release_labels(frame, ILL)):
+        with pytest.warns(PrivacyWarning, match="'severe' alone reveals"):
+            call()
+    frame.assign(ill=ILL).to_csv(tmp_path / "t.csv", index=False)
+    table, out = [str(tmp_path / "t.csv"), "--label", "ill"], tmp_path / "out"
+    assert main(["look", *table, "--page", str(tmp_path / "look.html")]) == 0
+    assert main(["look", *table]) == 0
+    assert "'severe' alone reveals" in capsys.readouterr().out
+    assert main(["run", *table, "--engine", "population", "--out", str(out)]) == 0
+    assert "'severe' alone reveals" in capsys.readouterr().err
+    assert not any(b"alone reveals" in file.read_bytes() for file in [*out.iterdir(), tmp_path / "look.html"])
