@@ -8,6 +8,7 @@ Claims, at epsilon 1 and as means of 8 seeds:
 - A model with an AUC above .75 is never called of no use. With --shuffle, no model is called useful.
 
     python benchmarks/risk_models.py [FOLDER] [--tables NAME ...] [--mechanisms KEY ...] [--seeds 8] [--shuffle]
+        [--rows 20000]
 
 FOLDER has real tables as NAME.csv.gz; docs/benchmarks.md names their sources. Those that it lacks are left out. The
 exit status is 1 if a claim fails, apart from the known misses.
@@ -36,14 +37,14 @@ from p2p_labeldp.learning.erm import l2_penalty
 
 REAL = {"flchain": "died", "thyroid": "hypothyroid", "bank": "subscribed", "census": "high_income", "heart": "disease"}
 REAL |= {"nwtco": "relapse", "nafld": "died", "rotterdam": "died", "mgus": "died", "default": "default"}
-OTHERS = ("cancer", "nines", "skewed", "wards")
+OTHERS = ("cancer", "nines", "skewed", "wards", "sharp")
 AUC_LOSS = {"resampling": 0.03, "masked_feature_sums": 0.015}
 KNOWN = {("cancer", "slope"), ("nines", "AUC")}  # misses that docs/benchmarks.md explains
 CLUSTER_SIZE, TEST_SHARE = 20, 0.2
 
 
-def table_of(name: str, folder: Path | None) -> UserTable:
-    """Returns a table whose second class is the case."""
+def table_of(name: str, folder: Path | None, rows: int = 20_000) -> UserTable:
+    """Returns a table whose second class is the case. ``rows`` is the size of the table ``sharp``."""
     if name in REAL:
         assert folder is not None, f"{name} needs FOLDER"
         choices = user_tables.Choices(read=("poutcome:category",) if name == "bank" else ())
@@ -52,6 +53,18 @@ def table_of(name: str, folder: Path | None) -> UserTable:
         features, labels = (load_breast_cancer if name == "cancer" else load_digits)(return_X_y=True)
         return user_tables.from_arrays(features, (labels == (0 if name == "cancer" else 9)).astype(int).tolist())
     rng = np.random.default_rng(7)
+    if name == "sharp":  # 8 % cases: two markers whose ranges overlap only in part, so the log odds are not linear
+        ill = rng.random(rows) < 0.08
+        columns = [
+            rng.normal(np.where(ill, 60, 42), np.where(ill, 12, 18)).clip(18, 90),
+            rng.random(rows) < 0.5,
+            np.eye(4)[rng.integers(4, size=rows)],
+            rng.random(rows) < np.where(ill, 0.21, 0.06),
+            rng.normal(np.where(ill, 31, 27), 5),
+            rng.uniform(np.where(ill, 5.6, 3.5), np.where(ill, 9, 6.7)),
+            rng.uniform(np.where(ill, 125, 80), np.where(ill, 300, 200)),
+        ]
+        return user_tables.from_arrays(np.column_stack(columns), ill.astype(int).tolist())
     if name == "skewed":  # 12,000 rows, 2 % cases: two skewed markers, a U-shaped one, and five without effect
         normal = rng.normal(size=(12_000, 8)) + 0.5 * rng.normal(size=(12_000, 1))
         features = np.column_stack([np.exp(normal[:, 0]), np.exp(1.5 * normal[:, 1]), normal[:, 2:]])
@@ -92,13 +105,14 @@ def main() -> int:
     parser.add_argument("--tables", nargs="+", choices=[*REAL, *OTHERS])
     parser.add_argument("--mechanisms", nargs="+", default=list(AUC_LOSS))
     parser.add_argument("--seeds", type=int, default=8)
+    parser.add_argument("--rows", type=int, default=20_000, help="rows of the table sharp")
     parser.add_argument("--shuffle", action="store_true", help="shuffle the labels anew for each seed")
     given = parser.parse_args()
     print(f"{'':28} no privacy    AUC  risk/share  slope  flagged: cases  others  useful")
     failed = False
     present = [name for name in REAL if given.folder and (given.folder / f"{name}.csv.gz").exists()]
     for name in given.tables or [*present, *OTHERS]:
-        table = table_of(name, given.folder)
+        table = table_of(name, given.folder, given.rows)
         for mechanism in given.mechanisms:
             trials = []
             for seed in range(given.seeds):

@@ -99,7 +99,7 @@ def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
 
 
 def worth(directory: str) -> list[str]:
-    """Returns a warning if the saved run judged its model to be of little or no use, otherwise an empty list."""
+    """Returns warnings if the saved run judged its model to be of little or no use, or its risks to be off."""
     from p2p_labeldp.results import pipelines, result
     from p2p_labeldp.results.verdict import Usefulness
 
@@ -109,4 +109,7 @@ def worth(directory: str) -> list[str]:
         verdict = statement.result_in(directory).verdict
     else:
         verdict = result.from_json((Path(directory) / "result.json").read_bytes()).verdict
-    return [] if verdict is None or verdict.usefulness is Usefulness.USEFUL else [f"this model is {verdict.sentence}"]
+    if verdict is None:
+        return []
+    warnings = [] if verdict.usefulness is Usefulness.USEFUL else [f"this model is {verdict.sentence}"]
+    return [*warnings, f"this model's {verdict.risk.caution}"] if verdict.risk and verdict.risk.caution else warnings

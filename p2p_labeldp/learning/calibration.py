@@ -37,10 +37,13 @@ class Calibration:
     threshold: float = 0.5
 
     @classmethod
-    def of(cls, scores: Floats, sums: LabelSums) -> Calibration:
-        """Fits intercept and slope to what was released about the rows with these ``scores``; sets the threshold."""
+    def of(cls, scores: Floats, sums: LabelSums, *, prior_weight: float = 1.0) -> Calibration:
+        """Fits intercept and slope to what was released about the rows with these ``scores``; sets the threshold.
+
+        ``prior_weight`` is that of ``LabelSums``.
+        """
         mean, scale = float(scores.mean()), max(float(scores.std()), 1e-6)
-        prior = _WIDE_PRIOR if isinstance(sums.weights, np.ndarray) else _SLOPE_PRIOR
+        prior = _WIDE_PRIOR if isinstance(sums.weights, np.ndarray) else _SLOPE_PRIOR / prior_weight
         intercept, slope = sums.fit((scores[:, None] - mean) / scale, prior).tolist()
         if slope < _LEAST_SLOPE:
             intercept, slope = float(sums.fit(np.zeros((len(scores), 1)))[0]), _LEAST_SLOPE

@@ -25,6 +25,8 @@ _MOST_STEPS, _MOST_HALVINGS = 40, 12
 _SETTLED = 2e-3  # root mean square change of the log odds at which the steps end
 _SPREAD = 0.08  # variance p (1 - p) of a label that is expected before any total is seen
 _CONSTANT = 0.3  # weight for the intercept, as a share of the typical norm of the other weights
+_ENOUGH_ROWS = 3_000  # rows above which a prior can grow with the table
+_WITHIN = 1.0, 2.0  # variances of the log odds within clusters at which it begins to grow, and grows in full
 _BLOCK = 20_000  # rows whose weighted copy is in memory at once
 
 
@@ -68,6 +70,20 @@ class LabelSums:
         present, groups, sizes = np.unique(clusters, return_inverse=True, return_counts=True)
         share = sizes / np.maximum(counts[present].sum(axis=1), sizes)
         return cls(weights=_members(groups), totals=share * counts[present, 1], variance=variance)
+
+    def prior_weight(self, odds: Floats) -> float:
+        """Returns the factor by which to strengthen the priors of a model that gives the rows these log ``odds``.
+
+        Sums over clusters show how clusters differ, but not how the members of one cluster differ. For that, a model
+        relies on its form, which is never quite right, and this error does not shrink with more rows. A fixed prior
+        does lose its effect in a large table. The fit then follows the differences between clusters with ever larger
+        coefficients, which make the risks of single rows too extreme. So the prior has to grow with the rows if the
+        model claims large differences within clusters. Otherwise it stays, because it would only cost accuracy.
+        """
+        if isinstance(self.weights, np.ndarray):  # sums of features do show differences within clusters
+            return 1.0
+        within = (odds @ odds - np.sum((self.weights @ odds) ** 2 / self.weights.sum(axis=1))) / len(odds)
+        return float(np.interp(within, _WITHIN, [1.0, max(1.0, len(odds) / _ENOUGH_ROWS)]))
 
     def fit(self, terms: Floats, prior: float | None = None) -> Floats:
         """Returns the intercept and the coefficients of centred ``terms``, shape (1 + t,).

@@ -2,7 +2,8 @@
 
 There are two separate steps. The first finds a score. For reports, it is plain ERM with the ordinary loss. Masked sums
 have no labels to train on, so logistic regression is fitted to the sums themselves. The second step recalibrates the
-score for the known noise, and changes no rank.
+score for the known noise, and changes no rank. For a large table, both steps can be repeated with stronger priors;
+``LabelSums.prior_weight`` explains when and why.
 """
 
 from __future__ import annotations
@@ -73,23 +74,34 @@ def fit(
     """
     with warnings.catch_warnings(action="ignore"):  # as in erm.fit
         if model_name == erm.CORRECTED:
-            terms = FunctionTransformer(Terms.of(features), validate=True).fit(features)
-            model = RiskModel(make_pipeline(terms, _logistic(terms.transform(features), labels, sums)).steps)
+            model = _linear(features, labels, sums)
         else:
             model = RiskModel(erm.fit(model_name, features, labels, label_space=label_space, seed=seed).steps)
-        model.calibration_ = Calibration.of(model.raw_scores(features), sums)
+        scores = model.raw_scores(features)
+        model.calibration_ = Calibration.of(scores, sums)
+        if (weight := sums.prior_weight(model.calibration_.slope * scores)) > 1:
+            if model_name == erm.CORRECTED:
+                model = _linear(features, labels, sums, weight)
+                scores = model.raw_scores(features)
+            model.calibration_ = Calibration.of(scores, sums, prior_weight=weight)
     return model
 
 
-def _logistic(terms: Floats, labels: Integers, sums: LabelSums) -> Any:
-    model = LogisticRegression(**erm.l2_penalty(_C), max_iter=1000)
+def _linear(features: Floats, labels: Integers, sums: LabelSums, prior_weight: float = 1.0) -> RiskModel:
+    terms = FunctionTransformer(Terms.of(features), validate=True).fit(features)
+    return RiskModel(make_pipeline(terms, _logistic(terms.transform(features), labels, sums, prior_weight)).steps)
+
+
+def _logistic(terms: Floats, labels: Integers, sums: LabelSums, prior_weight: float) -> Any:
+    model = LogisticRegression(**erm.l2_penalty(_C / prior_weight), max_iter=1000)
     if sums.groups is not None and labels.min() < labels.max():
         # A report is the label of a random member, so it is paired with the mean row of its cluster. Equal pairs are
         # given once, with their number as the weight.
         means = sums.weights @ terms / np.bincount(sums.groups)[:, None]
         pairs, counts = np.unique(2 * sums.groups + labels, return_counts=True)
         return model.fit(means[pairs // 2], pairs % 2, sample_weight=counts)
-    fitted = sums.fit(terms) if sums.coefficients is None else sums.coefficients
+    prior = _C / prior_weight if prior_weight > 1 else None  # C is the variance of a normal prior
+    fitted = sums.fit(terms, prior) if sums.coefficients is None else sums.coefficients
     model.classes_, model.n_features_in_ = np.arange(2), terms.shape[1]
     model.intercept_, model.coef_ = fitted[:1], fitted[None, 1:]
     return model

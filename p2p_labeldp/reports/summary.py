@@ -91,7 +91,7 @@ def _mechanism(result: Result) -> str:
 def usefulness(result: Result) -> str:
     """Says in one sentence whether the model is of use, or why that is not known."""
     if result.verdict is not None:
-        return f"The model is {result.verdict.sentence}."
+        return str(result.verdict)
     if result.accuracy.private is not None:
         return f"The model has an accuracy of {result.accuracy.private:.3f} on held-out rows."
     if result.accuracy.held_out == 0 and result.outcomes.get("reported"):

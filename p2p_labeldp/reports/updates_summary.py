@@ -12,7 +12,7 @@ def usefulness(result: SharedResult) -> str:
     """Says in one sentence whether the model is of use, or why that is not known."""
     if result.verdict is None:
         return f"The model was not tested, because the {result.source} have no labels."
-    return f"The model is {result.verdict.sentence}."
+    return str(result.verdict)
 
 
 def figures(result: SharedResult) -> list[tuple[str, str]]:

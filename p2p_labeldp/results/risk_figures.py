@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 NORMAL = 1.96  # standard errors of a 95 % confidence interval
 _GROUPS, _GROUP_ROWS = 10, 25  # most groups of the calibration plot, and the fewest rows in one
+_LEAST_SLOPE, _CLEAR_SLOPE = 0.8, 0.9  # risks are too extreme if the slope and its upper limit are below these
 
 Floats = npt.NDArray[np.float64]
 Cases = npt.NDArray[np.bool_]
@@ -53,6 +54,19 @@ class RiskFigures(msgspec.Struct, frozen=True, kw_only=True):
     """Calibration slope: below 1 the risks are too extreme, above 1 too cautious. Null if the rows do not tell."""
     groups: list[RiskGroup] = []
     """Groups of equal size, by ascending risk; empty if the scores are no risks."""
+
+    @property
+    def caution(self) -> str:
+        """Says that the risks are too extreme or too cautious, if the slope clearly shows it. Otherwise it is empty."""
+        if self.slope is None:
+            return ""
+        if self.slope.value < _LEAST_SLOPE and self.slope.high < _CLEAR_SLOPE:
+            fault = "too extreme: low ones are too low, and high ones too high"
+        elif self.slope.value > 1 / _LEAST_SLOPE and self.slope.low > 1 / _CLEAR_SLOPE:
+            fault = "too cautious: low ones are too high, and high ones too low"
+        else:
+            return ""
+        return f"risks are {fault} (calibration slope {self.slope.value:.2f}); use them only to rank rows"
 
 
 def figures_of(risks: Floats, cases: Cases, *, case: str, threshold: float, calibrated: bool) -> RiskFigures:

@@ -66,6 +66,11 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     risk: RiskFigures | None = None
     """Ranking and calibration; only for a user's table with two classes, if the held-out rows have both."""
 
+    def __str__(self) -> str:
+        """Returns the verdict as it is printed, with a second sentence if the risks cannot be taken at face value."""
+        caution = "" if self.risk is None else self.risk.caution
+        return f"The model is {self.sentence}." + (f" Its {caution}." if caution else "")
+
 
 def verdict_of(
     predicted: Labels,
