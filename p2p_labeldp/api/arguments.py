@@ -51,6 +51,12 @@ class DefaultShare(float):
     """Like ``Default``, for a share."""
 
 
+class DefaultText(str):
+    """Like ``Default``, for a text."""
+
+    __slots__ = ()
+
+
 def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
     """Converts values of a configuration, by their keys, to the texts that ``--set`` takes."""
     return [f"{key}={'none' if value is None else json.dumps(value)}" for key, value in (settings or {}).items()]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, cast
 
 import msgspec
 import numpy as np
@@ -15,7 +15,15 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import ARGUMENTS, DefaultShare, conditions_of, in_python, overrides_of, own_errors
+from p2p_labeldp.api.arguments import (
+    ARGUMENTS,
+    DefaultShare,
+    DefaultText,
+    conditions_of,
+    in_python,
+    overrides_of,
+    own_errors,
+)
 from p2p_labeldp.api.chosen_data import chosen_data, with_settings
 from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.seeds import Seed, seed_of
@@ -36,6 +44,11 @@ from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _TOLERATED_LOSS = DefaultShare(default_loss.IF_ALL_STAY)
+_TEXT = cast("Predictions", DefaultText("text"))
+_OTHER_TYPE = (
+    "predict returns the classes as texts, such as {!r}, which never equal the values of y; call simulate with"
+    " labels='as given' to get the type of y, or with labels='text' to keep texts without this warning"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
@@ -59,6 +72,7 @@ class Simulated(Tabular):
     values: npt.NDArray[Any] | None = None
     reading: TableReading | None = None
     accountant: Accountant | None = None
+    _warns_of_texts: bool = False
 
     @property
     def epsilon(self) -> float:
@@ -86,7 +100,7 @@ class Simulated(Tabular):
         return self.noisy.counts
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
-        """Returns the most probable class of each row.
+        """Returns the class of each row. A rare class of two is predicted above a threshold that finds its cases.
 
         Args:
             X: Features, shape (m, d), encoded as for the training. The columns of a frame are found by their names.
@@ -94,19 +108,46 @@ class Simulated(Tabular):
         Raises:
             ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.
         """
-        if self.model is None:
-            raise ConfigurationError("no peer reported, so there is no model", field="model")
-        found: npt.NDArray[Any] = self.classes_[self.model.predict(feature_matrix(X, self.reading)).astype(np.int64)]
+        found: npt.NDArray[Any] = self.classes_[self._predicted(X)]
+        if getattr(self, "_warns_of_texts", False):  # a result that an earlier version pickled lacks it
+            array_warnings.warn([_OTHER_TYPE.format(self.label_space.classes[-1])], UserWarning)
         return found
+
+    def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
+        """Returns a score for each class, shape (m, K), ordered as ``classes_``. ``X`` is read as by ``predict``.
+
+        The scores of a row add up to 1. With two classes, they are the risks of the command ``predict``. They are no
+        probabilities of the true class with more classes, a built-in data set, a curator or your own mechanism.
+
+        Raises:
+            ConfigurationError: As for ``predict``, or the chosen model gives no probabilities.
+        """
+        if not hasattr(self._fitted(), "predict_proba"):
+            raise ConfigurationError(
+                "it gives no probabilities; use another, such as logistic_regression", field="model"
+            )
+        known = self.model.predict_proba(feature_matrix(X, self.reading))
+        scores = np.zeros((len(known), len(self.label_space)))
+        # A model knows only the classes that were reported, but a risk model always scores both.
+        scores[:, slice(None) if known.shape == scores.shape else self.model.classes_.astype(np.int64)] = known
+        return scores
 
     def score(self, X: Any, y: npt.ArrayLike) -> float:
         """Share of rows that are predicted correctly. Numbers are compared by value: 1, 1.0 and "1" are one class."""
         index = {_spelling(name): i for i, name in enumerate(self.label_space.classes)}
         true = [index.get(_spelling(value), -1) for value in np.asarray(y, dtype=object).ravel().tolist()]
-        predicted = [index[_spelling(value)] for value in self.predict(X).tolist()]
+        predicted = self._predicted(X)
         if len(true) != len(predicted):
             raise ConfigurationError(f"{len(true)} labels given for {len(predicted)} rows", field="y")
-        return float(np.mean(np.array(true) == np.array(predicted)))
+        return float(np.mean(np.array(true) == predicted))
+
+    def _fitted(self) -> Any:
+        if self.model is None:
+            raise ConfigurationError("no peer reported, so there is no model", field="model")
+        return self.model
+
+    def _predicted(self, X: Any) -> npt.NDArray[np.int64]:
+        return np.asarray(self._fitted().predict(feature_matrix(X, self.reading)), dtype=np.int64)
 
     def _rows(self) -> list[dict[str, Any]]:
         return [msgspec.structs.asdict(cluster) for cluster in self.result.clusters]
@@ -153,7 +194,7 @@ def simulate(
     model: str = "logistic_regression",
     engine: Engine = "population",
     seed: Seed = None,
-    labels: Predictions = "text",
+    labels: Predictions = _TEXT,
     conditions: Mapping[str, float] | None = None,
     adversary: Adversary | None = None,
     settings: Mapping[str, Any] | None = None,
@@ -178,7 +219,8 @@ def simulate(
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
-        labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``.
+        labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``. If
+            it is not given and ``y`` has no texts, ``predict`` warns that its texts do not equal the values of ``y``.
         conditions: Keys of ``[conditions]`` for the virtual engine, such as ``message_loss`` or ``outage_share``.
             ``result.conditions`` then has their effects.
         adversary: For resampling, the learner against which epsilon holds: ``curious`` or ``malicious``, as
@@ -225,6 +267,7 @@ def simulate(
         values=None if labels == "text" or y is None else _values(label_space, y, classes),
         reading=None if table is None else table.reading,
         accountant=account_of(done, kind, seeded=number is not None),
+        _warns_of_texts=labels is _TEXT and y is not None and not _has_texts(y),
     )
 
 
@@ -260,6 +303,10 @@ def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant |
 def _all_answer(roster: CollectedRoster) -> bool:
     """Returns whether the exact calculation of a full cluster applies. It does not know the stand-ins of a pool."""
     return roster.holding_minimum == roster.size and roster.adversary is None
+
+
+def _has_texts(y: npt.ArrayLike) -> bool:
+    return any(isinstance(value, str) for value in np.asarray(y, dtype=object).ravel())
 
 
 def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:

@@ -24,7 +24,7 @@ def test_labels_of_any_type_are_scored_and_predicted(kind):
     assert done.predict(features).dtype == labels.dtype
     assert done.classes_.tolist() == [kind(False), kind(True)]
     assert done.score(features, labels) > 0.8
-    as_text = simulate(X=features, y=labels, epsilon=8.0, clusters=2, seed=1)
+    as_text = simulate(X=features, y=labels, epsilon=8.0, clusters=2, labels="text", seed=1)
     assert as_text.predict(features).dtype.kind == "U"
     assert as_text.score(features, labels) == done.score(features, labels)
 
@@ -33,7 +33,7 @@ def test_columns_of_a_frame_are_found_by_name():
     features, positive = rows()
     frame = pd.DataFrame({"age": features[:, 0], "weight": features[:, 1], "colour": np.where(positive, "red", "blue")})
     with pytest.warns(PrivacyWarning, match="alone reveals"):
-        done = simulate(X=frame, y=positive, epsilon=8.0, clusters=2, seed=1)
+        done = simulate(X=frame, y=positive, epsilon=8.0, clusters=2, labels="as given", seed=1)
     others = frame[["colour", "weight", "age"]].assign(more=1)
     assert (done.predict(others) == done.predict(frame)).all()
     with pytest.raises(ConfigurationError, match="X: the table has no column 'age'"):
@@ -145,3 +145,25 @@ def test_the_score_accepts_the_spellings_that_training_merges():
     labels = np.where(positive, "yes", "no")
     done = simulate(X=features, y=labels, epsilon=8.0, clusters=2, seed=1)
     assert done.score(features, np.where(positive, "Yes", "no.")) == done.score(features, labels)
+
+
+@pytest.mark.parametrize("kind", [int, float, bool])
+def test_predictions_that_cannot_equal_the_labels_get_a_warning(kind):
+    features, positive = rows()
+    done = simulate(X=features, y=positive.astype(kind), epsilon=8.0, clusters=2, seed=1)
+    assert done.score(features, positive.astype(kind)) > 0.8  # without a warning
+    with pytest.warns(UserWarning, match="labels='as given'") as caught:
+        assert done.predict(features).dtype.kind == "U"
+    assert [one.filename for one in caught] == [__file__]
+
+
+@pytest.mark.parametrize("classes", [["no", "yes"], ["no", "never", "yes"]])
+def test_scores_are_given_for_a_frame_with_texts_and_gaps(classes):
+    features, positive = rows()
+    weights = np.where(features[:, 1] > 1, np.nan, features[:, 1])
+    frame = pd.DataFrame({"age": features[:, 0], "weight": weights, "ward": np.resize(["a", "b"], len(weights))})
+    done = simulate(X=frame, y=np.where(positive, "yes", "no"), classes=classes, epsilon=30.0, clusters=4, seed=1)
+    scores = done.predict_proba(frame[["ward", "weight", "age"]])
+    assert scores.shape == (len(frame), len(classes))
+    assert np.allclose(scores.sum(axis=1), 1)
+    assert (done.classes_[scores.argmax(axis=1)] == done.predict(frame)).all()
