@@ -44,7 +44,7 @@ Example:
 \b
     p2p-labeldp join heart.invite patients.csv --site Graz
 """
-_HIDDEN = "'hidden rows'"
+_HIDDEN, _UNLABELLED = "'hidden rows'", "'rows without a label'"
 _UNTRUSTED = (
     ", if its learner breaks the protocol, because an earlier version wrote the invitation; ask the office for a new"
     " one, or add --trust-learner"
@@ -70,7 +70,9 @@ def command(
         float | None, typer.Option(metavar="E", help="Largest epsilon against the learner with one site.")
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False,
-    leave_out: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Leave out a workbook's hidden rows.")] = None,
+    leave_out: Annotated[
+        list[str] | None, typer.Option(metavar="ROWS", help=f"Leave out a workbook's {_HIDDEN}, or {_UNLABELLED}.")
+    ] = None,
     keep: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Take part with these rows too.")] = None,
     trust_learner: TrustLearner = False,
     *,
@@ -100,7 +102,9 @@ def command(
     if code is not None or not site_state.confirmed(directory, invited):
         _check_code(code, invited)
     choices = replace(
-        reading.choices(), leave_out=_hidden_rows(leave_out, "--leave-out"), keep=_hidden_rows(keep, "--keep")
+        reading.choices(),
+        leave_out=_named_rows(leave_out, "--leave-out", _HIDDEN, _UNLABELLED),
+        keep=_named_rows(keep, "--keep", _HIDDEN),
     )
     used = partial(site_state.has_rows, directory) if site_state.progress_in(directory).bound else None
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):
@@ -137,12 +141,15 @@ def command(
         return lines.end(Ending(Exit.REFUSED, f"refused: {exc}. Nothing was sent"))
 
 
-def _hidden_rows(given: str | None, option: str) -> tuple[str, ...]:
-    from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS
-
-    if given not in (None, HIDDEN_ROWS):
-        raise ConfigurationError(f"{given!r} given; it must be {_HIDDEN}, as the study sets the columns", field=option)
-    return (given,) if given else ()
+def _named_rows(given: str | list[str] | None, option: str, *allowed: str) -> tuple[str, ...]:
+    names = (given,) if isinstance(given, str) else tuple(given or ())
+    for name in names:
+        if repr(name) not in allowed:
+            needed = " or ".join(allowed)
+            raise ConfigurationError(
+                f"{name!r} given; it must be {needed}, as the study sets the columns", field=option
+            )
+    return names
 
 
 def _check_code(given: str | None, invited: Invitation) -> None:

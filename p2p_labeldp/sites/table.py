@@ -15,15 +15,17 @@ from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import check_column, chosen_rows
+from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS, ColumnChoice, check_column, chosen_rows
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.feature_columns import Features
-from p2p_labeldp.data.user_tables.findings import FIELD, table_error
+from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, table_error
+from p2p_labeldp.data.user_tables.label_column import labelled_rows
 from p2p_labeldp.data.user_tables.other_lines import total_word
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.data.user_tables.table_layout import ROW_NAMES
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.sites.endings import counted
 from p2p_labeldp.sites.study import Study
 
 _REMEDY = "the study asks for it, so talk to the office before you take part"
@@ -92,12 +94,15 @@ def read_examples(
     site can only finish with the same examples, so it keeps the reading that gave them.
 
     Raises:
-        ConfigurationError: The table does not fit the study, or the user must say whether hidden rows take part.
+        ConfigurationError: The table does not fit the study, or the user must say whether hidden rows or rows
+            without a label take part.
     """
     whole = user_tables.read(
         path, choices=replace(choices, classes=study.classes), label=(study.label, *study.features)
     )
-    rows, hidden = chosen_rows(whole, choices)
+    rows, about_rows = chosen_rows(whole, choices)
+    rows, unlabelled = _labelled(rows, study, choices)
+    about_rows += unlabelled
     if used is not None:
         with suppress(ConfigurationError):
             if used(examples := examples_of(rows, study, choices.decimal)):
@@ -105,17 +110,33 @@ def read_examples(
         for examples, how in _earlier_readings(rows, path, study, choices):
             if used(examples):
                 return examples, [f"warning: {_BOUND}: {how}"]
-    if any(finding.open for finding in hidden):
-        raise UnsettledTable(hidden)
+    if any(finding.open for finding in about_rows):
+        raise UnsettledTable(about_rows)
     found = _examined(rows, study, choices.decimal)
     examples = _examples(rows, study, found.features)
     ranges = (
         f"{name} {column.min():.6g} to {column.max():.6g} {feature.unit}".rstrip()
         for (name, feature), column in zip(study.features.items(), found.features.T, strict=True)
     )
-    notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in (*hidden, *found.findings)))]
+    notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in (*about_rows, *found.findings)))]
     warnings = (f"warning: {text}" for text in _warnings(rows, study, examples))
     return examples, [f"Values as read: {'; '.join(ranges)}.", *notes, *warnings]
+
+
+def _labelled(rows: Rows, study: Study, choices: Choices) -> tuple[Rows, list[Finding]]:
+    """Returns the rows that have a label, with a note if the user leaves out the others, and otherwise a question."""
+    cells = rows.column(check_column(study.label, rows, FIELD))
+    kept = labelled_rows(cells, classes=study.classes, choice=ColumnChoice())
+    if len(kept) in (0, len(rows)):
+        return rows, []
+    without = np.ones(len(rows), dtype=np.bool_)
+    without[kept] = False
+    first = rows.place(int(without.argmax()))
+    text = f"{study.label!r} is empty in {counted(len(rows) - len(kept), 'row')}, first in {first}"
+    if UNLABELLED_ROWS in choices.leave_out:
+        return rows.taken(kept), [Finding(text=f"{text}; such rows take no part", kind="no label")]
+    remedy = f"write one of {', '.join(study.classes)} there, or add {quoted(['--leave-out', UNLABELLED_ROWS])}"
+    return rows, [Finding(text=f"{text}; {remedy}", open=True, kind="no label")]
 
 
 def _earlier_readings(rows: Rows, path: str, study: Study, choices: Choices) -> Iterator[tuple[list[Example], str]]:

@@ -124,6 +124,7 @@ def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, sour
     with naming(source, len(public)):
         table = protected_rows.examined(public, label=label, choices=choices)
     found = PublicRows.of_examined(table, source)
+    protected = protected_rows.taking_part(protected, label=label, choices=choices)
     return TableSplit(
         public=found,
         features=protected_rows.features_of(protected, found.reading),

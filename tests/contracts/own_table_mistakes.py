@@ -16,7 +16,7 @@ MISTAKES = [
         ("--csv", "gaps.csv", "--label", "outcome"),
         "--csv: column 'bmi' is empty in 40% of the rows, more than 30%; fill",
     ),
-    (("--csv", "untold.csv", "--label", "outcome"), "--label: column 'outcome' is empty in 40% of the rows; remove"),
+    (("--csv", "untold.csv", "--label", "outcome"), "--label: column 'outcome' says 'ill' in every row that has a"),
     (
         ("--csv", "few.csv", "--label", "outcome"),
         "--csv: 16 rows are left for training, fewer than the 20 that one cluster needs; add rows, or",
@@ -68,7 +68,7 @@ def write_all(directory):
     write(directory / "few.csv", rows[:20])
     write(directory / "five.csv", rows[:5])
     write(directory / "gaps.csv", [[row[0], "" if i % 5 < 2 else row[1], *row[2:]] for i, row in enumerate(rows)])
-    write(directory / "untold.csv", labelled(lambda i, label: "" if i % 5 < 2 else label))
+    write(directory / "untold.csv", labelled(lambda i, label: "" if i % 5 < 2 else "ill"))
     write(directory / "spelt.csv", labelled(lambda i, label: ["Yes", "no ", "yes"][i % 3]))
     write(directory / "spaced.csv", labelled(lambda i, label: {"ill": "Yes", "well": "no "}[label]))
 

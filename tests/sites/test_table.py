@@ -103,3 +103,13 @@ def test_percent_cells_are_read_in_the_unit_of_the_study_and_shown(join, asked, 
     _, rows, screen = join("t.xlsx", features=f"{{ age = {{ range = {asked} }} }}")
     assert [value for value, _ in rows] == values
     assert f"age {values[0]} to {values[1]}" in screen
+
+
+def test_rows_without_a_label_take_no_part_if_the_site_says_so(join):
+    Path("visits.csv").write_text("age,diagnosis\n61,yes\n,\n47,no\n48,\n")
+    status, rows, said = join("visits.csv")
+    assert (status, rows) == (2, [])
+    assert "--leave-out 'rows without a label'" in said
+    status, rows, said = join("visits.csv", "--leave-out", "rows without a label")
+    assert (status, rows) == (0, [(47, 0), (61, 1)])
+    assert "take no part" in said

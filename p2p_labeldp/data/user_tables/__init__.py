@@ -7,8 +7,9 @@ The file is read as text, a conversion is chosen for each column, and the column
   the rows and columns that a workbook hides, ``sheet_surveys`` its size and its percentages
 - ``feature_columns`` and ``label_column``: decide how each column is read, or ask the user; ``index_columns``
   and ``identifier_columns`` find the columns that only number the rows
-- ``column_readings`` and ``table_reading``: these decisions as a record that can be saved and applied to new rows
-- ``disclosure_warnings``: what the table may reveal
+- ``column_readings`` and ``table_reading``: these decisions as a record that can be saved and applied to new rows;
+  ``dates`` recognises a known date in another format
+- ``disclosure_warnings``: what the table may reveal; ``revealing_columns`` finds columns that give some labels away
 - ``table``: combines these steps
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined
 

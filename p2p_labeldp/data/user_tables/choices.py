@@ -14,6 +14,8 @@ from p2p_labeldp.errors import ConfigurationError
 READ = "data.read"
 HIDDEN_ROWS = "hidden rows"
 """Stands for the hidden rows of a workbook in ``--leave-out`` and ``--keep``."""
+UNLABELLED_ROWS = "rows without a label"
+"""Stands for these rows in ``--leave-out``."""
 KINDS = ("number", "category")
 _FORMS = "COLUMN:TEXT=READING, COLUMN:number or COLUMN:category"
 
@@ -27,7 +29,8 @@ class Choices:
         decimal: The decimal sign, ``.`` or ``,``.
         separator: The character between fields.
         encoding: The encoding, by a name that Python knows.
-        leave_out: Columns that are not used as features. ``*`` matches any characters.
+        leave_out: Columns that are not used as features. ``*`` matches any characters. ``UNLABELLED_ROWS`` here removes
+            the rows without a label before the columns are examined.
         keep: Columns that are features though they look like identifiers or have many missing values. ``*`` as above.
             ``HIDDEN_ROWS`` here or in ``leave_out`` says whether the hidden rows of a workbook take part.
         read: Replacements for cell texts, and column types: ``COLUMN:TEXT=REPLACEMENT``, ``COLUMN:TEXT=`` for a missing
@@ -73,7 +76,8 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
     """Returns the columns that match ``names``. ``*`` matches any characters, unless it is part of a column's name."""
     found: set[str] = set()
     for name in names:
-        if name == HIDDEN_ROWS and name not in rows.names:
+        means_rows = name == HIDDEN_ROWS or (name == UNLABELLED_ROWS and key == "data.leave_out")
+        if means_rows and name not in rows.names:
             continue
         alike = fnmatch.filter(rows.names, name.replace("[", "[[]")) if "*" in name and not rows.find(name) else []
         found.update(alike or [check_column(name, rows, key)])

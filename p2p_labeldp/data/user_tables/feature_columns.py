@@ -63,11 +63,14 @@ def features(rows: Rows, *, label: str, choices: Choices) -> Features:
     return found
 
 
-def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
-    """Converts all columns except the label to features. For an ambiguous column, records a question to the user."""
+def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> Features:
+    """Converts all columns except the label to features. For an ambiguous column, records a question to the user.
+
+    If the rows are only a ``part`` of the table, ``choices`` can name texts that they lack.
+    """
     left_out = columns_named(choices.leave_out, rows, "data.leave_out")
     kept = columns_named(choices.keep, rows, "data.keep")
-    chosen = column_choices(choices.read, rows)
+    chosen = column_choices(choices.read, rows, absent=part)
     wanted = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
     decimals, findings = decimal_signs(
         {name: cells for name, cells in wanted.items() if name not in left_out},

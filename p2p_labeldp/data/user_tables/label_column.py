@@ -76,21 +76,17 @@ def examine(
     counts: Counter[str] = Counter()
     for text, rows in sorted(zip(meant, cells.counts().tolist(), strict=True)):
         counts[text] += rows
-    unlabelled = UNLABELLED - {folded(given) for given in classes or () if given}
-    gaps = [text for text in counts if text.lower() in unlabelled]
+    gaps = [text for text in counts if _is_gap(text, classes)]
     missing = sum(map(counts.pop, gaps))
     if not counts:
         raise ConfigurationError(f"column {name!r} is empty; choose the column that holds the label", field=FIELD)
-    if missing > MAX_MISSING * len(cells):
-        raise ConfigurationError(
-            f"column {name!r} is empty in {missing / len(cells):.0%} of the rows; remove the rows without a label",
-            field=FIELD,
-        )
     questions = _Questions(name, cells, meant, place, replacements)
     findings = []
     if missing:
         subject, verb = ("1 row", "takes") if missing == 1 else (f"{missing} rows", "take")
         text = f"{subject} without a label in {name!r} {verb} no part"
+        if missing > MAX_MISSING * len(cells):
+            text += f", {missing / len(cells):.0%} of the table; if an empty cell stands for a class, fill it in"
         findings.append(Finding(text=text, column=name, kind="no label"))
     if word := next(filter(str.isalpha, gaps), None):
         text = f"{word!r} in {name!r} is read as no label, and it is public who has none; if it is a class, name all"
@@ -109,6 +105,16 @@ def examine(
     places = [index.get(normalised(text), -1) if text in counts else -1 for text in meant]
     indices = np.array(places, dtype=np.int64)[cells.codes]
     return Labels(indices=indices, space=None if unknown else space, missing=missing, findings=findings)
+
+
+def labelled_rows(cells: Cells, *, classes: tuple[str, ...] | None, choice: ColumnChoice) -> npt.NDArray[np.int64]:
+    """Returns the indices of the rows that have a label, whether or not it is one of the classes."""
+    gaps = np.array([_is_gap(choice.texts.get(text, text), classes) for text in cells.texts], dtype=np.bool_)
+    return np.flatnonzero(~gaps[cells.codes])
+
+
+def _is_gap(text: str, classes: tuple[str, ...] | None) -> bool:
+    return text.lower() in UNLABELLED and not any(given and folded(given) == text.lower() for given in classes or ())
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,8 +183,9 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     same, ambiguous = ({}, []) if numeric else spellings.merged(counts)
     classes = _ordered(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
     if len(classes) == 1:
+        where = "every row" if rows == len(questions.cells) else "every row that has a label"
         raise ConfigurationError(
-            f"column {name!r} says {classes[0][:40]!r} in every row; two classes or more are needed", field=FIELD
+            f"column {name!r} says {classes[0][:40]!r} in {where}; two classes or more are needed", field=FIELD
         )
     if len(classes) > MAX_READ or (len(classes) > 2 and len(classes) > rows / 5):
         raise ConfigurationError(

@@ -15,10 +15,18 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import READ, Choices, ColumnChoice, check_column, column_choices
+from p2p_labeldp.data.user_tables.choices import (
+    READ,
+    UNLABELLED_ROWS,
+    Choices,
+    ColumnChoice,
+    check_column,
+    column_choices,
+)
 from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, ColumnReading, Floats, NumberColumn
-from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, saved_notes
-from p2p_labeldp.data.user_tables.label_column import FIELD
+from p2p_labeldp.data.user_tables.dates import same_dates
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes
+from p2p_labeldp.data.user_tables.label_column import FIELD, MAX_MISSING, labelled_rows
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
@@ -40,6 +48,14 @@ def examined(rows: Rows, *, label: str, choices: Choices) -> UserTable:
     numbering = [name for name in _row_numbers(rows) if name != label and name not in choices.keep]
     known = replace(choices, read=_present(given, rows), leave_out=(*choices.leave_out, *numbering))
     found = look_at(rows, label=label, choices=known)
+    missing = next(column.missing for column in found.columns if column.kind == "label") / len(found.rows)
+    if missing > MAX_MISSING and UNLABELLED_ROWS not in choices.leave_out:
+        raise ConfigurationError(
+            f"column {label!r} is empty in {missing:.0%} of the rows, and protected rows without a label would count as"
+            f" the most frequent class; remove such rows, or add {quoted(['--leave-out', UNLABELLED_ROWS])}, which"
+            " does not hide who has a label",
+            field=FIELD,
+        )
     findings = [
         replace(one, text=one.text.replace(": features are public", ""))
         for one in found.findings
@@ -86,6 +102,20 @@ def _with_texts(column: ColumnReading, texts: Mapping[str, str]) -> ColumnReadin
     return msgspec.structs.replace(column, texts=numbers)
 
 
+def taking_part(rows: Rows, *, label: str, choices: Choices) -> Rows:
+    """Returns all protected rows, or only those with a label if the user leaves out the others."""
+    if UNLABELLED_ROWS not in choices.leave_out:
+        return rows
+    name = check_column(label, rows, FIELD)
+    given = _label_choice(rows, name, choices)
+    return rows.taken(labelled_rows(rows.column(name), classes=choices.classes, choice=given))
+
+
+def _label_choice(rows: Rows, name: str, choices: Choices) -> ColumnChoice:
+    # The options are parsed without the cells, so that a protected text cannot decide where an option is split.
+    return column_choices(choices.read, rows.taken(np.arange(0)), absent=True).get(name, ColumnChoice())
+
+
 def features_of(rows: Rows, reading: TableReading) -> Floats:
     """Returns finite features for every row, shape (n, d). A row's features depend on no other row."""
     check_features(len(rows), len(reading.features), "use fewer rows, or leave columns out")
@@ -96,15 +126,16 @@ def features_of(rows: Rows, reading: TableReading) -> Floats:
             values = rules.values(cells)
             features += rules.columns(cells, np.where(np.isfinite(values), values, np.nan))
         else:
-            features += rules.columns(cells, others=True)
+            # Each text is read alone, because the date of another row must not settle the order of day and month.
+            dates = {text: same for text in cells.texts for same in same_dates([text], rules.categories)[0].values()}
+            features += msgspec.structs.replace(rules, texts={**dates, **rules.texts}).columns(cells, others=True)
     return np.stack(features, axis=1)
 
 
 def labels_of(rows: Rows, reading: TableReading, *, choices: Choices, otherwise: int) -> npt.NDArray[np.uint8]:
     """Returns the index of each row's class, shape (n,). A row without one of the classes gets ``otherwise``."""
     name = check_column(reading.label, rows, FIELD)
-    # The options are parsed without the cells, so that a protected text cannot decide where an option is split.
-    given = column_choices(choices.read, rows.taken(np.arange(0)), absent=True).get(name, ColumnChoice())
+    given = _label_choice(rows, name, choices)
     meant = {normalised(text): normalised(one) for text, one in given.texts.items()}
     index, cells = {normalised(one): i for i, one in enumerate(reading.classes)}, rows.column(name)
     places = [index.get(meant.get(text, text), otherwise) for text in map(normalised, cells.texts)]

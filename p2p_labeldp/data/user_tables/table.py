@@ -16,7 +16,15 @@ from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns, label_column, table_files
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import READ, Choices, check_column, chosen_rows, column_choices
+from p2p_labeldp.data.user_tables.choices import (
+    READ,
+    UNLABELLED_ROWS,
+    Choices,
+    ColumnChoice,
+    check_column,
+    chosen_rows,
+    column_choices,
+)
 from p2p_labeldp.data.user_tables.findings import (
     FIELD,
     ColumnSummary,
@@ -171,18 +179,19 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
     """Reads the labels and the features, and adds their notes and questions to the ``notes`` on the file."""
     options = column_choices(choices.read, rows).get(label)
     about_labels = label_column.examine(cells, name=label, classes=choices.classes, choice=options, place=rows.place)
-    found = feature_columns.examine(rows, label=label, choices=choices)
-    has_label = about_labels.indices >= 0
-    labelled = int(has_label.sum())
+    kept = label_column.labelled_rows(cells, classes=choices.classes, choice=options or ColumnChoice())
+    taking_part = rows if len(kept) == len(rows) else rows.taken(kept)
+    labelled = int((about_labels.indices >= 0).sum())
     space = about_labels.space
     if space is not None and labelled < MIN_ROWS:
         raise table_error(
             f"{labelled} row{'s' if labelled > 1 else ''} with a label; {MIN_ROWS} or more are needed, and a useful "
             "model needs several hundred"
         )
+    found = _features(rows, taking_part, kept, label=label, choices=choices)
     findings = [*notes, *about_labels.findings, *found.findings]
     if found.columns:
-        warnings = disclosure_warnings.warnings(rows, found, label=label)
+        warnings = disclosure_warnings.warnings(taking_part, found, label=label)
         findings += [Finding(text=text, kind="disclosure") for text in warnings]
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
@@ -197,8 +206,8 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
     if result.questions or space is None:
         return result
     table = UserTable(
-        features=found.matrix() if has_label.all() else found.matrix()[has_label],
-        labels=about_labels.indices[has_label].astype(np.uint8),
+        features=found.matrix(),
+        labels=about_labels.indices[kept].astype(np.uint8),
         label_space=space,
         names=tuple(found.names),
         notes=saved_notes(findings),
@@ -207,6 +216,23 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
         findings=result.findings,
     )
     return replace(result, table=table)
+
+
+def _features(
+    rows: Rows, labelled: Rows, kept: npt.NDArray[np.int64], *, label: str, choices: Choices
+) -> feature_columns.Features:
+    """Returns the features of the ``labelled`` rows, which have the indices ``kept`` among all ``rows``.
+
+    A few rows without a label still count for medians and categories. Many such rows are usually of another kind, such
+    as follow-up visits in which most cells are empty. They would make good columns look empty, so they are not read.
+    """
+    if len(kept) == len(rows):
+        return feature_columns.examine(rows, label=label, choices=choices)
+    if len(rows) - len(kept) <= label_column.MAX_MISSING * len(rows) and UNLABELLED_ROWS not in choices.leave_out:
+        found = feature_columns.examine(rows, label=label, choices=choices)
+        if not any(finding.kind == "mostly empty" for finding in found.findings):
+            return replace(found, columns=[column[kept] for column in found.columns])
+    return feature_columns.examine(labelled, label=label, choices=choices, part=True)
 
 
 def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tuple[str, ...] | None = None) -> UserTable:

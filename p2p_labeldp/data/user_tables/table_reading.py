@@ -17,7 +17,15 @@ import numpy.typing as npt
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
-from p2p_labeldp.data.user_tables.column_readings import MAX_NAMED, UNKNOWN, ColumnReading, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.column_readings import (
+    MAX_NAMED,
+    UNKNOWN,
+    CategoryColumn,
+    ColumnReading,
+    Floats,
+    NumberColumn,
+)
+from p2p_labeldp.data.user_tables.dates import same_dates
 from p2p_labeldp.data.user_tables.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.decisions import Column
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, table_error, without_options
@@ -25,6 +33,11 @@ from p2p_labeldp.data.user_tables.number_columns import known_numbers
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
+
+_AMBIGUOUS = (
+    "is a date in another format than in the training table, and the order of day and month is unclear; write the dates"
+    " as they were written there"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,18 +109,24 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
         for rules in self.columns:
             name = names[rules.name]
             cells = rows.column(name)
+            ambiguous: list[str] = []
             if isinstance(rules, NumberColumn):
                 column = Column(name, cells, rows, decimal=decimals[name], choice=ColumnChoice(), keep=True)
                 values, more = known_numbers(column, rules)
                 findings += [replace(finding, text=without_options(finding.text), answer=()) for finding in more]
             else:
-                values = rules.columns(cells, others=others)
-                if others and (unseen := rules.places(cells)[cells.codes] < 0).any():
+                dated, ambiguous, more = _with_dates(rules, cells)
+                values = dated.columns(cells, others=others)
+                findings += more
+                if others and (unseen := dated.places(cells)[cells.codes] < 0).any():
                     text = f"{rules.name!r} has none of the known categories in {rows.places(unseen)}"
+                    text += f"; {ambiguous[0]!r} {_AMBIGUOUS}" if ambiguous else ""
                     findings.append(Finding(text=text, column=rules.name, kind="other category"))
             unknown = values[0] == UNKNOWN
             for code in np.unique(cells.codes[unknown])[:MAX_NAMED].tolist():
                 why = _why(cells.texts[code], rules.unit if isinstance(rules, NumberColumn) else None, name in numbers)
+                if cells.texts[code] in ambiguous:
+                    why = f"{cells.texts[code]!r} {_AMBIGUOUS}"
                 problems.append(f"{rules.name} {why}: {rows.places(cells.codes == code)}")
             known &= ~unknown
             features += values
@@ -115,6 +134,18 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
             raise UnsettledTable(findings)
         matrix = np.stack(features, axis=1)[known]
         return NewRows(features=matrix, kept=np.flatnonzero(known), problems=tuple(problems), findings=tuple(findings))
+
+
+def _with_dates(rules: CategoryColumn, cells: Cells) -> tuple[CategoryColumn, list[str], list[Finding]]:
+    """Extends the rules by dates that ``cells`` write in another format. Also returns ambiguous dates, and a note."""
+    same, ambiguous = same_dates(cells.texts, rules.categories)
+    same = {text: meant for text, meant in same.items() if text not in rules.texts}
+    if not same:
+        return rules, ambiguous, []
+    text, meant = next(iter(same.items()))
+    note = f"{rules.name!r} has dates in another format than the training table: {text!r} is read as {meant!r}"
+    extended = msgspec.structs.replace(rules, texts={**same, **rules.texts})
+    return extended, ambiguous, [Finding(text=note, column=rules.name, kind="dates")]
 
 
 def _expected_sign(rules: NumberColumn, cells: Cells) -> str:

@@ -205,7 +205,7 @@ def test_a_question_names_its_cause_and_the_option_that_answers_it(tmp_path, mor
     [
         ({"label": lambda i: "ill"}, "data.label", {"label", "ill"}),
         ({"label": lambda i: ""}, "data.label", {"label"}),
-        ({"label": lambda i: "" if i % 5 < 2 else "ab"[i % 2]}, "data.label", {"label", "40"}),
+        ({"label": lambda i: "" if i % 5 < 2 else "ill"}, "data.label", {"label", "ill"}),
         ({"label": lambda i: i / 3}, "data.label", {"label", "40", "256", "--classes"}),
         ({"age": lambda i: 5}, "data.csv", {"label"}),
     ],
@@ -341,7 +341,7 @@ def test_a_frame_is_understood_as_a_file_is(tmp_path):
     assert ("left out", "row") in noted(found)
     with pytest.raises(ConfigurationError, match=r"^X: .*'bmi'.*'low'.*row 3\b"):
         user_tables.from_arrays(frame.assign(bmi=[1.5, 2.5, "low", 3.5] * 10), labels)
-    with pytest.raises(ConfigurationError, match=r"^X: .*'bmi'.*50%"):
+    with pytest.raises(ConfigurationError, match=r"^X: .*'bmi'.*49%"):  # of the rows with a label
         user_tables.from_arrays(frame.assign(bmi=[None, 1.0] * 20), labels)
 
 
