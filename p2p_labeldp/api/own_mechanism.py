@@ -18,7 +18,7 @@ import sys
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
 from types import ModuleType
@@ -26,6 +26,7 @@ from typing import Any
 
 import numpy as np
 
+from p2p_labeldp.api import own_files, own_objects
 from p2p_labeldp.auditing import Mechanism
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, check_number, renaming_field
 from p2p_labeldp.mechanisms import kinds
@@ -38,17 +39,23 @@ CLASSES = 2
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Code:
-    """A user's mechanism as it was given. It has the text of its file, so a pickled copy works in any directory.
+    """A user's mechanism as it was given. It has the texts of its files, so a pickled copy works in any directory.
 
     Args:
         given: ``module:object``, ``file.py:object``, or the class, function or object itself.
         name: Name of the class, function or object.
         text: Source code; empty if Python does not have it.
+        sources: The user's files that ``given`` names or that these import; empty for an installed module or an object.
+        data: Digest of the files that the ``sources`` name, such as a table of rates; empty if there are none.
+        must_be_current: Whether a class or object is refused if its file has been edited since the import.
     """
 
     given: Any
     name: str
     text: bytes
+    sources: tuple[own_files.Source, ...] = ()
+    data: str = ""
+    must_be_current: bool = False
 
     @classmethod
     def of(cls, given: Any) -> Code:
@@ -64,16 +71,17 @@ class Code:
         if not (separator and place and name):
             raise ConfigurationError(f"{given!r} given; module:object or file.py:object is needed", field=FIELD)
         with _explaining(f"{place} can't be imported"):
-            file = place if place.endswith(".py") else _module(place, b"").__file__
-            return cls(given=given, name=name, text=Path(file).read_bytes() if file else b"")
+            sources = own_files.read(place)
+            first = sources[0].text if sources else _text_at_import(place)
+            return cls(given=given, name=name, text=first, sources=sources, data=own_files.data_digest(sources))
 
     def __str__(self) -> str:
         return self.given if isinstance(self.given, str) else self.name
 
     @property
     def digest(self) -> str:
-        """Beginning of the SHA-256 of the source code."""
-        return hashlib.sha256(self.text).hexdigest()[:12]
+        """Beginning of the SHA-256 of the source code, with the user's files that it imports."""
+        return (own_files.digest(self.sources) if self.sources else hashlib.sha256(self.text).hexdigest())[:12]
 
     @property
     def found(self) -> Any:
@@ -82,7 +90,7 @@ class Code:
             return self.given
         place = self.given.rpartition(":")[0]
         with _explaining(f"{place} can't be imported"):
-            found = getattr(_module(place, self.text), self.name, None)
+            found = getattr(_module(place, self.sources, self.data), self.name, None)
         if found is None:
             raise ConfigurationError(
                 f"{place} does not define {self.name}; check the name after the colon", field=FIELD
@@ -100,6 +108,12 @@ class Code:
     def made(self, **offered: Any) -> Any:
         """Returns the user's object, or calls the class or function with those of the keywords that it takes."""
         maker = self.found
+        if self.must_be_current and (file := own_objects.edited_file(maker)):
+            raise ConfigurationError(
+                f"{Path(file).name} has changed since Python imported it, so its old code would run; restart Python, or"
+                f" give the mechanism as 'FILE.py:{self.name}', which is read anew in each call",
+                field=FIELD,
+            )
         if isinstance(maker, type):
             maker = getattr(maker, "calibrated", maker) if "epsilon" in offered else maker
         elif hasattr(maker, "sample") or hasattr(maker, "release"):
@@ -165,7 +179,7 @@ def kind_of(given: Any) -> Kind:
 
 def audited(given: Any) -> tuple[Kind | None, Code | None]:
     """Returns the ``Kind`` of a mechanism to audit, unless it has ``sample``, and its ``Code`` if it is a user's."""
-    code = None if _is_key(given) else Code.of(given)
+    code = None if _is_key(given) else replace(Code.of(given), must_be_current=True)
     if code is not None and (hasattr(code.found, "sample") or not code.releases):
         return None, code
     kind = kind_of(code or given)
@@ -202,8 +216,9 @@ def flips(mechanism: Mechanism) -> bool:
 
 
 def fingerprint(reference: str | Code) -> str:
-    """Returns ``reference`` with a digest of its source, so that changed code is measured again."""
-    return f"{reference}@{Code.of(reference).digest}"
+    """Returns ``reference`` with a digest of its source and data, so that a changed mechanism is measured again."""
+    code = Code.of(reference)
+    return f"{reference}@{code.digest}" + (f"+{code.data}" if code.data else "")
 
 
 @contextmanager
@@ -214,9 +229,8 @@ def blaming(reference: str | Code) -> Iterator[None]:
     except LabelDPError:
         raise
     except Exception as exc:
-        frames = traceback.extract_tb(exc.__traceback__)
-        place = f"{Path(frames[-1].filename).name}, line {frames[-1].lineno}"
-        raise ConfigurationError(f"{reference} raised {_line(exc)} ({place})", field=FIELD) from exc
+        place = _place(exc) or _place(exc, anywhere=True)
+        raise ConfigurationError(f"{reference} raised {_line(exc)}{place}", field=FIELD) from exc
 
 
 def _is_key(given: Any) -> bool:
@@ -224,17 +238,18 @@ def _is_key(given: Any) -> bool:
 
 
 @cache
-def _module(place: str, text: bytes) -> ModuleType:
-    """Imports a module by its name, or runs the ``text`` of a file."""
-    if not place.endswith(".py"):
-        if "" not in sys.path and str(Path.cwd()) not in sys.path:
-            sys.path.append(str(Path.cwd()))  # finds modules in the working directory, as with python -m
-        return importlib.import_module(place)
-    module = ModuleType(f"_own_mechanism_{hashlib.sha256(text).hexdigest()[:12]}")
-    module.__file__ = str(Path(place).resolve())
-    sys.modules[module.__name__] = module  # dataclasses look their module up
-    exec(compile(text, module.__file__, "exec", dont_inherit=True), vars(module))  # noqa: S102  the user named it
-    return module
+def _module(place: str, sources: tuple[own_files.Source, ...], _data: str) -> ModuleType:
+    """Runs the user's files, again if they or their data have changed, or imports an installed module."""
+    if str(Path.cwd()) not in sys.path and "" not in sys.path and not place.endswith(".py"):
+        sys.path.append(str(Path.cwd()))  # finds modules in the working directory, as with python -m
+    return own_files.run(sources) if sources else importlib.import_module(place)
+
+
+@cache
+def _text_at_import(place: str) -> bytes:
+    """Returns the source code of an installed module. It is read once, because Python imports the module only once."""
+    file = getattr(_module(place, (), ""), "__file__", None)
+    return Path(file).read_bytes() if file else b""
 
 
 @contextmanager
@@ -242,10 +257,19 @@ def _explaining(failure: str) -> Iterator[None]:
     try:
         yield
     except Exception as exc:  # whatever the user's code raises
-        raise ConfigurationError(f"{failure}: {_line(exc)}", field=FIELD) from exc
+        raise ConfigurationError(f"{failure}: {_line(exc)}{_place(exc)}", field=FIELD) from exc
 
 
 def _line(exc: Exception) -> str:
     """Returns the exception's type and the first line of its message."""
     text = str(exc).splitlines()
     return f"{type(exc).__name__}: {text[0]}" if text else type(exc).__name__
+
+
+def _place(exc: Exception, *, anywhere: bool = False) -> str:
+    """Names the last line of the user's code that led to the exception, or of any code; empty if there is none."""
+    for frame in reversed(traceback.extract_tb(exc.__traceback__)):
+        file = frame.filename
+        if anywhere or file.startswith(("<ipython", "<stdin")) or (file.endswith(".py") and own_files.is_own(file)):
+            return f" ({Path(file).name}, line {frame.lineno})"
+    return ""

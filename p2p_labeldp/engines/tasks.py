@@ -96,6 +96,9 @@ def _on_dask(
                 raise TransportError("Dask's workers died repeatedly during one task; give them more memory") from exc
             except CancelledError as exc:
                 raise TransportError(f"the scheduler at {address} has gone") from exc
+            except ModuleNotFoundError as exc:
+                remedy = "install it on all workers, or give your own mechanism as FILE.py:NAME, which is sent to them"
+                raise ConfigurationError(f"a worker has no module {exc.name!r}; {remedy}", field="dask") from exc
             except ConfigurationError as exc:
                 same = "; each worker needs this file at the same path" * ("can't be read" in str(exc))
                 what = str(exc).removeprefix(f"{exc.field}: ")

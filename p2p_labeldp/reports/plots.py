@@ -3,9 +3,11 @@
 Only this module imports Matplotlib, when it is needed, because that takes a second.
 """
 
+import io
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -84,6 +86,7 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
     mosaic: Any = [panels, lower, ["ratio" if estimated else "epsilon", *lower[1:]]]
     with matplotlib.rc_context(_STYLE):
         figure = Figure(figsize=(2.4 + 2.8 * len(panels), 4.6), layout="constrained")
+        vars(figure)["_repr_png_"] = partial(_png, figure)  # otherwise a notebook shows it only after importing pyplot
         axes = figure.subplot_mosaic(mosaic, height_ratios=(2, 1, 1), sharex=True)
         _draw_epsilons(axes["epsilon"], finite, stated)
         if estimated:
@@ -107,6 +110,12 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
         if handles:
             _add_legend(figure, handles)
     return figure
+
+
+def _png(figure: Any) -> bytes:
+    picture = io.BytesIO()
+    figure.savefig(picture, format="png")
+    return picture.getvalue()
 
 
 def _add_legend(figure: Any, handles: Sequence[Any]) -> None:
