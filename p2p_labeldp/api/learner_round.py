@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
-from contextlib import ExitStack, asynccontextmanager, closing
+from contextlib import AsyncExitStack, asynccontextmanager, closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeAlias
@@ -19,7 +19,7 @@ import numpy as np
 from p2p_labeldp import config as configs
 from p2p_labeldp.api.arguments import overrides_of
 from p2p_labeldp.api.federated_model import FederatedModel
-from p2p_labeldp.api.parties import label_space_of, naming_arguments, numbers, place_of, running, secret_in
+from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, numbers, place_of, running, secret_in
 from p2p_labeldp.api.simulation import Simulated, account_of
 from p2p_labeldp.config.public_features import asks_for_updates, given_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
@@ -78,7 +78,7 @@ async def open_round(
     tls_certificate: str | None = None,
     tls_key: str | None = None,
     tls_authority: str | None = None,
-    on_event: Callable[[Event], None] | None = None,
+    on_event: Callable[[Event], object] | None = None,
 ) -> AsyncIterator[OpenRound]:
     """Opens one round as its learner, for ``async with``. Leaving the block ends the round with the reports so far.
 
@@ -102,7 +102,7 @@ async def open_round(
         tls_certificate: Use TLS with this certificate file, together with the next two files.
         tls_key: The certificate's private key.
         tls_authority: Certificate authority of the peers.
-        on_event: Gets the learner's events.
+        on_event: Gets the learner's events. It can be a coroutine function.
 
     Raises:
         ConfigurationError: An argument is wrong, or the key is in use. No round was opened.
@@ -131,7 +131,7 @@ async def open_round(
 
     stopped = asyncio.Event()
     address: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
-    with ExitStack() as files:
+    async with listening(on_event) as tell, AsyncExitStack() as files:
         with naming_arguments():
             (host, port), tls = place_of(listen), options.tls_of(tls_certificate, tls_key, tls_authority)
             public = await asyncio.to_thread(public_side)
@@ -148,7 +148,7 @@ async def open_round(
                 tls=tls,
                 linger=_LINGER_SECONDS,
                 announce=address.set_result,
-                sink=on_event,
+                sink=None if on_event is None else tell,
             )
             if isinstance(public, PublicRun):
                 lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)

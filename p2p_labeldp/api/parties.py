@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import logging
 import re
-from collections.abc import AsyncIterator, Coroutine, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
 from typing import Any, TypeVar
@@ -18,7 +19,8 @@ from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, refusing_path
-from p2p_labeldp.network import options
+from p2p_labeldp.events import Event
+from p2p_labeldp.network import column_names, options
 from p2p_labeldp.network.stop_signals import first_of
 from p2p_labeldp.protocol.address import parse_place
 from p2p_labeldp.randomness import secure
@@ -53,13 +55,50 @@ async def running(work: Coroutine[Any, Any, _T], stopped: asyncio.Event) -> Asyn
     await first_of(task)
 
 
+@asynccontextmanager
+async def listening(on_event: Callable[[Event], object] | None) -> AsyncIterator[Callable[[Event], None]]:
+    """Gives a function that passes events to ``on_event``. If that is a coroutine function, its calls are awaited.
+
+    They run one after the other beside the party, which does not wait for them, because it has deadlines. The end of
+    the block does wait, and raises the first error of such a call.
+    """
+    if on_event is not None and not callable(on_event):
+        raise ConfigurationError(f"a {type(on_event).__name__} given; a function is needed", field="on_event")
+    calls: asyncio.Queue[Awaitable[object] | None] = asyncio.Queue()
+
+    def tell(event: Event) -> None:
+        if on_event is not None and inspect.isawaitable(call := on_event(event)):
+            calls.put_nowait(call)
+
+    async def await_calls() -> None:
+        while (call := await calls.get()) is not None:
+            await call
+
+    task = asyncio.create_task(await_calls())
+    try:
+        yield tell
+        calls.put_nowait(None)
+        await task
+    finally:
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
+        while not calls.empty():
+            if inspect.iscoroutine(left := calls.get_nowait()):
+                left.close()
+
+
+def as_arguments(text: str) -> str:
+    """Replaces the options in a message, such as ``--trust-learner``, by the names of their arguments."""
+    return re.sub(r"--([\w-]+)", lambda option: option[1].replace("-", "_"), text)
+
+
 @contextmanager
 def naming_arguments() -> Iterator[None]:
     """Makes errors name arguments of these functions, instead of options and configuration keys."""
     try:
         yield
     except ConfigurationError as exc:
-        text = re.sub(r"--([\w-]+)", lambda option: option[1].replace("-", "_"), str(exc))
+        text = as_arguments(str(exc))
         field, _, message = text.partition(": ") if exc.field else ("", "", text)
         raise type(exc)(message, field=_ARGUMENTS.get(field, field) or None) from exc
 
@@ -80,6 +119,14 @@ def numbers(features: Any, *, dimensions: int) -> npt.NDArray[np.float64]:
     if hasattr(features, "columns") or hasattr(features, "keys"):  # a frame, or one of its rows
         array_warnings.warn(array_warnings.about_index(features.columns if found.ndim == 2 else features.keys()))
     return found
+
+
+def names_of(row: Any) -> tuple[str, ...]:
+    """Returns the names of the features in a row of a frame or in a named tuple; none if it has no names."""
+    fields = getattr(row, "_fields", ())
+    if any(name.startswith("_") for name in fields):  # pandas has replaced a name that is no identifier
+        return ()
+    return column_names.real(list(row.keys()) if hasattr(row, "keys") else fields)
 
 
 def place_of(listen: str) -> tuple[str, int]:

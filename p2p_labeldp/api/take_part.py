@@ -8,23 +8,36 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 import numpy.typing as npt
 
 from p2p_labeldp.api import array_warnings
-from p2p_labeldp.api.parties import label_space_of, naming_arguments, numbers, place_of, running, secret_in
+from p2p_labeldp.api.parties import (
+    as_arguments,
+    label_space_of,
+    listening,
+    names_of,
+    naming_arguments,
+    numbers,
+    place_of,
+    running,
+    secret_in,
+)
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError, check_number
-from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
+from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason, Rejected
 from p2p_labeldp.network import deployed_peers, options
+from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.protocol.address import parse_place
 from p2p_labeldp.updates import peer as update_peer
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+
+_POLICY = "policy: "  # begins the text of a refusal for which the round does not fit the peer
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,6 +54,7 @@ class PeerOutcome:
         epsilon: Epsilon against the learner alone.
         delta: Delta of that guarantee.
         local_epsilon: Epsilon against the learner with all other members.
+        cause: Why there is no report, in words, such as the limit or the feature that did not fit; otherwise empty.
     """
 
     outcome: Outcome
@@ -49,6 +63,7 @@ class PeerOutcome:
     epsilon: float | None = None
     delta: float | None = None
     local_epsilon: float | None = None
+    cause: str = field(default="", compare=False)
 
 
 async def take_part(
@@ -78,13 +93,14 @@ async def take_part(
     tls_certificate: str | None = None,
     tls_key: str | None = None,
     tls_authority: str | None = None,
-    on_event: Callable[[Event], None] | None = None,
+    on_event: Callable[[Event], object] | None = None,
     updates: bool = False,
 ) -> PeerOutcome:
     """Takes part in one round with one example. A round that fails is an outcome, not an exception.
 
     Args:
         features: Numbers, which are public without ``updates``, shape (d,): a list, an array or a row of a frame.
+            If the row and the round both have names for them, they are matched, and other names are refused.
         label: The private label, one of ``classes``.
         classes: The classes that the round must have, in order.
         learner: ``ID@HOST:PORT`` of the learner.
@@ -110,7 +126,7 @@ async def take_part(
         tls_certificate: Use TLS with this certificate file, together with the next two files.
         tls_key: The certificate's private key.
         tls_authority: Certificate authority of the other parties.
-        on_event: Gets the peer's events.
+        on_event: Gets the peer's events. It can be a coroutine function.
         updates: Take part in a run of private updates, and never in a round of labels. The peer then listens on no
             port. ``max_epsilon`` limits one report, which has 6 by default, and ``max_local_epsilon`` all reports.
 
@@ -119,18 +135,23 @@ async def take_part(
     """
     ends: list[Ended] = []
     accepted: list[Guaranteed] = []
-
-    def tell(event: Event) -> None:
-        if isinstance(event, Guaranteed):
-            accepted.append(event)
-        if on_event is not None:
-            on_event(event)
+    refusals: list[str] = []
 
     async def run(peer: PeerSetup | PollingPeer) -> None:
+        def tell(event: Event) -> None:
+            if isinstance(event, Guaranteed):
+                accepted.append(event)
+            elif isinstance(event, Rejected) and event.about.startswith(_POLICY):
+                refusals.append(event.about.removeprefix(_POLICY))
+            pass_on(event)
+
         stopped = asyncio.Event()
-        work = deployed_peers.run_to_outcomes([peer], stopped, tell=tell, ended=ends.append, operator=monitor, tls=tls)
-        async with running(work, stopped) as task:
-            await asyncio.wait([task])
+        async with listening(on_event) as pass_on:
+            work = deployed_peers.run_to_outcomes(
+                [peer], stopped, tell=tell, ended=ends.append, operator=monitor, tls=tls
+            )
+            async with running(work, stopped) as task:
+                await asyncio.wait([task])
 
     with naming_arguments():
         label_space, row = label_space_of(classes), numbers(features, dimensions=1)
@@ -168,9 +189,10 @@ async def take_part(
                 state=state,
                 new_state=new_state,
                 on_run=runs.append,
+                columns=names_of(features),
             ) as polling:
                 await run(polling)
-                return _outcome_of_updates(ends[0], runs, spent=polling.spent)
+                return _outcome_of_updates(ends[0], refusals, runs, spent=polling.spent)
         if listen is None:
             raise ConfigurationError("missing; give HOST:PORT, or updates=True for private updates", field="listen")
         if policy.trusts_in_vain:
@@ -192,17 +214,29 @@ async def take_part(
             new_state=new_state,
             another_roster=another_roster,
             label_budget=label_budget,
+            columns=names_of(features),
         ) as peer:
             if peer.spent and peer.last_outcome() is not None and not another_roster and label_budget is None:
                 # Every round would refuse it, and its learner may never answer.
-                return PeerOutcome(outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT, spent=True)
+                return _outcome(
+                    Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT), [], spent=True
+                )
             await run(peer)
             spent = peer.spent
     stated = {name: getattr(one, name) for one in accepted for name in ("delta", "local_epsilon")}
     epsilon = await asyncio.to_thread(deployed_peers.epsilon_of, accepted[-1]) if accepted else None
-    return PeerOutcome(outcome=ends[0].outcome, reason=ends[0].reason, spent=spent, epsilon=epsilon, **stated)
+    return _outcome(ends[0], refusals, spent=spent, epsilon=epsilon, **stated)
 
 
-def _outcome_of_updates(ended: Ended, runs: list[OpenedFederation], *, spent: float) -> PeerOutcome:
+def _outcome_of_updates(
+    ended: Ended, refusals: list[str], runs: list[OpenedFederation], *, spent: float
+) -> PeerOutcome:
     stated = {"epsilon": runs[0].mechanism.epsilon, "delta": 0.0, "local_epsilon": spent} if runs else {}
-    return PeerOutcome(outcome=ended.outcome, reason=ended.reason, spent=spent > 0, **stated)
+    return _outcome(ended, refusals, spent=spent > 0, **stated)
+
+
+def _outcome(ended: Ended, refusals: list[str], *, spent: bool, **guarantee: Any) -> PeerOutcome:
+    cause = "" if ended.outcome is Outcome.REPORTED else cause_of(ended)
+    if ended.reason is Reason.POLICY and refusals:
+        cause = f"the round does not fit this peer: {refusals[-1]}"
+    return PeerOutcome(outcome=ended.outcome, reason=ended.reason, spent=spent, cause=as_arguments(cause), **guarantee)

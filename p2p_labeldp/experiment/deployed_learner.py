@@ -16,7 +16,14 @@ from typing import TYPE_CHECKING, Any
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Event, Signed, SumEnded
-from p2p_labeldp.experiment import config_checks, deployed_result, preparation, signed_round, tolerated_colluders
+from p2p_labeldp.experiment import (
+    config_checks,
+    deployed_result,
+    preparation,
+    public_round,
+    signed_round,
+    tolerated_colluders,
+)
 from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
@@ -130,6 +137,7 @@ async def lead(
     )
     linger = learner.LINGER_SECONDS if setup.linger is None else setup.linger
     listening = replace(setup, sink=on_event, announce=announce, retold=remember, linger=linger, watcher=status)
+    listening = replace(listening, columns=public_round.reading_of(prepared).features)
     following = asyncio.create_task(status.follow())
     try:
         collected = await learner.run_learner(planned, listening, stopped)

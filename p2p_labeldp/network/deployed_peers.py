@@ -42,11 +42,12 @@ def opened(
     new_state: bool = False,
     another_roster: bool = False,
     label_budget: float | None = None,
+    columns: tuple[str, ...] = (),
 ) -> Iterator[PeerSetup]:
     """Gives the setup of a peer, and keeps its state file open meanwhile.
 
-    ``secret`` is the content of the file ``key``, and ``place`` has host and port. The other arguments are the options
-    of the command ``peer``.
+    ``secret`` is the content of the file ``key``, and ``place`` has host and port. ``columns`` are the names of the
+    features, if they have any. The other arguments are the options of the command ``peer``.
 
     Raises:
         ConfigurationError: The enrolment or the state file does not belong to the key, or the state file is in use.
@@ -85,6 +86,7 @@ def opened(
             store=kept,
             enrolment=signed,
             bind=bind,
+            columns=columns,
         )
 
 

@@ -31,9 +31,7 @@ SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the
 _NO_ROUND = "it has no round open"
 
 
-async def _first_reply(
-    post: Callable[..., Coroutine[Any, Any, bytes]], end: float, silent: Callable[[], None]
-) -> bytes:
+async def first_reply(post: Callable[..., Coroutine[Any, Any, bytes]], end: float, silent: Callable[[], None]) -> bytes:
     """Repeats a silent request by the rule of ``protocol.retries``, and calls ``silent`` after each pause.
 
     Returns the first reply, or raises the first error. A timeout counts only if no other try is open. No try leaves
@@ -100,7 +98,7 @@ async def fetch_manifest(
     silent = partial(tell, f"{format_address(learner)} does not answer")
     while loop.time() < end:
         try:
-            reply = wire.decode(await _first_reply(partial(client.post, key, learner, request), end, silent))
+            reply = wire.decode(await first_reply(partial(client.post, key, learner, request), end, silent))
         except (ClockSkew, LocalProtocolError):
             raise
         except (TransportError, ProtocolError) as exc:

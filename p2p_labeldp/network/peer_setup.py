@@ -1,12 +1,14 @@
 """Everything a peer needs to join a round: keys, example, addresses, limits and stored state."""
 
 import os
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import Self
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
+from p2p_labeldp.network import column_names
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import OpenedManifest
@@ -39,6 +41,7 @@ class PeerSetup:
         policy: Its privacy limits. Default: those of ``Policy``.
         store: Its state file. Peers of a local run have none.
         enrolment: Enrolment signed for this peer; empty for open rounds.
+        columns: Names of the features of its example, if they have any. They are matched with those of the round.
     """
 
     keys: KeyRing
@@ -56,6 +59,7 @@ class PeerSetup:
     store: Store | None = None
     enrolment: bytes = b""
     bind: str | None = None
+    columns: tuple[str, ...] = ()
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property
@@ -73,6 +77,10 @@ class PeerSetup:
         if self.store is not None:
             return bytes.fromhex(self.store.state_id)[:STATE_BYTES]
         return self.keys.peer_id[:STATE_BYTES] if self.study else self._start_id
+
+    def in_order(self, names: tuple[str, ...]) -> Self:
+        """Returns the setup with its features in the order of the round's ``names``."""
+        return replace(self, example=column_names.ordered(self.example, self.columns, names))
 
     def manifest_request(self) -> GetManifest:
         """Returns the peer's first message to the learner."""

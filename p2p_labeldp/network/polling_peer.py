@@ -2,6 +2,7 @@
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
+from typing import Self
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Name
@@ -22,6 +23,7 @@ class PollingPeer(ABC):
         study: Whether it belongs to a local run.
         store: Its state file; None saves nothing.
         patience: Seconds to wait for the learner's manifest. Default: as long as a peer with a label waits.
+        columns: Names of its features, if they have any. They are matched with those of the run.
     """
 
     name: Name
@@ -30,6 +32,11 @@ class PollingPeer(ABC):
     study: bool = False
     store: Store | None = None
     patience: float | None = None
+    columns: tuple[str, ...] = ()
+
+    def in_order(self, names: tuple[str, ...]) -> Self:
+        """Returns the peer with its features in the order of ``names``. A peer with ``columns`` defines it."""
+        raise NotImplementedError
 
     @abstractmethod
     def machine(self, manifest: bytes) -> StateMachine:

@@ -32,6 +32,7 @@ MAX_OFFER_RECORDS = 2048
 MAX_GROUP_BYTES = 1 << 16  # longest field with an item per member of a masked sum: 512 times 128 bytes
 MAX_EAGER_BYTES = 4096  # a smaller set of records is sent with the digest, which saves a message
 MAX_SITE_ROWS = 255  # rows of one site in a round; a call names a row with one byte
+MAX_COLUMNS, MAX_COLUMN_NAME = 10_000, 1000  # names of features in a message, and the characters of each
 MAX_CONTACTS = 4  # peers named in one reply; few, because a malicious peer can name invalid ones
 MAX_FAN_OUT = 16  # gossip partners in a period; a limit, so that a learner cannot make peers flood each other
 
@@ -89,6 +90,16 @@ class ManifestReply(Message, frozen=True, tag="manifest"):
     manifest: Envelope
     elapsed: Seconds
     fan_out: Annotated[int, Meta(ge=0, le=MAX_FAN_OUT)] = 0
+
+
+class GetColumns(Message, frozen=True, tag="columns?"):
+    """Asks the learner for the names of the round's features. Only a peer whose features have names sends it."""
+
+
+class Columns(Message, frozen=True, tag="columns"):
+    """The names of the round's features, in their order; empty if they have none."""
+
+    names: Annotated[tuple[Annotated[str, Meta(max_length=MAX_COLUMN_NAME)], ...], Meta(max_length=MAX_COLUMNS)]
 
 
 class CallBack(Message, frozen=True, tag="call me"):
@@ -373,6 +384,8 @@ class Refusal(Message, frozen=True, tag="no"):
 AnyMessage: TypeAlias = (
     GetManifest
     | ManifestReply
+    | GetColumns
+    | Columns
     | CallBack
     | Digest
     | Offer

@@ -79,7 +79,7 @@ async def lead(
         if setup.sink is not None:
             setup.sink(event)
 
-    async with hosting(replace(setup, announce=announce, sink=on_event)) as host:
+    async with hosting(replace(setup, announce=announce, sink=on_event, columns=run.public.reading.features)) as host:
         following = asyncio.create_task(status.follow(host))
         try:
             aggregator = await learner.served(

@@ -12,12 +12,13 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Self
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
 from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
-from p2p_labeldp.network import key_state, options
+from p2p_labeldp.network import column_names, key_state, options
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.network.peers import PATIENCE_SECONDS, run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
@@ -63,6 +64,9 @@ class UpdatePeer(PollingPeer):
     def spent(self) -> float:
         """Total epsilon of the example's reports, over all rounds and runs."""
         return self.ledger.spent(self.example.label_id)
+
+    def in_order(self, names: tuple[str, ...]) -> Self:
+        return replace(self, example=column_names.ordered(self.example, self.columns, names))
 
     def machine(self, manifest: bytes) -> Contributor:
         opened = open_federation(manifest, keys=self.keys, learner=self.learner.peer_id)
@@ -128,6 +132,7 @@ def opened(
     state: str | Path | None = None,
     new_state: bool = False,
     on_run: Callable[[OpenedFederation], None] | None = None,
+    columns: tuple[str, ...] = (),
 ) -> Iterator[UpdatePeer]:
     """Gives a deployed peer, and keeps its state file open meanwhile. See ``deployed_peers.opened``.
 
@@ -162,6 +167,7 @@ def opened(
             policy=policy.pinned(classes=label_space.classes, features=len(example.features), learner=learner.peer_id),
             enrolment=enrolment or b"",
             on_run=on_run,
+            columns=columns,
         )
 
 

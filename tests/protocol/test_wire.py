@@ -29,6 +29,7 @@ from p2p_labeldp.protocol.messages import (
     Call,
     CallBack,
     CallReply,
+    Columns,
     Confirmations,
     Contact,
     Contradiction,
@@ -37,6 +38,7 @@ from p2p_labeldp.protocol.messages import (
     Dealers,
     Digest,
     Done,
+    GetColumns,
     GetDeal,
     GetManifest,
     GetPool,
@@ -89,6 +91,8 @@ MESSAGES = {
     NoSum: st.builds(NoSum, st.sampled_from(Reason)),
     GetManifest: st.builds(GetManifest, HOST, PORT)
     | st.builds(GetManifest, HOST, PORT, st.binary(min_size=1, max_size=STATE_BYTES), st.booleans()),
+    GetColumns: st.just(GetColumns()),
+    Columns: st.builds(Columns, st.lists(st.text(max_size=9), max_size=3).map(tuple)),
     CallBack: st.builds(CallBack, HOST, PORT),
     ManifestReply: st.builds(ManifestReply, BLOB, st.floats(0, 1e9)),
     Digest: st.builds(

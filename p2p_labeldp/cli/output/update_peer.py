@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 
 from p2p_labeldp.cli.output import peer_ending
 from p2p_labeldp.events import Ended, Outcome, Reason
+from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation
 
@@ -47,7 +48,7 @@ def ending(ended: Ended | None, *, spent: float, budget: float | None, stopped: 
         return status, f"the run is over. {ledger}"
     if status is Exit.STOPPED or ended is None:
         return status, f"stopped by a signal; the same command continues. {ledger}"
-    cause = _CAUSES.get(ended.reason or ended.outcome) or peer_ending.cause_of(ended)
+    cause = _CAUSES.get(ended.reason or ended.outcome) or cause_of(ended)
     return status, f"left the run: {cause}. {ledger}"
 
 
