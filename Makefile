@@ -1,6 +1,7 @@
 PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
+OLDEST ?= .venv-oldest
 BASE ?= p2p-labeldp-base
 # One thread per process, because idle threads spin. Bytecode is saved, because the tests start Python hundreds of times.
 TESTING := OPENBLAS_NUM_THREADS=1 OMP_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
@@ -30,13 +31,16 @@ versions:  ## installs the newest releases and writes tests/versions.txt; run `m
 	$(BIN)/pip install --quiet --editable '.[all]'
 	{ grep '^#' tests/versions.txt; $(BIN)/pip freeze --exclude-editable | grep -v ' @ '; } > $(VENV)/versions.txt
 	mv $(VENV)/versions.txt tests/versions.txt
+	awk -F '==|;' 'NR == FNR { new[$$1] = $$2; next } $$1 in new { sub(/==[^;]*/, "==" new[$$1]) } 1' \
+		tests/versions.txt configs/deploy/peer-requirements.txt > $(VENV)/peer.txt
+	mv $(VENV)/peer.txt configs/deploy/peer-requirements.txt
 	touch $(BIN)/.installed
 
-test-oldest:  ## the tests with the oldest releases that pyproject.toml allows, in .venv-oldest
-	$(PYTHON) -m venv .venv-oldest
-	.venv-oldest/bin/pip install --quiet uv
-	.venv-oldest/bin/uv pip install --quiet --python .venv-oldest --resolution lowest-direct --editable '.[test]'
-	$(TESTING) .venv-oldest/bin/pytest $(WORKERS) -W default
+test-oldest:  ## the tests with the oldest releases that pyproject.toml allows, in .venv-oldest; TESTS=... selects tests
+	$(PYTHON) -m venv $(OLDEST)
+	$(OLDEST)/bin/pip install --quiet uv
+	$(OLDEST)/bin/uv pip install --quiet --python $(OLDEST) --resolution lowest-direct --editable '.[test]'
+	$(TESTING) $(OLDEST)/bin/pytest $(or $(TESTS),$(WORKERS)) -W default
 
 demo: $(PACKAGE)  ## installs only the package, and runs one round with 455 peer processes
 	$(BIN)/p2p-labeldp run
@@ -91,4 +95,4 @@ soak-kubernetes: install  ## deletes, drains and kills pods during rounds, on a 
 	PYTHONPATH=tests $(BIN)/python -m end_to_end.cluster
 
 clean:  ## remove what make made
-	rm -rf $(VENV) .venv-oldest build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
+	rm -rf $(VENV) $(OLDEST) build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache

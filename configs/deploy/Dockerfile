@@ -1,11 +1,14 @@
-# Two images from one file: `deployed` (the default) runs learners and peers, `study` plays a seeded round for comparison.
-# The context is a wheelhouse, so that a build fetches nothing: configs/deploy/build-image makes both.
+# Three images from one file: `deployed` (the default) runs learners and peers, and `study` runs a seeded round for
+# comparison. With the PACKAGES of peer-requirements.txt, `deployed` is the small image of shards.
+# The context is a wheelhouse, so that a build fetches nothing: configs/deploy/build-image makes all three.
 ARG BASE=python:3.11-slim
 
 FROM ${BASE} AS build
 RUN python3 -m venv /opt/p2p
 COPY wheels /wheels
-RUN /opt/p2p/bin/pip install --quiet --no-index --find-links /wheels p2p-labeldp \
+COPY peer-requirements.txt /
+ARG PACKAGES
+RUN /opt/p2p/bin/pip install --quiet --no-index --find-links /wheels $PACKAGES p2p-labeldp \
     && /opt/p2p/bin/pip uninstall --quiet --yes pip setuptools \
     && find /opt/p2p -type d -name tests -prune -exec rm -rf {} + \
     && /opt/p2p/bin/python -m compileall -q -j 0 /opt/p2p/lib
@@ -17,7 +20,7 @@ COPY --from=build /opt/p2p /opt/p2p
 RUN echo 'p2p:x:10001:10001::/state:/usr/sbin/nologin' >> /etc/passwd && echo 'p2p:x:10001:' >> /etc/group \
     && mkdir -m 1777 /state
 ENV PATH=/opt/p2p/bin:$PATH PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1 OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 \
-    MPLCONFIGDIR=/tmp HOME=/tmp
+    MPLCONFIGDIR=/tmp HOME=/tmp P2P_LABELDP_CONTAINER=1
 USER 10001:10001
 WORKDIR /state
 VOLUME /state

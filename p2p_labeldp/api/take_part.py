@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy.typing as npt
 
@@ -34,8 +34,9 @@ from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.protocol.address import parse_place
-from p2p_labeldp.updates import peer as update_peer
-from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+
+if TYPE_CHECKING:
+    from p2p_labeldp.updates.protocol.manifest import OpenedFederation
 
 _POLICY = "policy: "  # begins the text of a refusal for which the round does not fit the peer
 
@@ -173,6 +174,8 @@ async def take_part(
         )
         example = Example(features=tuple(row.tolist()), label=index, label_id=label_id)
         if updates:
+            from p2p_labeldp.updates import peer as update_peer  # needs SciPy, which a small peer lacks
+
             unused = {"listen": listen, "bind": bind, "contacts": contacts, "label_budget": label_budget}
             limits = update_peer.policy_of(policy, **unused, another_roster=another_roster)
             if limits.budget is None:

@@ -15,10 +15,12 @@ from __future__ import annotations
 import atexit
 import gc
 import io
+import os
 import reprlib
 import sys
 from collections.abc import Container, Sequence
 from importlib import import_module
+from importlib.util import find_spec
 from typing import Annotated, Any
 
 import typer
@@ -92,6 +94,17 @@ _RENAMED = {"simulate": "faults"}
 """Former name of a command: its name now. The former name works, and ``--help`` does not list it."""
 COMMANDS = (*_SUMMARIES, *_RENAMED)
 """Names of all commands."""
+_BEYOND_A_PEER = {
+    **{name: name for name in ("scipy", "networkx", "jinja2", "joblib", "matplotlib", "pooch", "requests", "rich")},
+    "sklearn": "scikit-learn",
+    "dp_accounting": "dp-accounting",
+    "python_calamine": "python-calamine",
+    "yaml": "PyYAML",
+}
+"""Module and package of each dependency that configs/deploy/peer-requirements.txt leaves out."""
+_STORAGE_HINT = (
+    "; in Kubernetes, the storage class may ignore fsGroup: make the volume writable for the user and group 10001"
+)
 
 
 class _Grouped(TyperGroup):
@@ -163,9 +176,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     open_files.raise_descriptor_limit()  # for the commands that serve; it costs the others nothing
     words = sys.argv[1:] if arguments is None else list(arguments)
     try:
+        _check_installed(words)
         status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)
     except ConfigurationError as exc:
         return _print_error(str(exc), BAD_INPUT)
+    except ModuleNotFoundError as exc:
+        if exc.name not in _BEYOND_A_PEER:
+            raise
+        return _print_error(_not_installed(exc.name), BAD_INPUT)
     except _UsageError as exc:
         return _print_error(_usage(exc), BAD_INPUT)
     except (KeyboardInterrupt, typer.Abort):
@@ -175,6 +193,21 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if status == INTERRUPTED:  # typer returns this after an interrupt that it catches itself
         return _print_error("interrupted", INTERRUPTED)
     return status if isinstance(status, int) else 0
+
+
+def _check_installed(words: Sequence[str]) -> None:
+    """Refuses to start a round in a small installation. It would miss a package only after labels are spent."""
+    if words[:1] in (["learner"], ["join"], ["run"]) and "--help" not in words:
+        for module in ("sklearn", "scipy", "rich"):
+            if module not in sys.modules and find_spec(module) is None:
+                raise ConfigurationError(_not_installed(module))
+
+
+def _not_installed(module: str) -> str:
+    return (
+        f"this command needs the package {_BEYOND_A_PEER[module]}, which is not installed; `pip install .` in this"
+        " project's folder installs all packages, and the image p2p-labeldp has them"
+    )
 
 
 def _accept_any_text() -> None:
@@ -206,5 +239,7 @@ def _message(error: Any) -> str:
 
 def _print_error(text: str, status: int) -> int:
     """Prints the error as one line, even if the user's input in it has line breaks or control characters."""
+    if "Permission denied" in text and "KUBERNETES_SERVICE_HOST" in os.environ:  # every pod has this variable
+        text += _STORAGE_HINT
     print(f"{NAME}: {printable(' '.join(text.split()))}", file=sys.stderr)
     return status

@@ -193,3 +193,15 @@ def test_python_m_runs_the_command(tmp_path):
     assert (ended.returncode, ended.stderr) == (0, "")
     assert ended.stdout == f"p2p-labeldp {p2p_labeldp.__version__}\n"
     assert python("-m", "p2p_labeldp", "nosuch").returncode == 2
+
+
+@pytest.mark.parametrize("in_a_pod", [False, True])
+def test_in_a_pod_a_denied_permission_names_the_storage_class(capsys, monkeypatch, in_a_pod):
+    def denied(*_):
+        raise PermissionError(13, "Permission denied", "/state")
+
+    monkeypatch.setattr(run_round, "play", denied)
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "set")
+    if not in_a_pod:
+        monkeypatch.delenv("KUBERNETES_SERVICE_HOST")
+    assert ("may ignore fsGroup" in complaint(capsys, "run", *QUICK, status=1)) == in_a_pod
