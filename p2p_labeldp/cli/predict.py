@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import io
+from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -11,7 +12,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.errors import ConfigurationError, LabelDPError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import NewRows
@@ -28,6 +29,9 @@ a score to see the likeliest rows first. With two classes a score is a risk, and
 threshold that finds its cases. With more classes a score is no probability. The command says which rule it used.
 A row that cannot be read, for example in another unit, has no prediction. Notes name such lines, the gaps that were
 filled, and values far outside those of the first table.
+
+If FILE has the label column, the command also says how many predictions are right. This tests the model only on rows
+that it was not trained on, such as those in the file held-out.csv of `deploy`.
 
 Examples:
 
@@ -53,6 +57,7 @@ def command(
 
     if out is not None and Path(out).exists():  # before the long part
         raise ConfigurationError(f"{out!r} exists already; choose a new file", field="--out")
+    _refuse_without_reports(directory)
     model = saved_model.load(directory)
     choices = table.choices()
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):
@@ -72,8 +77,26 @@ def command(
     for problem in found.problems:
         typer.echo(f"not scored: {problem}", err=True)
     typer.echo(f"{len(found.kept)} of {len(rows)} rows scored{'' if out is None else f': {out}'}", err=True)
+    if compared := _compared(rows, found, model):
+        typer.echo(compared, err=True)
     for warning in worth(directory):
         typer.echo(f"warning: {warning}", err=True)
+
+
+def _refuse_without_reports(directory: str) -> None:
+    """Names the cause if a directory has no model because its round had no reports."""
+    from p2p_labeldp.results import result, saved_model
+
+    try:
+        if Path(directory, saved_model.MODEL).exists():
+            return
+        outcomes = result.from_json(Path(directory, "result.json").read_bytes()).outcomes
+    except (OSError, ValueError, LabelDPError):  # loading the model then gives the error
+        return
+    if not outcomes.get("reported"):
+        raise ConfigurationError(
+            f"{directory!r} has no model, because its round had no reports; `report` shows what happened", field="DIR"
+        )
 
 
 def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
@@ -96,6 +119,27 @@ def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
     columns = [list(map(as_texts(cells.texts).__getitem__, cells.codes.tolist())) for cells in rows.columns]
     writer.writerows([*cells, *added] for *cells, added in zip(*columns, more, strict=True))
     return file.getvalue()
+
+
+def _compared(rows: Rows, found: NewRows, model: SavedModel) -> str:
+    """Says how many predictions are right, in all and for each class. Empty if no scored row has a known label."""
+    from p2p_labeldp.results.spreadsheet_text import as_text
+
+    label, classes = rows.find(model.reading.label), model.reading.classes
+    if label is None or not len(found.kept):
+        return ""
+    index = {text: i for i, name in enumerate(classes) for text in (name, as_text(name))}
+    true = [index.get(text) for text in rows.column(label).rows(found.kept)]
+    predicted = model.predicted(model.scores(found.features)).tolist()
+    known = Counter(one for one in true if one is not None)
+    right = Counter(one for one, best in zip(true, predicted, strict=True) if one == best)
+    if not known:
+        return ""
+    each = ", ".join(f"{classes[i]} {right[i]} of {known[i]}" for i in sorted(known))
+    return (
+        f"compared with the column {label!r}, {right.total()} of {known.total()} predictions are right"
+        f" ({right.total() / known.total():.3f}): {each}"
+    )
 
 
 def worth(directory: str) -> list[str]:

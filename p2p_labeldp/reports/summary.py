@@ -95,6 +95,8 @@ def usefulness(result: Result) -> str:
     if result.accuracy.private is not None:
         return f"The model has an accuracy of {result.accuracy.private:.3f} on held-out rows."
     if result.accuracy.held_out == 0 and result.outcomes.get("reported"):
+        if result.turnout is not None:  # a real learner
+            return "The learner has no labels to test the model; `predict` tests it on a table that has them."
         return "The model was not tested, because no rows were held out."
     return "No model was trained: there were no reports."
 

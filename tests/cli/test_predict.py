@@ -2,7 +2,9 @@
 
 import csv
 import io
+import json
 import random
+from pathlib import Path
 
 import pytest
 
@@ -102,3 +104,16 @@ def test_the_header_is_found_by_the_models_columns_and_notes_are_printed(capsys,
     (names, *_), said = scored(capsys, run, tmp_path / "new.csv", table(["Ward 4", "March", "", ""], rows))
     notes = {line.split("'")[1]: line.split()[-1] for line in said.splitlines() if line.startswith("note: '")}
     assert (names[0], notes) == ("age", {"crp": "3", "age": "4"})
+
+
+def test_rows_with_a_label_are_compared_with_their_predictions(capsys, run, tmp_path):
+    rows = [[*NEW[0], "ill"], [*NEW[1], "ill"], [*NEW[2], "well"], [*NEW[1], "well"], [*NEW[1], ""]]
+    _, said = scored(capsys, run, tmp_path / "new.csv", table(["age", "sex", "crp", "ward", "state"], rows))
+    assert "'state', 2 of 3 predictions are right (0.667): ill 1 of 2, well 1 of 1" in said
+
+
+def test_a_round_without_reports_is_named_as_the_cause(capsys, run, tmp_path):
+    saved = json.loads(Path(run, "result.json").read_text())
+    (tmp_path / "result.json").write_text(json.dumps(saved | {"outcomes": {"abstained": 160}}))
+    assert main(["predict", str(tmp_path), "new.csv"]) == 2
+    assert "has no model, because its round had no reports" in capsys.readouterr().err
