@@ -18,6 +18,7 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
+from p2p_labeldp.deployment import needs
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.engines.processes import machine_limits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -25,13 +26,12 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan
 
-_SHARDS = 8  # without --peers; they fit the memory of a laptop
-
 HELP = """\
 The files contain a new key and the example of every peer. So use this only for trials, or if one owner holds all
 examples. With several owners, each one runs `peer` with a key of its own.
 
 A table is read as by `run`. The learner gets its clusters, classes and how its columns are read, but no label.
+A fifth of the rows gets no peer. They are written to held-out.csv, on which `predict` tests the model.
 
 If the configuration or --set has a key of `updates`, the containers run private updates, which keep the features
 private too. A table and --epsilon are then read as by `federate`, and the learner gets the held-out rows only.
@@ -76,7 +76,9 @@ Peers: TypeAlias = Annotated[
 ]
 Shards: TypeAlias = Annotated[
     int | None,
-    typer.Option(metavar="M", help=f"Number of containers for the peers. Default: {_SHARDS}; with --peers, one each."),
+    typer.Option(
+        metavar="M", help=f"Number of containers for the peers. Default: {needs.SHARDS}; with --peers, one each."
+    ),
 ]
 Out: TypeAlias = Annotated[str, typer.Option(metavar="DIR", help="New or empty directory for the files.")]
 Examples: TypeAlias = Annotated[
@@ -87,6 +89,13 @@ Examples: TypeAlias = Annotated[
     ),
 ]
 Image: TypeAlias = Annotated[str, typer.Option(metavar="IMAGE", help="Image that configs/deploy/build-image builds.")]
+ShardImage: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        metavar="IMAGE",
+        help="Smaller image for the peers. Default: --image; in Compose without --image, p2p-labeldp-shard.",
+    ),
+]
 
 
 @app.command("compose", help=COMPOSE_HELP)
@@ -106,11 +115,12 @@ def compose(
     ] = None,
     overrides: Overrides = None,
     *,
+    shard_image: ShardImage = None,
     table: TableOptions,
 ) -> None:
     from p2p_labeldp.deployment import compose as composing
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
-    from p2p_labeldp.deployment.plan import check_machine
+    from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, check_machine
 
     def hosts(peers: int, shards: int) -> list[str]:
         free = machine_limits.read().memory
@@ -120,13 +130,17 @@ def compose(
 
     plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, hosts, composing.LEARNER)
     uid, gid = secrets_owner()
-    document = composing.document(plan, image=image, user=f"{uid}:{gid}", subnet=subnet)
+    if shard_image is None and image == IMAGE and not plan.updates:  # private updates need SciPy
+        shard_image = SHARD_IMAGE
+    document = composing.document(plan, image=image, shard_image=shard_image, user=f"{uid}:{gid}", subnet=subnet)
     what = f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
     text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
-    write(out, public={"compose.yaml": text, plan.learner_file: settings}, secret=composing.secrets(plan))
-    warn_about_secrets(out)
+    held_out = _held_out(plan, chosen, examples)
+    write(out, public={"compose.yaml": text, plan.learner_file: settings}, secret=composing.secrets(plan) | held_out)
+    scored = _note_files(out, chosen, held_out)
+    typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored)}")
     _note_losses(plan, chosen)
-    typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=chosen.data.csv)}")
+    _warn_about_machine(plan, this_one=memory is None)
 
 
 @app.command("k8s", help=K8S_HELP)
@@ -144,6 +158,7 @@ def k8s(
         typer.Option(metavar="NAME", help="Storage class with ReadWriteMany. With it, peers outlast their pods."),
     ] = None,
     *,
+    shard_image: ShardImage = None,
     table: TableOptions,
 ) -> None:
     if storage_class is not None and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", storage_class):
@@ -159,21 +174,22 @@ def k8s(
 
     plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, hosts, kubernetes.LEARNER)
     what = f"{plan.peers} peers in {len(plan.shards)} pods"
-    of_peers = kubernetes.peers(plan, image=image, storage_class=storage_class)
+    of_peers = kubernetes.peers(plan, image=shard_image or image, storage_class=storage_class)
     of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
     reader = as_yaml([kubernetes.reader(image=image)], heading="For `kubectl cp`. Create it after the round.")
     secret = {
         "peers.yaml": as_yaml(of_peers, heading=f"{what}. Contains their keys and examples."),
         "learner.yaml": as_yaml(of_learner, heading="The learner. Contains its key."),
     }
-    write(out, public={"result.yaml": reader}, secret=secret)
-    warn_about_secrets(out)
-    if storage_class is None:
-        _note("without --storage-class, a lost pod loses its peers' round and their record of released labels")
-    _note_losses(plan, chosen)
+    held_out = _held_out(plan, chosen, examples)
+    write(out, public={"result.yaml": reader}, secret=secret | held_out)
+    scored = _note_files(out, chosen, held_out)
     cores, mib = kubernetes.requested(plan)
     typer.echo(f"{out}: {what}, and a learner; together they request {cores:g} cores and {mib} MiB")
-    typer.echo(next_commands.for_kubernetes(out, table=chosen.data.csv))
+    typer.echo(next_commands.for_kubernetes(out, table=scored))
+    _note_losses(plan, chosen)
+    if storage_class is None:
+        _warn("without --storage-class, a lost pod loses its peers' round and their record of released labels")
 
 
 def _plan(
@@ -209,17 +225,15 @@ def _plan(
     with renaming_field({**source.options, **fields}):
         chosen = source.config
         if source.own:
-            chosen, _ = table_notes.chosen_clusters(chosen, seed=None, fixed=source.fixed, say=True)
+            chosen, _ = table_notes.chosen_clusters(chosen, seed=None, fixed=source.fixed, say=True, brief=True)
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
-        shards = min(peers, _SHARDS) if shards is None else shards
+        shards = min(peers, needs.SHARDS) if shards is None else shards
         planning.check_sizes(peers=peers, shards=shards)
         names, cores = hosts(peers, shards), machine_limits.read().cores
         held = _read_examples(examples, peers)
         plan = planning.make(
             chosen, peers=peers, hosts=names, learner=learner, examples=held, settings=source.changes, cores=cores
         )
-    if chosen.data.csv is not None and chosen.data.peers is None and chosen.data.test_share:
-        _note(f"{chosen.data.test_share:.0%} of the rows are held out and unused; --set data.test_share=0 deploys all")
     return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
 
 
@@ -236,7 +250,7 @@ def _plan_updates(
 
     prepared = update_source.prepared(source, lambda line: typer.echo(line, err=True))
     peers = len(prepared.study)
-    shards = min(peers, _SHARDS) if shards is None else shards
+    shards = min(peers, needs.SHARDS) if shards is None else shards
     check_sizes(peers=peers, shards=shards)
     names = hosts(peers, shards)
     plan = update_plan.make(prepared, hosts=names, learner=learner, examples=_read_examples(examples, peers))
@@ -250,28 +264,72 @@ def _read_examples(directory: str | None, peers: int) -> list[ShardContent] | No
     return [read_content(str(Path(directory, f"{i}.json")), field="--examples") for i in range(peers)]
 
 
+def _held_out(plan: Plan, chosen: Config, examples: str | None) -> dict[str, str]:
+    """Returns the file with the held-out rows of a table by its name, or nothing if the learner can do without."""
+    from p2p_labeldp.deployment import held_out
+
+    if plan.updates or chosen.data.csv is None or not chosen.data.test_share or examples is not None:
+        return {}
+    return {held_out.FILE: held_out.as_csv(chosen)}
+
+
+def _note_files(out: str, chosen: Config, held_out: dict[str, str]) -> str | None:
+    """Says what the written files hold besides the round. Returns the table to suggest for ``predict``."""
+    warn_about_secrets(out)
+    if not held_out:
+        return chosen.data.csv
+    file = str(Path(out, *held_out))
+    _note(
+        f"{chosen.data.test_share:.0%} of the rows get no peer. They are in {file} with their true labels, so that"
+        " `predict` can test the model; --set data.test_share=0 deploys all"
+    )
+    return file
+
+
+def _warn_about_machine(plan: Plan, *, this_one: bool) -> None:
+    """Warns of limits of the system that the containers would exceed. Another computer is taken to have defaults."""
+    files = machine_limits.read().descriptors
+    if this_one and files is not None and plan.open_files > files:
+        _warn(
+            f"a container asks for {plan.open_files:,} open files, and the hard limit here is {files:,}; Docker cannot"
+            " start it unless its own limit is higher"
+        )
+    entries = needs.neighbours(len(plan.shards))
+    limit = needs.neighbour_limit() if this_one else needs.USUAL_NEIGHBOURS
+    if entries > limit and not plan.updates:  # there, peers talk only to the learner
+        _warn(
+            f"the containers need {entries:,} entries in Linux's table of neighbours, and above {limit:,} connections"
+            f" fail at random; use fewer shards, or run sysctl -w net.ipv4.neigh.default.gc_thresh3={2 * entries}"
+        )
+
+
 def _note_losses(plan: Plan, chosen: Config) -> None:
     """Says if the round cannot do without one of its shards, and how to plan for peers that leave."""
     from p2p_labeldp.experiment import config_checks, preparation
 
     if plan.updates:  # there, peers that leave cost only their own reports
         return
+    shards, needed, mechanism = len(plan.shards), plan.shards_needed, chosen.mechanism
+    cluster = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
+    _note(next_commands.formatted({"find the tolerated loss if peers leave": ["plan", *cluster, "--leaving", "0.1"]}))
     for note in config_checks.majority_notes(preparation.for_real_parties(chosen)):
         _note(note)
-    shards, needed, mechanism = len(plan.shards), plan.shards_needed, chosen.mechanism
     if needed is None or shards < needed:
         share = max(math.ceil(size / shards) / size for size in plan.cluster_sizes)
         more_shards = "" if needed is None else f"use --shards {needed} or more, or "
-        _note(
+        _warn(
             f"one shard holds up to {share:.0%} of a cluster, and mechanism.tolerated_loss is {plan.tolerated_loss:g},"
             f" so losing a shard can spend labels without reports; {more_shards}raise the tolerated loss"
         )
-    cluster = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
-    _note(next_commands.formatted({"find the tolerated loss if peers leave": ["plan", *cluster, "--leaving", "0.1"]}))
 
 
 def _note(text: str) -> None:
     typer.echo(f"note: {text}", err=True)
+
+
+def _warn(text: str) -> None:
+    """Prints what can make the round fail. The commands do so last, so that it stays in view."""
+    typer.echo(f"warning: {text}", err=True)
 
 
 def _network(subnet: str | None) -> ipaddress.IPv4Network | None:

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 HELP = """\
 Each peer counts as one process. Memory and processes are those that are free now on this machine, or in the container
 or control group (version 1 or 2) of this process. Cores set no limit: with more peers a round only takes longer.
+The line `deploy` is for containers with many peers each. It does not affect the exit status.
 
 With an invitation it tests the clock and the connections to learner and relays instead. This does not join the study.
 
@@ -32,6 +33,7 @@ Example:
 """
 
 NOT_ENOUGH = 1
+_USUAL_PEERS = 455  # of the demo
 
 
 def command(
@@ -57,7 +59,7 @@ def command(
     if as_json:
         typer.echo(json.dumps({"limits": asdict(limits), "capacity": asdict(fits), "enough": enough}))
     else:
-        typer.echo("\n".join(_lines(limits, fits)))
+        typer.echo("\n".join([*_lines(limits, fits), _deploy_line(limits, peers or _USUAL_PEERS)]))
     if not enough:
         why = NOT_ON_WINDOWS if "system" in fits.by else f"the limit on {fits.bound_by} allows {fits.peers:,}"
         typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {why}", err=True)
@@ -68,7 +70,7 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
     from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 
     def line(resource: str, amount: int | None, text: Callable[[int], str]) -> str:
-        peers = f"for {fits.by[resource]:,} peers" if resource in fits.by else "no limit"
+        peers = f"for {fits.by[resource]:,} peers" if resource in fits.by else "enough for any number"
         return f"{resource:<12} {'unknown' if amount is None else f'{text(amount)}: {peers}'}"
 
     clock = "not synchronised" if sys.platform == "linux" else "accuracy unknown"
@@ -88,3 +90,15 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
         f"cores        {limits.cores:g}",
         f"largest      {largest}",
     ]
+
+
+def _deploy_line(limits: MachineLimits, peers: int) -> str:
+    """Says what ``deploy compose`` would ask for with its default number of shards, and what is short here."""
+    from p2p_labeldp.deployment import needs
+
+    shards = min(peers, needs.SHARDS)
+    mib, files = needs.total_mib(peers=peers, shards=shards), needs.most_files(peers=peers, shards=shards)
+    resources = (("memory", mib << 20, limits.memory), ("open files", files, limits.descriptors))
+    short = " and ".join(name for name, needed, left in resources if left is not None and needed > left)
+    need = f"{peers:,} peers in {shards} shards need {mib:,} MiB, and {files:,} open files a container"
+    return f"deploy       {need}{f'; this machine is short of {short}' if short else ''}"

@@ -2,6 +2,8 @@
 
 - ``plan``: assigns peers to containers and checks resource limits
 - ``update_plan``: the same for a run of private updates
+- ``needs``: the memory and the open files of each container
+- ``held_out``: the file with the rows that get no peer
 - ``shard``: settings and secrets of one container of peers
 - ``compose``: the Docker Compose file, for one computer
 - ``kubernetes``: the Kubernetes files

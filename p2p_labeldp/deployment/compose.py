@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from p2p_labeldp.deployment.plan import IMAGE, LEARNER_PORT, OPERATOR_PORT, Plan
+from p2p_labeldp.deployment.plan import IMAGE, LEARNER_PORT, OPERATOR_PORT, SHARD_IMAGE, Plan
 from p2p_labeldp.deployment.shard import encoded
 
 LEARNER = "learner"
@@ -23,12 +23,14 @@ def shard_host(index: int) -> str:
     return f"peers-{index}"
 
 
-def document(plan: Plan, *, image: str, user: str, subnet: str | None) -> dict[str, Any]:
+def document(
+    plan: Plan, *, image: str, user: str, subnet: str | None, shard_image: str | None = None
+) -> dict[str, Any]:
     """Returns the content of the Compose file. Without ``subnet``, Docker chooses that of the containers' network.
 
-    ``user`` is ``uid:gid`` of the containers. It must own the secrets, which Compose mounts with their owner and mode.
+    ``user`` is ``uid:gid`` of the containers. The shards run ``shard_image``, by default ``image``.
     """
-    shards = {shard_host(i): _shard(plan, i, image=image, user=user) for i in range(len(plan.shards))}
+    shards = {shard_host(i): _shard(plan, i, image=shard_image or image, user=user) for i in range(len(plan.shards))}
     network: dict[str, Any] = {"internal": True}  # no container needs the internet
     if subnet is not None:
         network["ipam"] = {"config": [{"subnet": subnet}]}
@@ -54,7 +56,7 @@ def secrets(plan: Plan) -> dict[str, str]:
 def _service(name: str, *, image: str, user: str, mib: int, files: int) -> dict[str, Any]:
     return {
         "image": image,
-        "pull_policy": "never" if image == IMAGE else "missing",  # a public registry's image of that name is not ours
+        "pull_policy": "never" if image in (IMAGE, SHARD_IMAGE) else "missing",  # in a registry, these are not ours
         "hostname": name,
         "user": user,
         "read_only": True,

@@ -1,4 +1,4 @@
-"""Writes deployment files into a new directory. Only their owner can read files with keys or labels."""
+"""Writes deployment files into a new directory. Only their owner can reach files with keys or labels."""
 
 import os
 import sys
@@ -14,14 +14,18 @@ IMAGE_USER = 10_001
 
 
 def secrets_owner() -> tuple[int, int]:
-    """Returns uid and gid for secrets and containers: the current user's; for root and on Windows the image's."""
+    """Returns uid and gid for containers: the current user's; for root and on Windows the image's."""
     if sys.platform != "win32" and os.geteuid() != 0:
         return os.geteuid(), os.getegid()
     return IMAGE_USER, IMAGE_USER
 
 
 def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> None:
-    """Writes texts into the new or empty directory ``out``, by relative path. ``secret`` is for the owner only."""
+    """Writes texts into the new or empty directory ``out``, by relative path. ``secret`` is for the owner only.
+
+    A secret in a subdirectory is protected by that directory, and the file itself is readable. Docker mounts it with
+    its owner and mode, and under rootless Docker the container's user is never that owner.
+    """
     directory = Path(out)
     with refusing_path(out, "written", field="--out"):
         directory.mkdir(parents=True, exist_ok=True)
@@ -32,8 +36,8 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
             file.parent.mkdir(mode=0o700, exist_ok=True)
             with os.fdopen(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as opened:
                 opened.write(text.encode())
-            if sys.platform != "win32" and os.geteuid() == 0:
-                os.chown(file, *secrets_owner())
+            if file.parent != directory:
+                file.chmod(0o644)
         for name, text in public.items():
             (directory / name).write_bytes(text.encode())
             (directory / name).chmod(0o644)  # whatever the umask: the containers may run as another user

@@ -82,6 +82,8 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
         return [service, *secrets, job]
     pod["containers"][0]["volumeMounts"][0]["subPathExpr"] = "shard-$(JOB_COMPLETION_INDEX)"
     objects = [*secrets, _keep_state(job, "ReadWriteMany", storage_class, final=_INVALID_INPUT), job]
+    # Otherwise the delay before a new pod doubles with each failed pod of the whole Job, also with each drained one.
+    job["spec"]["backoffLimitPerIndex"] = RESTARTS
     if plan.updates:  # nobody calls these peers
         del pod["subdomain"], pod["containers"][0]["ports"]
         return objects
@@ -95,14 +97,15 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
     default class of the Kubernetes cluster.
 
     Raises:
-        ConfigurationError: The unprotected rows of private updates are too large for a ConfigMap.
+        ConfigurationError: ``configuration`` is too large for a ConfigMap.
     """
-    if plan.updates and (size := len(configuration.encode())) > SECRET_BYTES:  # a ConfigMap has the same limit
-        raise ConfigurationError(
-            f"the learner's unprotected rows take {size} bytes, and a ConfigMap can have {SECRET_BYTES}; hold out fewer"
-            " rows, or name a smaller public table",
-            field="data.test_share",
-        )
+    if (size := len(configuration.encode())) > SECRET_BYTES:
+        too_large = f"take {size} bytes, and a ConfigMap can have {SECRET_BYTES}"
+        if plan.updates:
+            remedy = "hold out fewer rows, or name a smaller public table"
+            raise ConfigurationError(f"the learner's unprotected rows {too_large}; {remedy}", field="data.test_share")
+        remedy = "use fewer clusters, or leave out columns"
+        raise ConfigurationError(f"the centres of the clusters {too_large}; {remedy}", field="clusters.count")
     pod = _pod(
         LEARNER,
         image=image,

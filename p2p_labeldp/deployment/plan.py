@@ -22,6 +22,12 @@ from p2p_labeldp.config.public_features import UPDATES_SUFFIX
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
+from p2p_labeldp.deployment import needs
+from p2p_labeldp.deployment.needs import LEARNER_MIB as LEARNER_MIB
+from p2p_labeldp.deployment.needs import PEER_FILES as PEER_FILES
+from p2p_labeldp.deployment.needs import PEER_MIB as PEER_MIB
+from p2p_labeldp.deployment.needs import SHARD_MIB as SHARD_MIB
+from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks, public_round, signed_round, tolerated_colluders
@@ -31,18 +37,14 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
 
 LEARNER_PORT, FIRST_PORT, OPERATOR_PORT = 7800, 10_000, 7900
-IMAGE = "p2p-labeldp"  # the name that configs/deploy/build-image gives
+IMAGE, SHARD_IMAGE = "p2p-labeldp", "p2p-labeldp-shard"  # the names that configs/deploy/build-image gives
 
 BRIDGE_PORTS = 1023  # ports of a Linux bridge: BR_MAX_PORTS - 1
 COMPOSE_CONTAINERS = 100  # with more containers, Compose stalls
 INDEXES = 100_000  # maximum completions of an Indexed Job
-SECRET_BYTES = 1 << 20  # maximum size of a Kubernetes Secret
+SECRET_BYTES = 1 << 20  # maximum size of a Kubernetes Secret, and of a ConfigMap
 OPEN_FILES = 1 << 20  # maximum open files of a process, unless fs.nr_open was raised
-PEER_FILES = 544  # open files of a peer: the connections that its server accepts at once, and its own files
-SHARED_FILES = 1024  # open files of a container, without its peers
 
-SHARD_MIB, PEER_MIB, LEARNER_MIB = 50, 1.0, 160
-"""Measured memory of a container without its peers, of one peer in it, and of a learner."""
 ALLOWANCE = 2.0
 """Memory limit of a container, as a multiple of the measured memory."""
 
@@ -114,23 +116,23 @@ class Plan:
     @property
     def shard_mib(self) -> int:
         """Memory limit of a container of peers, in MiB."""
-        return round(ALLOWANCE * (SHARD_MIB + PEER_MIB * self.largest))
+        return round(ALLOWANCE * needs.shard_mib(self.largest))
 
     @property
     def learner_mib(self) -> int:
         """Memory limit of the learner, in MiB."""
-        return round(ALLOWANCE * (LEARNER_MIB + PEER_MIB * self.peers))
+        return round(ALLOWANCE * needs.learner_mib(self.peers, len(self.shards[0].peers[0].example.features)))
 
     @property
     def open_files(self) -> int:
         """Limit of open files of a container."""
         if self.updates:  # the learner's connections; a peer has no server, but a state file with its log
-            return SHARED_FILES + MAX_CONNECTIONS + 4 * self.largest
-        return SHARED_FILES + PEER_FILES * max(self.largest, 8)
+            return SHARED_FILES + MAX_CONNECTIONS + PEER_FILES * self.largest
+        return needs.most_files(peers=self.peers, shards=len(self.shards))
 
 
 def check_sizes(*, peers: int, shards: int) -> None:
-    """Refuses fewer than two peers, an empty shard, or more peers in a shard than it has ports or open files for."""
+    """Refuses fewer than two peers, an empty shard, or more peers in a shard than it has ports for."""
     if peers < 2:
         raise ConfigurationError(f"{peers} given; at least 2 are needed", field="--peers")
     if not 1 <= shards <= peers:
@@ -138,10 +140,10 @@ def check_sizes(*, peers: int, shards: int) -> None:
             f"{shards} given; it must be from 1 to {peers}, because each shard needs a peer", field="--shards"
         )
     largest = -(-peers // shards)
-    most = min((OPEN_FILES - SHARED_FILES) // PEER_FILES, 65_535 - FIRST_PORT)
+    most = 65_535 - FIRST_PORT
     if largest > most:
         raise ConfigurationError(
-            f"{shards} given, so one container would have {largest} peers; its limit of open files allows {most}. Use"
+            f"{shards} given, so one container would have {largest} peers; it has ports for {most}. Use"
             f" {-(-peers // most)} or more shards",
             field="--shards",
         )
@@ -171,7 +173,7 @@ def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IP
             "Kubernetes",
             field="--shards",
         )
-    needed = round(LEARNER_MIB + SHARD_MIB * shards + PEER_MIB * 2 * peers)
+    needed = needs.total_mib(peers=peers, shards=shards)
     if memory_mib is not None and needed > memory_mib:
         raise ConfigurationError(
             f"{shards} given; {containers} containers need {needed} MiB, and {memory_mib} MiB are available. Put more "

@@ -39,7 +39,7 @@ def test_exit_status_says_whether_so_many_peers_can_run(room_for_fifty, capsys, 
 def test_every_resource_has_a_line(capsys):
     assert main(["doctor"]) == 0
     words = [line.split()[0] for line in capsys.readouterr().out.splitlines()]
-    assert words == ["memory", "processes", "descriptors", "addresses", "clock", "cores", "largest"]
+    assert words == ["memory", "processes", "descriptors", "addresses", "clock", "cores", "largest", "deploy"]
 
 
 def test_zero_peers_are_refused(capsys):

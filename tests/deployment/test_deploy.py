@@ -108,7 +108,7 @@ def test_contacts_have_the_addresses_at_which_peers_listen(deployed):
 def test_only_the_owner_can_read_secrets_and_no_other_file_has_them(deployed):
     out = deployed("compose")
     secrets = [*(out / "secrets").iterdir()]
-    assert {stat.S_IMODE(file.stat().st_mode) for file in secrets} == {0o600}
+    assert {stat.S_IMODE(file.stat().st_mode) for file in secrets} == {0o644}  # for any user of a container
     assert stat.S_IMODE((out / "secrets").stat().st_mode) == 0o700
     keys = [peer["key"] for file in secrets if file.suffix == ".json" for peer in json.loads(file.read_text())["peers"]]
     keys.append((out / "secrets" / "learner.key").read_text().strip())
@@ -211,11 +211,11 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
         ("compose", ["--peers", "30", "--shards", "31"], "--shards: 31 given; it must be from 1 to 30"),
         ("compose", ["--peers", "1100"], "--shards (not given, so --peers): 1100 given; it must be at most 1022"),
         ("compose", ["--peers", "101", "--memory", "99999"], "it must be at most 99"),
-        ("compose", ["--peers", "40", "--memory", "2000"], "41 containers need 2240 MiB, and 2000 MiB are available"),
+        ("compose", ["--peers", "40", "--memory", "2000"], "41 containers need 2292 MiB, and 2000 MiB are available"),
         ("compose", ["--peers", "40", "--subnet", "10.9.0.0/27"], "it has 29 free addresses, and 41 are needed"),
         ("compose", ["--peers", "40", "--subnet", "10.9.0.1/27"], "--subnet: '10.9.0.1/27' given"),
         ("compose", TOO_FEW, "a cluster would have 10 members, and 12 are needed"),
-        ("compose", ["--peers", "4000", "--shards", "2"], "one container would have 2000 peers; its limit of open"),
+        ("compose", ["--peers", "120000", "--shards", "2"], "one container would have 60000 peers; it has ports for"),
         ("compose", ["--peers", "40", "--examples", "nowhere"], "--examples: 'nowhere/0.json' can't be read"),
         ("compose", ["--peers", "40", "--set", f"policy.enrolment_key={'ab' * 32}"], "policy.enrolment_key: given"),
         (
@@ -337,7 +337,7 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
     assert [fetch[-1], verify[-2:], predict[-3:]] == [
         "my round-result-2",
         ["verify", "my round-result-2"],
-        ["predict", "my round-result-2", "my patients.csv"],
+        ["predict", "my round-result-2", "my round/held-out.csv"],
     ]
     assert re.search("one shard holds up to 5.% of a cluster", err)
     assert ("without --storage-class" in err) == (platform == "k8s")

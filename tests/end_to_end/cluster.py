@@ -36,9 +36,10 @@ from p2p_labeldp.events import Event
 
 LOCAL_CLUSTER = str(Path(__file__).with_name("local-cluster"))
 SCRIPTS = Path(__file__).parents[2] / "configs/deploy"
-IMAGE = "localhost/p2p-labeldp:1"
+IMAGE, SHARD_IMAGE = "localhost/p2p-labeldp:1", "localhost/p2p-labeldp-shard:1"
 PATIENCE_SECONDS = 600  # for any one step
 LATE_SECONDS = 40  # longer than the cluster's DNS remembers that the learner's name did not exist
+NEW_POD_SECONDS = 30  # from the start of a drain of several pods until all their successors exist
 AT_ONCE = 6  # cases; their pods request 1.8 cores
 
 SMALL = "breast-cancer --peers 24 --shards 2 --clusters 1"
@@ -51,12 +52,13 @@ PATIENT = (
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """Arguments of ``deploy k8s``, the number of peers, and what happens to a pod of the Job ``victim``."""
+    """Arguments of ``deploy k8s``, the number of peers, and what happens to ``pods`` of the Job ``victim``."""
 
     arguments: str
     peers: int = 24
     fault: str | None = None
     victim: str | None = None
+    pods: int = 1
 
 
 CASES = {
@@ -70,6 +72,7 @@ CASES = {
         for fault in ("delete", "drain", "kill")
         for name, job in (("shard", PEERS), ("learner", LEARNER))
     },
+    "drain-six-shards": Case(PATIENT.replace("--shards 2", "--shards 8"), fault="drain", victim=PEERS, pods=6),
 }
 
 
@@ -99,14 +102,15 @@ def started(verb: str, directory: Path) -> Iterator[None]:
 
 
 def build_image(scratch: Path) -> Path:
-    """Builds the image on a new base, and returns its archive."""
+    """Builds the images on a new base, and returns their archive."""
     engine, archive = scratch / "docker", scratch / "image.tar"
     environment = {**os.environ, "DOCKER_HOST": f"unix://{engine}/docker.sock", "PYTHON": sys.executable}
     with started("docker", engine):
         run(SCRIPTS / "make-base", "base", env=environment)
         run(SCRIPTS / "build-image", "base", env=environment)
         run("docker", "tag", "p2p-labeldp", IMAGE, env=environment)
-        run("docker", "save", "--output", archive, IMAGE, env=environment)
+        run("docker", "tag", "p2p-labeldp-shard", SHARD_IMAGE, env=environment)
+        run("docker", "save", "--output", archive, IMAGE, SHARD_IMAGE, env=environment)
     return archive
 
 
@@ -134,6 +138,7 @@ class Round:
         self.name, self.case, self.cluster, self.folder = name, CASES[name], cluster, folder
         self.printed: dict[str, list[str]] = {}
         self.found: list[Event] = []
+        self.delay = 0.0
 
     def inside(self, *command: str) -> str:
         """Runs a command on the node."""
@@ -165,7 +170,7 @@ class Round:
         """Writes the files and creates the namespace."""
         self.folder.mkdir()
         write_table(self.folder / "patients.csv")
-        options = f"{self.case.arguments} --image {IMAGE} --storage-class local --out round"
+        options = f"{self.case.arguments} --image {IMAGE} --shard-image {SHARD_IMAGE} --storage-class local --out round"
         for line in self.ours("deploy", "k8s", *options.split()).splitlines()[1:]:
             purpose, _, command = line.removeprefix("to ").partition(":")
             self.printed[purpose] = shlex.split(command)
@@ -191,27 +196,30 @@ class Round:
             return [found for file in Path(copy).glob("*.state") for found in read(file)]
 
     def inflict(self) -> None:
-        """Ends the victim's first pod when peers have begun to accept their rosters, and waits for the new pod."""
+        """Ends the victim's first pods when peers have begun to accept their rosters, and waits for the new ones."""
         wait_until(lambda: self.logged("committed"), "a peer had its roster")
         selector = f"app={self.case.victim}"
         before = self.get("pods", "--selector", selector)["items"]
-        pod = before[0]["metadata"]["name"]
+        pods, began = [one["metadata"]["name"] for one in before[: self.case.pods]], time.monotonic()
         if self.case.fault == "delete":
-            self.kubectl("delete", "pod", pod)
-        elif self.case.fault == "drain":  # of this pod alone: the other cases share the node
-            self.kubectl("label", "pod", pod, f"drain={self.name}")
+            self.kubectl("delete", "pod", *pods)
+        elif self.case.fault == "drain":  # of these pods alone: the other cases share the node
+            self.kubectl("label", "pod", *pods, f"drain={self.name}")
             self.kubectl("drain", "node", "--delete-emptydir-data", f"--pod-selector=drain={self.name}")
             self.kubectl("uncordon", "node")
         else:
             container = before[0]["status"]["containerStatuses"][0]["containerID"].removeprefix("containerd://")
             self.inside("ctr", "--namespace", "k8s.io", "task", "kill", "--signal", "9", container)
         if self.case.victim == PEERS:
-            self.found += self.read_states(on_disk, "shard-0")
+            self.found += self.read_states(on_disk, f"shard-[0-{self.case.pods - 1}]")
         known = {one["metadata"]["name"] for one in before}
-        wait_until(
-            lambda: {one["metadata"]["name"] for one in self.get("pods", "--selector", selector)["items"]} - known,
-            "a new pod was there",
-        )
+
+        def new_pods() -> set[str]:
+            return {one["metadata"]["name"] for one in self.get("pods", "--selector", selector)["items"]} - known
+
+        wait_until(lambda: len(new_pods()) >= self.case.pods, "the new pods were there")
+        self.delay = time.monotonic() - began
+        assert self.case.pods == 1 or self.delay < NEW_POD_SECONDS, f"the new pods came after {self.delay:.0f} s"
         wait_until(lambda: self.logged("took") or self.ended(LEARNER), "a peer had its pool")
         self.found += self.read_states(on_disk)  # after the round, the peers erase their logs
 
@@ -239,7 +247,7 @@ class Round:
         said = "no reports, and the Job failed" if self.case.fault == "alone" else self.check()
         self.follow("clean up")
         assert not self.get("jobs,persistentvolumeclaims,secrets,services")["items"], "the clean-up left objects"
-        return f"{said}, after {seconds:.0f} s"
+        return f"{said}, after {seconds:.0f} s" + f"; new pods after {self.delay:.0f} s" * bool(self.delay)
 
     def check(self) -> str:
         """Fetches and checks the result of a round that must have all reports."""
@@ -268,7 +276,7 @@ def main() -> int:
     """Runs the cases, and returns 1 if one failed. The cluster's logs then stay."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {', '.join(CASES)}")
-    parser.add_argument("--image", type=Path, metavar="FILE", help=f"from `docker save {IMAGE}`; default: build it")
+    parser.add_argument("--image", type=Path, metavar="FILE", help=f"from `docker save {IMAGE} {SHARD_IMAGE}`")
     given = parser.parse_args()
     if unknown := set(given.cases) - set(CASES):
         parser.error(f"{', '.join(unknown)} given; the cases are {', '.join(CASES)}")
@@ -295,7 +303,8 @@ def main() -> int:
     with ThreadPoolExecutor(AT_ONCE) as pool, started("up", cluster):
         run(LOCAL_CLUSTER, "in", cluster, "ctr", "--namespace", "k8s.io", "images", "import", archive)
         passed = list(pool.map(passes, [name for name in names if CASES[name].victim is None]))
-        passed += pool.map(passes, [name for name in names if CASES[name].victim is not None])
+        passed += pool.map(passes, [name for name in names if CASES[name].victim is not None and CASES[name].pods == 1])
+        passed += map(passes, [name for name in names if CASES[name].pods > 1])  # its pods request half of the cores
     if not all(passed):
         print(f"the files and logs are in {scratch}")
         return 1

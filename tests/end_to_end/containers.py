@@ -3,7 +3,7 @@ paused or disconnected.
 
     python tests/end_to_end/containers.py [--peers 20] [--rounds 3] [--seed 0]
 
-The images p2p-labeldp and p2p-labeldp-study must exist (configs/deploy/build-image). The first round uses the study
+The three images of configs/deploy/build-image must exist. The first round uses the study
 image, and its transcript must equal that of the virtual engine for the same seed. The other rounds use the deployed
 image with the files that ``p2p-labeldp deploy compose`` writes: one without faults, the others with faults drawn from
 the seed. Each round must end, with one outcome for each peer, and nothing may be released twice. This is checked in the

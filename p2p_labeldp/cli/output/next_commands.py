@@ -15,8 +15,11 @@ _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
 def for_saved_run(directory: str, *, claimed: bool = False, table: str | None = None) -> str:
     """Returns lines that say how to check and show a saved run, and how to score a ``table`` with it.
 
-    A ``claimed`` guarantee cannot be checked.
+    A ``claimed`` guarantee cannot be checked. In our images, the lines would name a path that the user's computer does
+    not have, so they only say where the run is.
     """
+    if os.environ.get("P2P_LABELDP_CONTAINER"):
+        return f"the result is in this container's {directory}; fetch it with `docker compose cp` or `kubectl cp`"
     path = _argument(directory)
     check = {} if claimed else {"check the saved run": ["verify", path]}
     use = {} if table is None else {"predict": ["predict", path, _argument(table)]}

@@ -15,26 +15,41 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment.suggested_clusters import Suggestion, suggest
 
 LOCAL = "on this screen only (computed from the labels, so it is not private; it is not saved)"
+_FEW_NOTES = 2
+_ROUTINE = (
+    *("category", "codes", "dates", "decimal sign", "fractions", "gaps", "identifier", "layout", "left out", "limit"),
+    *("missing code", "mostly empty", "short forms", "spelling", "unit", "value labels", "words"),
+)
+"""Kinds of notes that only say how a column is read."""
 
 
-def read_aloud(config: Config, *, say: bool) -> UserTable:
-    """Reads the user's table, and prints the notes about it."""
+def read_aloud(config: Config, *, say: bool, brief: bool = False) -> UserTable:
+    """Reads the user's table, and prints the notes about it.
+
+    With ``brief``, many notes on how columns are read become one line. Notes on privacy and on labels always appear.
+    """
     try:
         with progress.long_step("reading the table", say=say):
             table = experiment.own_table(config)
     except UnsettledTable as exc:
         raise unsettled(exc) from exc
     assert table is not None
-    _print_notes(table.findings, local=say)
+    routine = [one for one in table.findings if brief and one.kind in _ROUTINE and not one.reads_labels]
+    if len(routine) > _FEW_NOTES:
+        where = "`p2p-labeldp look` with the same table and --label shows them"
+        typer.echo(f"note: there are {len(routine)} notes on how the columns are read; {where}", err=True)
+    _print_notes((one for one in table.findings if len(routine) <= _FEW_NOTES or one not in routine), local=say)
     return table
 
 
-def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool) -> tuple[Config, Suggestion]:
+def chosen_clusters(
+    config: Config, *, seed: int | None, fixed: bool, say: bool, brief: bool = False
+) -> tuple[Config, Suggestion]:
     """Prints notes about the user's table. Returns the configuration to use, and the suggested clustering.
 
     The configuration gets the suggested number of clusters, unless the user gave one (``fixed``).
     """
-    table = read_aloud(config, say=say)
+    table = read_aloud(config, say=say, brief=brief)
     split = experiment.split_of(config, seed=seed)
     if say:
         for line in diagnostics(table.features, table.names, table.labels):

@@ -112,6 +112,7 @@ class Look:
         findings: Notes and questions for the user.
         table: The table, if no question is open and a label is chosen.
         all_rows: The table with its hidden rows; None means ``rows``.
+        labelled: Mask of the ``rows`` that have a label, and so are in ``table``.
     """
 
     rows: Rows
@@ -120,6 +121,7 @@ class Look:
     findings: tuple[Finding, ...]
     table: UserTable | None = None
     all_rows: Rows | None = None
+    labelled: npt.NDArray[np.bool_] | None = None
 
     @property
     def questions(self) -> tuple[Finding, ...]:
@@ -215,7 +217,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
         columns=result.columns,
         findings=result.findings,
     )
-    return replace(result, table=table)
+    return replace(result, table=table, labelled=has_label)
 
 
 def _features(

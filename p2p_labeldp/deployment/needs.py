@@ -1,0 +1,72 @@
+"""How much memory and how many open files the containers of a round need. ``deploy`` and ``doctor`` both ask here.
+
+The figures were measured with ``benchmarks/deployed_needs.py``; docs/deployment.md lists the measurements.
+"""
+
+import math
+from pathlib import Path
+
+SHARDS = 8
+"""Default number of shards. They fit the memory of a laptop."""
+
+SHARD_MIB, PEER_MIB, LEARNER_MIB = 50, 1.0, 250
+"""Memory of a shard without its peers, of one peer in it, and of a learner without its reports. The figure of a
+shard leaves out the libraries, which all shards of a computer share."""
+REPORT_MIB, FEATURE_MIB = 0.05, 0.00015
+"""Memory that the learner needs for each peer, and in addition for each feature of each peer."""
+USUAL_FEATURES = 30
+"""Number of features that is assumed where it is not known."""
+
+SHARED_FILES = 1024
+"""Open files of any container: its own, and the up to 512 connections that it opens."""
+PEER_FILES = 4  # its listener, and its state file with the log; one more while a file is flushed
+_CONNECTIONS = 512  # that one process opens at most, and that one peer accepts at most
+_MOST_ACCEPTED = 4096  # connections that a learner accepts; a shard gets as many
+
+_NEIGHBOUR_SETTING = Path("/proc/sys/net/ipv4/neigh/default/gc_thresh3")
+USUAL_NEIGHBOURS = 1024
+"""Default of ``gc_thresh3``: how many addresses of neighbours Linux remembers, for all containers together."""
+
+
+def shard_mib(peers: int) -> float:
+    """Returns the memory of a shard with so many peers."""
+    return SHARD_MIB + PEER_MIB * peers
+
+
+def learner_mib(peers: int, features: int = USUAL_FEATURES) -> float:
+    """Returns the memory of the learner of so many peers."""
+    return LEARNER_MIB + peers * (REPORT_MIB + FEATURE_MIB * features)
+
+
+def total_mib(*, peers: int, shards: int) -> int:
+    """Returns the memory of all containers of a round."""
+    return round(learner_mib(peers) + shards * shard_mib(0) + PEER_MIB * peers)
+
+
+def shard_files(*, peers: int, shards: int) -> int:
+    """Returns the open files of the largest shard, if all shards and the learner call it with all their connections."""
+    largest = math.ceil(peers / shards)
+    return SHARED_FILES + PEER_FILES * largest + min(_CONNECTIONS * min(shards + 1, largest), _MOST_ACCEPTED)
+
+
+def learner_files(peers: int) -> int:
+    """Returns the open files of the learner. A peer can have a second connection while its first one is closed."""
+    return SHARED_FILES + min(2 * peers, _MOST_ACCEPTED)
+
+
+def most_files(*, peers: int, shards: int) -> int:
+    """Returns the open files of the container that needs the most."""
+    return max(shard_files(peers=peers, shards=shards), learner_files(peers))
+
+
+def neighbours(shards: int) -> int:
+    """Returns the entries in the kernel's table of neighbours: each container has one for each other container."""
+    return (shards + 1) * shards
+
+
+def neighbour_limit() -> int:
+    """Returns ``gc_thresh3`` of this computer, or its default if it cannot be read."""
+    try:
+        return int(_NEIGHBOUR_SETTING.read_text(encoding="ascii"))
+    except (OSError, ValueError):
+        return USUAL_NEIGHBOURS

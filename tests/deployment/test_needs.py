@@ -1,0 +1,119 @@
+"""``deploy`` asks only for what a round needs, names the limits of other systems, and says little else."""
+
+import csv
+import dataclasses
+import stat
+from pathlib import Path
+
+import pytest
+import yaml
+from end_to_end.cluster import write_table
+
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.cli.output import next_commands
+from p2p_labeldp.deployment import needs
+from p2p_labeldp.deployment.shard import read
+from p2p_labeldp.engines.processes import machine_limits
+
+SMALL = ("breast-cancer", "--peers", "40", "--clusters", "1")
+TABLE = ("t.csv", "--label", "diagnosis", "--clusters", "2")
+
+
+@pytest.fixture
+def deploy(tmp_path, monkeypatch, capsys):
+    """Returns a function that deploys on a machine with so many open files, and returns the lines of stderr."""
+    monkeypatch.chdir(tmp_path)
+    write_table(Path("t.csv"))
+    found = machine_limits.read()
+
+    def run(*arguments, files=20_000, status=0):
+        monkeypatch.setattr(
+            machine_limits, "read", lambda: dataclasses.replace(found, memory=1 << 36, descriptors=files)
+        )
+        assert main(["deploy", *arguments, "--out", "round"]) == status
+        return capsys.readouterr().err.splitlines()
+
+    return run
+
+
+def services():
+    return yaml.safe_load(Path("round/compose.yaml").read_text())["services"]
+
+
+def test_the_default_fits_a_hard_limit_of_20000_files_and_doctor_names_the_same_number(deploy, capsys):
+    assert not any(line.startswith("warning") for line in deploy("compose", "breast-cancer"))
+    (files,) = {service["ulimits"]["nofile"]["hard"] for service in services().values()}
+    assert files <= 20_000
+    assert main(["doctor", "--peers", "455"]) in (0, 1)
+    assert f"and {files:,} open files a container\n" in capsys.readouterr().out
+
+
+def test_a_lower_hard_limit_is_named_last_and_also_by_doctor(deploy, capsys):
+    assert "the hard limit here is 1,024" in deploy("compose", *SMALL, "--shards", "8", files=1024)[-1]
+    assert main(["doctor"]) == 0
+    assert "short of open files" in capsys.readouterr().out
+
+
+def test_the_learner_of_8000_peers_fits_an_ordinary_node():
+    assert needs.learner_mib(8000) < 1024
+
+
+@pytest.mark.parametrize(("shards", "limit", "warned"), [(31, 1024, False), (32, 1024, True), (32, 4096, False)])
+def test_more_containers_than_linux_has_neighbours_get_a_warning(deploy, monkeypatch, shards, limit, warned):
+    Path("setting").write_text(f"{limit}\n")
+    monkeypatch.setattr(needs, "_NEIGHBOUR_SETTING", Path("setting"))
+    assert ("gc_thresh3=2112" in deploy("compose", *SMALL, "--shards", str(shards))[-1]) == warned
+
+
+def test_each_shard_has_its_own_delay_before_a_new_pod(deploy):
+    deploy("k8s", *SMALL, "--shards", "2", "--storage-class", "shared", "--shard-image", "small:1")
+    *_, job = yaml.safe_load_all(Path("round/peers.yaml").read_text())
+    assert job["spec"]["backoffLimitPerIndex"] > 1000
+    assert job["spec"]["template"]["spec"]["containers"][0]["image"] == "small:1"
+
+
+@pytest.mark.parametrize(
+    ("given", "image"),
+    [([], "p2p-labeldp-shard"), (["--image=own"], "own"), (["--image=own", "--shard-image=small"], "small")],
+)
+def test_shards_get_the_small_image_unless_the_user_names_one(deploy, given, image):
+    deploy("compose", *SMALL, "--shards", "1", *given)
+    assert [service["image"] for service in services().values()] == ["own" if given else "p2p-labeldp", image]
+
+
+def test_centres_that_are_too_large_for_a_config_map_are_refused(deploy, monkeypatch):
+    monkeypatch.setattr("p2p_labeldp.deployment.kubernetes.peers", lambda *_, **__: [])  # Secrets have the same limit
+    monkeypatch.setattr("p2p_labeldp.deployment.kubernetes.SECRET_BYTES", 1000)
+    assert "a ConfigMap can have 1000; use fewer clusters" in deploy("k8s", *TABLE, status=2)[-1]
+    assert not Path("round").exists()
+
+
+def test_held_out_rows_are_exactly_the_labelled_rows_without_a_peer(deploy):
+    header, *lines = Path("t.csv").read_text().splitlines()
+    Path("t.csv").write_text("\n".join([header, "50,120.5,east,", *lines]))
+    assert any("round/held-out.csv with their true labels" in line for line in deploy("compose", *TABLE))
+    held_out = Path("round/held-out.csv")
+    assert stat.S_IMODE(held_out.stat().st_mode) == 0o600
+    names, *rows = csv.reader(held_out.read_text().splitlines())
+    peers = [peer.example for file in Path("round/secrets").glob("shard-*") for peer in read(str(file)).peers]
+    found = [(*one.features[:2], one.label) for one in peers] + [(float(a), float(b), label) for a, b, _, label in rows]
+    assert (",".join(names), len(rows)) == (header, 60)
+    assert sorted(found) == sorted((float(a), float(b), label) for a, b, _, label in csv.reader(lines))
+
+
+def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy):
+    header, *lines = Path("t.csv").read_text().splitlines()
+    gaps = [",".join("" if i % 20 == j else str(i * (j + 3) % 97) for j in range(9)) for i in range(len(lines))]
+    names = ",".join([*"abcdefgh", "zip"])
+    Path("t.csv").write_text("\n".join(map(",".join, zip([names, *gaps], [header, *lines], strict=True))))
+    said = deploy("compose", *TABLE, "--shards", "2")
+    assert "notes on how the columns are read" in said[0]
+    assert "'zip' may identify a person" in said[2]  # after the note that the classes become public
+    assert said[-1].startswith("warning: one shard holds")
+    assert len(said) == 6
+
+
+def test_in_our_images_no_hint_names_a_path_of_the_container(monkeypatch):
+    assert "P2P_LABELDP_CONTAINER=1" in (Path(__file__).parents[2] / "configs/deploy/Dockerfile").read_text()
+    monkeypatch.setenv("P2P_LABELDP_CONTAINER", "1")
+    assert "verify" not in next_commands.for_saved_run("/state/result")
