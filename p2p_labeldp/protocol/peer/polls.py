@@ -9,6 +9,7 @@ the learner took for its last reply.
 """
 
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.protocol.messages import AnyMessage, GetPool, PoolReply, Refusal
@@ -45,6 +46,7 @@ class Polls:
         self._pause = FIRST_PAUSE_SECONDS
         self._asked_pause = 0.0  # by the learner
         self._silence = 0.0  # until the last poll is repeated, if it has no reply
+        self._latest: GetPool | None = None
         self._stopped = False
 
     def begin(self, now: float) -> None:
@@ -66,12 +68,17 @@ class Polls:
         grown = min(SILENCE_GROWTH * self._silence, max(LONGEST_PAUSE_SECONDS, self._asked_pause))
         self._silence = max(LEAST_SILENCE_SECONDS, grown, min(OVERDUE * peer.learner_seconds, WAIT_SECONDS))
         peer.set_alarm(ALARM, now + self._silence, self._send)
-        peer.send(peer.learner, self._request(), self._take, now, now + WAIT_SECONDS, WAIT_SECONDS)
+        self._latest = poll = self._request()
+        peer.send(peer.learner, poll, partial(self._take, poll), now, now + WAIT_SECONDS, WAIT_SECONDS)
 
-    def _take(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
+    def _take(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self._stopped:
             return
-        if isinstance(reply, PoolReply):
+        if isinstance(reply, PoolReply) and poll != self._latest:
+            # This reply does not show that the learner has the newer poll, so it must not start a long pause.
+            self._peer.hasten_alarm(ALARM, now + max(LEAST_SILENCE_SECONDS, self._silence))
+            self._on_reply(reply, now)
+        elif isinstance(reply, PoolReply):
             self._asked_pause, self._silence = reply.pause, 0.0
             self._peer.set_alarm(ALARM, now + max(self._pause, reply.pause, self._peer.learner_seconds))
             self._pause = min(2 * self._pause, self._longest)

@@ -106,10 +106,10 @@ class Fixed(Secret):
 
 
 def test_ten_thousand_polling_peers_finish():
-    """With some random choices, the polls of a peer are refused so often that a pool is fixed without it."""
+    """If the reply to an older poll started the long pause, a refused newer poll would not be repeated in time."""
     with virtual._without_garbage_collection():
         reports, requests = play(10_000)
-    assert reports >= 9_990
+    assert reports == 10_000
     assert requests[True] > 0  # the limit was reached
 
 
