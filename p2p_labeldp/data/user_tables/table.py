@@ -217,7 +217,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
         columns=result.columns,
         findings=result.findings,
     )
-    return replace(result, table=table, labelled=has_label)
+    return replace(result, table=table, labelled=np.isin(np.arange(len(rows)), kept))
 
 
 def _features(
