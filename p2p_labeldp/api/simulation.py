@@ -63,6 +63,7 @@ class Simulated(Tabular):
         values: What ``predict`` returns for each class, shape (K,). Default: the names of the classes.
         reading: How the columns were read if ``X`` was a frame. Later frames are read in the same way.
         accountant: Privacy cost of the round; None if the true labels were released.
+        _warns_of_texts: Whether ``predict`` warns that its texts cannot equal the values of ``y``.
     """
 
     result: Result
