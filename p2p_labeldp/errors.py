@@ -147,7 +147,8 @@ class DeadlineExceeded(TransportError):
 
 
 def cause(error: Exception) -> str:
-    """Returns the text of an error for the local log. It says why an authentication failed, so it must not be sent."""
+    """Returns the text of an error for the local log. It says why an authentication failed, so it must not be sent
+    to a party whose own signature has not been verified."""
     return getattr(error, "detail", "") or str(error)
 
 

@@ -259,6 +259,8 @@ class Settled(Event, frozen=True, tag=True):
             members. Otherwise no member could report.
         best_pool: Size of the pool or, if none was fixed, of the best pool that a lower minimum would have allowed.
             It is 0 if no minimum would have helped, for example because half of the members were not there to endorse.
+        unreached: Bitmap of the members that asked for the pool, but that no other member had reached by its polls. It
+            is empty against a curious learner, where a peer calls only its selected member and tells nobody the result.
     """
 
     cluster: int
@@ -266,6 +268,7 @@ class Settled(Event, frozen=True, tag=True):
     finished: bytes
     agreed: bool
     best_pool: int
+    unreached: bytes = b""
 
 
 class Reported(Event, frozen=True, tag=True):
@@ -310,10 +313,7 @@ class Rejected(Event, frozen=True, tag=True):
     about: str
 
     def __post_init__(self) -> None:
-        about = self.about if len(self.about) <= MAX_ABOUT else self.about[: MAX_ABOUT - 1] + "…"
-        if about is not self.about or not about.isprintable():
-            text = "".join(character if character.isprintable() else "?" for character in about)
-            msgspec.structs.force_setattr(self, "about", text)
+        msgspec.structs.force_setattr(self, "about", printable(self.about))
 
 
 class Ended(Event, frozen=True, tag=True):
@@ -414,6 +414,12 @@ def decode(line: bytes) -> AnyFact:
         return _decoder.decode(line)
     except (ValueError, RecursionError) as exc:  # msgspec's errors are ValueErrors
         raise ConfigurationError(f"a line is not a valid event: {exc}", field="facts.jsonl") from exc
+
+
+def printable(text: str) -> str:
+    """Returns text of another party as one line of at most ``MAX_ABOUT`` characters. Unprintable ones become ``?``."""
+    text = text if len(text) <= MAX_ABOUT else text[: MAX_ABOUT - 1] + "…"
+    return text if text.isprintable() else "".join(character if character.isprintable() else "?" for character in text)
 
 
 def members_in(bitmap: bytes, members: Iterable[Name]) -> list[Name]:

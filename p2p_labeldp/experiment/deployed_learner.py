@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.events import Event, Signed, SumEnded
+from p2p_labeldp.events import Event, Rejected, Signed, SumEnded
 from p2p_labeldp.experiment import (
     config_checks,
     deployed_result,
@@ -81,6 +81,7 @@ async def lead(
         OSError: The state file or ``out`` can't be written.
     """
     from p2p_labeldp.network import learner
+    from p2p_labeldp.network.http.limited_log import LimitedLog
 
     began, progress = time.monotonic() - prepared.seconds, progress or NoProgress()
     prepared = tolerated_colluders.as_signed(prepared, learner.signed_manifest(setup))
@@ -95,6 +96,8 @@ async def lead(
         opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
     events: list[Event] = []
     status = LearnerStatus(parameters.deadlines, say, setup.watcher)
+
+    refusals = LimitedLog(say)
 
     def remember(event: Event) -> None:
         events.append(event)
@@ -114,6 +117,8 @@ async def lead(
             setup.sink(event)
         elif isinstance(event, SumEnded) and event.failure is not None:
             say(f"{event.at:4.0f} s  group {event.group} has no sum: {event.failure}")
+        elif isinstance(event, Rejected):
+            refusals.say(f"refused: {event.about}")
 
     def announce(address: Address) -> None:
         left = parameters.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)

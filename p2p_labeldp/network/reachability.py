@@ -12,7 +12,8 @@ from contextlib import suppress
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import PeerUnreachable, ProtocolError, TransportError
 from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http.client import HttpClient, Refused
+from p2p_labeldp.network.http.client import HttpClient, Refused, fault_in
+from p2p_labeldp.network.http.limited_log import LimitedLog
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address, authority
 from p2p_labeldp.protocol.messages import CallBack, Done
@@ -39,6 +40,7 @@ async def is_reached(
     began, request = loop.time(), wire.encode(CallBack(own.host, own.port))
     pause, longest = PAUSE_SECONDS
     promised = warned = False
+    faults = LimitedLog(_log.warning)
     host.awaited = learner.peer_id  # other peers can have a contact with another address than ``own``
     while not host.reached.is_set():
         if loop.time() - began >= patience:
@@ -51,8 +53,9 @@ async def is_reached(
             promised = True
         except Refused:
             break
-        except (TransportError, ProtocolError):
-            pass  # the learner may be restarting
+        except (TransportError, ProtocolError) as exc:  # the learner may be restarting
+            if (fault := fault_in(exc)) is not None:
+                faults.say(f"CallBack to the learner failed: {fault}")
         with suppress(TimeoutError):
             await asyncio.wait_for(host.reached.wait(), pause)
         pause = min(2 * pause, longest)

@@ -17,7 +17,7 @@ from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Observed, Persist, Send
-from p2p_labeldp.protocol.messages import AnyMessage, Call, Message
+from p2p_labeldp.protocol.messages import AnyMessage, Call, Message, Refusal
 
 MAX_SECONDS_A_SEND = 10.0  # longest timeout of a request that is sent once
 MIN_SECONDS_A_SEND = 0.05
@@ -32,6 +32,7 @@ class StateMachine(ABC):
     """Base class of the state machines of peers and learners."""
 
     name: Name  # of the peer or learner, in events
+    refusal_detail = ""  # what was wrong with the request that ``receive`` has just refused, for its sender and the log
 
     def __init__(self) -> None:
         self._effects: list[Effect] = []
@@ -144,6 +145,20 @@ class StateMachine(ABC):
     def reject(self, about: str, now: float) -> None:
         """Publishes why a message or the round is refused."""
         self.observe(Rejected(peer=self.name, at=now, about=about))
+
+    def refusal_with(self, reason: str, detail: str) -> Refusal:
+        """Returns a refusal, and notes what was wrong with the request.
+
+        Parties of version 0.2.0 accept no further field in a ``Refusal``, so the host sends ``detail`` beside it. It is
+        not encrypted, and so must only say what is wrong with the sender's own message.
+        """
+        self.refusal_detail = detail
+        return Refusal(reason)
+
+    def reject_request(self, request: str, refusal: Refusal, now: float) -> None:
+        """Publishes that ``request`` was refused, with the detail if there is one."""
+        detail = f" ({self.refusal_detail})" if self.refusal_detail else ""
+        self.reject(f"{request}{detail}: {refusal.reason}", now)
 
     def persist(self, fact: Event) -> None:
         """Stores an event. It is on disk before any later effect is carried out."""

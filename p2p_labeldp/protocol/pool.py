@@ -63,7 +63,7 @@ def members_of(bits: bytes, size: int) -> int:
     """
     members = int.from_bytes(bits, "little")
     if len(bits) != (size + 7) // 8 or members >> size:
-        raise MalformedMessage(f"not a set of the roster's {size} members")
+        raise MalformedMessage(f"a bitmap of {len(bits)} bytes is not a set of the roster's {size} members")
     return members
 
 

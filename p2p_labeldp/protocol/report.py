@@ -93,19 +93,32 @@ def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: in
         AuthenticationFailed: The report cannot be decrypted, or was sealed for another reporter, round or roster.
         MalformedMessage: The content does not fit the features or classes of this round.
     """
-    plaintext = keys.open(report.sealed, info=report_info(report.round_id, report.roster, reporter))
+    where = report.round_id, report.roster, reporter
+    plaintext = _open_field("Report.sealed", report.sealed, report_info(*where), keys)
     content = decode_payload(plaintext, _content_decoder)
     check_features(content.features, dimension)
-    label = keys.open(content.box, info=answer_info(report.round_id, report.roster, reporter))
-    if len(label) != 1 or label[0] >= num_classes:
+    label = _open_field("ReportContent.box", content.box, answer_info(*where), keys)
+    if len(label) != 1:
+        raise MalformedMessage(f"ReportContent.box holds {len(label)} bytes; a label has one")
+    if label[0] >= num_classes:
         raise MalformedMessage("the sealed label is not in the label space")
     return AcceptedReport(features=content.features, label=label[0])
 
 
+def _open_field(name: str, sealed: bytes, info: bytes, keys: KeyRing) -> bytes:
+    try:
+        return keys.open(sealed, info=info)
+    except AuthenticationFailed as exc:
+        raise AuthenticationFailed(f"{name} does not open with the round's key and the info of this sender") from exc
+
+
 def check_features(features: tuple[float, ...], dimension: int) -> None:
     """Raises ``MalformedMessage`` unless there are ``dimension`` features, each within ``LARGEST_FEATURE`` of 0."""
-    if len(features) != dimension or not all(math.isfinite(x) and abs(x) < LARGEST_FEATURE for x in features):
-        raise MalformedMessage(f"{dimension} finite features below {LARGEST_FEATURE} are needed")
+    needed = f"{dimension} finite features below {LARGEST_FEATURE} are needed"
+    if len(features) != dimension:
+        raise MalformedMessage(f"{needed}, but there are {len(features)}")
+    if not all(math.isfinite(x) and abs(x) < LARGEST_FEATURE for x in features):
+        raise MalformedMessage(f"{needed}, but one is larger or not a number")
 
 
 def digest(report: Report) -> bytes:

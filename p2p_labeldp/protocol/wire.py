@@ -1,14 +1,20 @@
 """Encodes and decodes messages (MessagePack). The length is checked before the bytes are parsed."""
 
-from typing import TypeVar
+import re
+from typing import TypeVar, get_args
 
 import msgspec
 
 from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.events import printable
 from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, AnyMessage, GetManifest, GetRound, ManifestReply, Message
 
 _encoder = msgspec.msgpack.Encoder()
 _decoder: msgspec.msgpack.Decoder[AnyMessage] = msgspec.msgpack.Decoder(AnyMessage)
+
+_KINDS = {kind.__struct_config__.tag: kind for kind in get_args(AnyMessage)}
+_TAG = re.compile(rb"[\x91-\x9f][\xa1-\xbf]")  # a short array that begins with a short text
+_PLACE = re.compile(r"(.*) - at `\$(?:\[(\d+)\])?([^`]*)`", re.DOTALL)  # how msgspec ends an error, such as `$[2][0]`
 
 T = TypeVar("T")
 
@@ -35,7 +41,12 @@ def decode(data: bytes) -> AnyMessage:
     try:
         return _decoder.decode(data)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as exc:
-        raise MalformedMessage("the data is not a message of this protocol") from exc
+        raise MalformedMessage(f"the data is not a message of this protocol: {_cause(exc, kind_of(data))}") from exc
+
+
+def kind_of(data: bytes) -> type[Message] | None:
+    """Returns the kind of message whose tag is at the start of ``data``, even if the rest is invalid."""
+    return _KINDS.get(data[2 : 2 + (data[1] & 0x1F)].decode("latin-1")) if _TAG.match(data) else None
 
 
 def decode_payload(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T:
@@ -47,4 +58,18 @@ def decode_payload(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T:
     try:
         return decoder.decode(payload)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as exc:
-        raise MalformedMessage("the content of the signed record is invalid") from exc
+        raise MalformedMessage(f"the content of the signed record is invalid: {_cause(exc, decoder.type)}") from exc
+
+
+def _cause(error: Exception, kind: object) -> str:
+    """Returns the text of a decoder's error, with the name of the field in place of its index in the array."""
+    text = str(error)
+    if not (isinstance(kind, type) and issubclass(kind, msgspec.Struct)):
+        return printable(text)
+    field = ""
+    if found := _PLACE.fullmatch(text):
+        text, index, field = found.groups()
+        names = ("tag",) * (kind.__struct_config__.tag is not None) + kind.__struct_fields__
+        if index is not None and int(index) < len(names):
+            field = f".{names[int(index)]}{field}"
+    return printable(f"{kind.__name__}{field}: {text}")

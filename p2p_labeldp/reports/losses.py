@@ -6,10 +6,12 @@ The terminal, the report page, the dashboard and Python results show these lines
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Conditions
+from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, tolerated_loss_for_all
 
 _MOST_LISTED = 15  # clusters in a line
+_NAMED_MEMBERS = 3
 _CAUSES = {
     Cause.TOO_SMALL: ("too few members joined, so they refuse the roster", "use a smaller clusters.count"),
     Cause.TOO_FEW_PRESENT: ("too many members fell silent", ""),
@@ -79,6 +81,13 @@ def _real(turnout: Turnout) -> list[str]:
         said.append(
             f"members that fell silent: {len(turnout.silent):,}; they left, were cut off or refused their roster;"
             " result.json and --json have their ids"
+        )
+    if unreached := turnout.unreached:
+        first = ", ".join(str(member)[:SHORT_ID] for member in unreached[:_NAMED_MEMBERS])
+        said.append(
+            f"members that answered no call of another member: {len(unreached):,}"
+            f" ({first}{', ...' * (len(unreached) > _NAMED_MEMBERS)}); they reached the learner, so check their"
+            " firewalls and logs; result.json and --json have their ids"
         )
     if unknown := turnout.outcomes.get(UNKNOWN):
         said.append(f"members with an unknown outcome: {unknown:,}; the learner only knows that no report arrived")

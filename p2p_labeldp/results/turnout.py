@@ -63,6 +63,9 @@ class Turnout(msgspec.Struct, frozen=True, kw_only=True):
     """The members that fell silent."""
     lost_clusters: list[LostCluster]
     """The rosters without any report, ordered by id."""
+    unreached: list[Name] = []
+    """The members that asked for the pool, but answered no call of any other member. Against a curious learner the
+    list is empty, because nobody may learn which calls failed."""
 
 
 def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: int = 0) -> Turnout:
@@ -89,9 +92,12 @@ def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: i
                 reported.add(event.peer)
     outcomes: dict[Name, str] = {}
     lost = []
+    unreached: list[Name] = []
     for cluster, roster in sorted(signed.items()):
         members = list(listed[cluster])
         outcomes.update(_outcomes(members, settled.get(cluster), reported, complete=complete))
+        if complete and cluster in settled:
+            unreached += members_in(settled[cluster].unreached, members)
         if reported.isdisjoint(members):
             lost.append(_lost(roster, settled.get(cluster), complete=complete, minimum_size=minimum_size))
     counts = Counter(outcomes.values())
@@ -101,6 +107,7 @@ def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: i
         outcomes={outcome: counts[outcome] for outcome in order if counts[outcome]},
         silent=[member for member, outcome in outcomes.items() if outcome == SILENT],
         lost_clusters=lost,
+        unreached=unreached,
     )
 
 

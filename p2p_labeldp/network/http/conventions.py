@@ -8,6 +8,7 @@ ROUTE = "/p2p/v1"
 CONTENT_TYPE = "application/vnd.p2p-labeldp"
 REFUSAL_TYPE = "text/plain"
 USER_AGENT = "p2p-labeldp/2"  # with the version of the protocol
+DETAIL = "p2p-detail"  # field of a response that says why a request was refused; for people, and not signed
 TOO_MANY = 429  # Too Many Requests (RFC 6585, section 4)
 
 MAX_BODY_BYTES = 1 << 20
@@ -29,10 +30,12 @@ _READ = (
 
 
 class Unfit(Exception):
-    """A request is refused with this HTTP ``status``. The reason ``word`` is the body of the refusal."""
+    """A request is refused with this HTTP ``status``. The reason ``word`` is the body of the refusal, and ``detail``
+    tells the sender more."""
 
-    def __init__(self, status: int, word: str) -> None:
+    def __init__(self, status: int, word: str, detail: str = "") -> None:
         super().__init__(word)
+        self.detail = detail
         self.status = status
         self.word = word
 

@@ -16,6 +16,9 @@ one-word reason, and is signed like every other response:
     500 failed                 the handler raised an exception; the log has it
     503 busy                   no memory for the body or the nonce; the request was not processed
 
+The field ``p2p-detail`` of a response says what was malformed. It is not in the body, because parties of earlier
+versions read only one word there.
+
 A connection on which no header arrives in time is closed without a response. Each sender is charged once for each
 request that it signed itself, so forged and repeated requests cannot use up the rate of another sender.
 """
@@ -52,10 +55,12 @@ from p2p_labeldp.errors import (
     RosterMismatch,
     cause,
 )
+from p2p_labeldp.events import SHORT_ID, printable
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.http.connection import Connection, Listener
 from p2p_labeldp.network.http.conventions import (
     CONTENT_TYPE,
+    DETAIL,
     MAX_BODY_BYTES,
     REFUSAL_TYPE,
     ROUTE,
@@ -65,6 +70,7 @@ from p2p_labeldp.network.http.conventions import (
     is_of_first_release,
     repeated_field,
 )
+from p2p_labeldp.network.http.limited_log import LimitedLog
 from p2p_labeldp.network.http.rate_limit import Limiter, Rate
 from p2p_labeldp.protocol.address import Handler, authority
 
@@ -81,7 +87,13 @@ TOTAL_RATE = Rate(per_second=200.0, burst=5000.0)
 _log = logging.getLogger(__name__)
 
 
-class Uncounted(bytes):
+class Reply(bytes):
+    """The body of a response. If it refuses the request, ``detail`` can say what was wrong."""
+
+    detail = ""
+
+
+class Uncounted(Reply):
     """A reply that must not appear in the traffic that its server has sent."""
 
 
@@ -103,6 +115,9 @@ class HttpServer(Listener):
         total_rate: Rate limit for all requests together, including those that do not verify. A learner needs a higher
             limit than a peer.
         monotonic: Returns seconds of a clock that is never set back, for the rates.
+
+    Attributes:
+        is_private: Says whether the log and the counts must not show that a request with this body was refused.
     """
 
     def __init__(
@@ -123,6 +138,8 @@ class HttpServer(Listener):
         super().__init__(max_connections=max_connections, read_timeout_seconds=read_timeout_seconds)
         self.traffic = TrafficCount()
         self.refuses_first_release = False
+        self.is_private: Callable[[bytes], bool] = lambda _body: False
+        self._warnings, self._notes = LimitedLog(_log.warning, monotonic), LimitedLog(_log.info, monotonic)
         self._key = key
         self._handler = handler
         self._clock = wall_clock
@@ -151,17 +168,19 @@ class HttpServer(Listener):
             self._charge(self._everybody, b"")
         except Unfit as unfit:
             return self._refusal(None, unfit)
-        return self._refusal(None, Unfit(400, "malformed"))
+        return self._refusal(None, Unfit(400, "malformed", "not HTTP, or its header is above the limits"))
 
     async def _answer(self, request: web.BaseRequest) -> web.Response:
         """Handles a request whose header has arrived. Raises nothing."""
         if (guest := self._guests.get(request.headers.get("host", ""))) is not None:
             self._arrived(cast(Connection, request.protocol))
             return await guest._answer(request)
+        body, who = b"", request.remote
         try:
             body = await self._receive(request)
             self._arrived(cast(Connection, request.protocol))
             sender = self._verify(request, body)
+            who = f"{sender.peer_id.hex()[:SHORT_ID]} at {who}"
             self.traffic.messages_received += 1
             self.traffic.bytes_received += len(body)
             reply = self._handler(sender.peer_id, body)
@@ -170,10 +189,13 @@ class HttpServer(Listener):
             if len(reply) > MAX_BODY_BYTES:
                 raise ValueError(f"reply of {len(reply)} bytes; at most {MAX_BODY_BYTES} can be sent")
         except Unfit as unfit:
-            return self._refusal(request, unfit)
+            return self._refusal(request, unfit, counted=not self.is_private(body))
         except ProtocolError as error:
-            _log.info("refused a request of %s: %s", request.remote, cause(error))
-            return self._refusal(request, Unfit(*_refusal_for(error)))
+            malformed, private = isinstance(error, MalformedMessage), self.is_private(body)
+            if not private:  # anyone can send a request that does not verify, so that is no warning
+                (self._warnings if malformed else self._notes).say(f"refused a request of {who}: {cause(error)}")
+            refusal = Unfit(*_refusal_for(error), str(error) if malformed else "")
+            return self._refusal(request, refusal, counted=not private)
         except Exception:
             _log.exception("the handler failed on a request from %s", request.remote)
             return self._refusal(request, Unfit(500, "failed"))
@@ -186,14 +208,14 @@ class HttpServer(Listener):
             request_signature=sender.signature,
             now=self._clock(),
         )
-        return self._response(200, reply, signed)
+        return self._response(200, reply, signed, getattr(reply, "detail", ""))
 
     async def _receive(self, request: web.BaseRequest) -> bytes:
         """Reads the body, after checking everything that the header shows."""
         fields = request.headers
         self._charge(self._everybody, b"")
-        if repeated_field(fields) is not None:
-            raise Unfit(400, "malformed")
+        if (repeated := repeated_field(fields)) is not None:
+            raise Unfit(400, "malformed", f"the field {repeated} is repeated")
         if _target(request)[1] != ROUTE:  # a query is not allowed: the signature does not cover it
             raise Unfit(404, "path")
         if request.method != "POST":
@@ -245,7 +267,7 @@ class HttpServer(Listener):
             raise Unfit(403, "this_peer_is_too_old_please_upgrade_it")  # that version prints this word for its user
         return sender
 
-    def _refusal(self, request: web.BaseRequest | None, unfit: Unfit) -> web.Response:
+    def _refusal(self, request: web.BaseRequest | None, unfit: Unfit, *, counted: bool = True) -> web.Response:
         """Returns a signed refusal. It closes the connection, since the rest of the request may still arrive."""
         status, body, now = unfit.status, unfit.word.encode(), self._clock()
         try:
@@ -266,11 +288,13 @@ class HttpServer(Listener):
             signed["retry-after"] = unfit.word.rpartition(" ")[2]  # for clients that know HTTP but not our words
         if status == 405:
             signed["allow"] = "POST"
-        response = self._response(status, body, signed)
+        response = self._response(status, body if counted else Uncounted(body), signed, unfit.detail)
         response.force_close()
         return response
 
-    def _response(self, status: int, body: bytes, signed: dict[str, str]) -> web.Response:
+    def _response(self, status: int, body: bytes, signed: dict[str, str], detail: str) -> web.Response:
+        if detail:
+            signed[DETAIL] = printable(detail).encode("ascii", "replace").decode()
         if not isinstance(body, Uncounted):
             self.traffic.messages_sent += 1
             self.traffic.bytes_sent += len(body)

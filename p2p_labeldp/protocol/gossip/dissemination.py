@@ -15,7 +15,7 @@ import random
 from collections.abc import Callable, Collection
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.events import Name, Rejected
+from p2p_labeldp.events import SHORT_ID, Name, Rejected
 from p2p_labeldp.legacy.ready_records import ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, contact_of
@@ -288,10 +288,11 @@ class Dissemination:
             if reply.differs and root:
                 self._open(to, topic, now, in_full=True)
                 return
-            news = self._absorb(topic, reply.records, now)
+            news, _ = self._absorb(topic, reply.records, now)
             try:
                 records = known.select(reply.wanted, salt)
-            except MalformedMessage:
+            except MalformedMessage as exc:
+                self._machine.reject(f"Offer.wanted of {to.peer_id.hex()[:SHORT_ID]}: {exc}", now)
                 records = ()
             if topic is Topic.DIRECTORY:
                 if to.peer_id in self._directory.mates:
@@ -332,23 +333,23 @@ class Dissemination:
         assert self.closing is not None  # there is no gossip about ready records before the roster
         return self.closing.records
 
-    def _absorb(self, topic: Topic, envelopes: tuple[bytes, ...], now: float) -> int:
-        """Adds received records and returns the number of new ones."""
+    def _absorb(self, topic: Topic, envelopes: tuple[bytes, ...], now: float) -> tuple[int, list[str]]:
+        """Adds received records. Returns the number of new ones and the reasons for refused ones."""
         if not envelopes:
-            return 0
+            return 0, []
         if topic is Topic.DIRECTORY:
             news, refused = self._directory.absorb(envelopes, now)
         elif self.closing is not None:
             news, refused = self.closing.absorb(envelopes)
         else:
-            return 0
+            return 0, []
         for about in refused:
             self._machine.observe(Rejected(peer=self._name, at=now, about=about))
         if news:
             if topic is Topic.DIRECTORY:  # in the closing phase, the pace is constant
                 self._pace.restore(now)
             self._on_news(now)
-        return news
+        return news, refused
 
     def ask_members(self, number: int, records: tuple[bytes, ...], now: float) -> None:
         """Adds ``records``, then gossips with up to ``number`` random members that have not replied yet."""
@@ -384,12 +385,12 @@ class Dissemination:
             if sender == self._learner and message.cluster != self._directory.cluster:
                 return Offer((self._own,), b"")
             return offer
-        except MalformedMessage:
-            return Refusal("malformed")
+        except MalformedMessage as exc:
+            return self._machine.refusal_with("malformed", str(exc))
 
     def reply_to_push(self, message: Push, now: float) -> Message:
-        """Adds the records that this peer had asked for."""
+        """Adds the records that this peer had asked for. The valid ones count even if the push is refused."""
         if not self._round_id.startswith(message.round_id):
             return Refusal("another_round")
-        self._absorb(message.topic, message.records, now)
-        return Done()
+        _, refused = self._absorb(message.topic, message.records, now)
+        return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()

@@ -16,13 +16,13 @@ but not beyond the closing deadline of the manifest. No guarantee depends on the
 from dataclasses import dataclass
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import AuthenticationFailed, ProtocolError, cause
 from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
 from p2p_labeldp.protocol.machine import StateMachine
-from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
+from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply
 from p2p_labeldp.protocol.stored_events import Certified
 
 
@@ -108,15 +108,17 @@ class ClusterPool:
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
         """Takes the reach or the endorsement of a member, and returns as much of the agreement as there is."""
+        field = "reach"
         try:
             reach, place = pool.members_of(poll.reach, self._size), self._places[member]
             self._present |= 1 << place
             if not self._pool:
                 self._take_reach(place, reach, now)
             elif poll.endorsement and not self.agreed:
+                field = "endorsement"
                 self._take_endorsement(poll.endorsement, member, now)
-        except ProtocolError:
-            return Refusal("malformed")
+        except ProtocolError as exc:
+            return self._machine.refusal_with("malformed", f"GetPool.{field}: {cause(exc)}")
         if self._pool and not self.done:
             self._awaited |= 1 << place  # a member outside the pool also needs replies until it can end
         return PoolReply(pause, self._pool, self._certificate)
@@ -139,8 +141,9 @@ class ClusterPool:
     def _take_endorsement(self, envelope: bytes, member: bytes, now: float) -> None:
         if member in self._endorsements:
             return
-        if pool.endorser(envelope, self._roster.digest, self._pool, verify=self._keys.verify) == member:
-            self._endorsements[member] = envelope
+        if pool.endorser(envelope, self._roster.digest, self._pool, verify=self._keys.verify) != member:
+            raise AuthenticationFailed("its signer is not the sender")
+        self._endorsements[member] = envelope
         if len(self._endorsements) == pool.majority(self._size):
             endorsements, cluster = tuple(self._endorsements.values()), self._roster.cluster
             self._store(Certified(peer=self._machine.name, at=now, cluster=cluster, endorsements=endorsements))
@@ -193,4 +196,16 @@ class ClusterPool:
             finished=pool.bitmap(self._finished, self._size),
             agreed=self.agreed,
             best_pool=best,
+            unreached=pool.bitmap(self._unreached(), self._size) if self._malicious else b"",
         )
+
+    def _unreached(self) -> int:
+        """Returns the members that have polled, but are in no other member's reach.
+
+        Against a malicious learner every peer calls every member, so this shows no selection.
+        """
+        polled = reached = 0
+        for place, reach in self._ever_reached.items():
+            polled |= 1 << place
+            reached |= reach & ~(1 << place)
+        return polled & ~reached if polled.bit_count() > 1 else 0

@@ -26,7 +26,7 @@ from enum import Enum, auto
 from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import LabelDPError, ProtocolError
+from p2p_labeldp.errors import LabelDPError, ProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Adversary, Event, Name, Opened, Pooled, Settled
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
@@ -237,6 +237,7 @@ class Collector(StateMachine):
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
         self.wake(now)  # a message may come in before the timer that is due
+        self.refusal_detail = ""
         match message:
             case GetManifest():
                 reply: Message = self._reply_with_manifest(message, sender, now)
@@ -255,7 +256,7 @@ class Collector(StateMachine):
             case _:
                 reply = Refusal("not_for_a_learner")
         if isinstance(reply, Refusal) and not reply.retry:
-            self.reject(f"{type(message).__name__} of {sender.hex()[:16]}: {reply.reason}", now)
+            self.reject_request(f"{type(message).__name__} of {sender.hex()[:16]}", reply, now)
         return reply
 
     def close(self, now: float) -> None:
@@ -441,9 +442,9 @@ class Collector(StateMachine):
                 dimension=self.opened.clustering.dimension,
                 num_classes=len(self.opened.label_space),
             )
-        except ProtocolError:
+        except ProtocolError as exc:
             self._without_report(sender, cluster, now)
-            return Refusal("bad_box")
+            return self.refusal_with("bad_box", cause(exc))
         receipt = self._accept(message, content, sender=sender, cluster=cluster, now=now)
         if self.complete:
             self._early.release(now)

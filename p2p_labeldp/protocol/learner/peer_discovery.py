@@ -11,7 +11,7 @@ import random
 from collections.abc import Callable
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import ProtocolError, cause
+from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import address_of, contact_of, open_record
@@ -195,11 +195,12 @@ class PeerDiscovery:
         if not self._opened.round_id.startswith(message.round_id):
             return Refusal("another_round")
         if len(message.records) != 1:  # each costs a verification
-            return Refusal("malformed")
-        if not self._over:
-            self._absorb(message.records, None, now)
-            self._end_early(now)
-        return Done()
+            return self._machine.refusal_with("malformed", f"Push.records has {len(message.records)} records, not one")
+        if self._over:
+            return Done()
+        refused = self._absorb(message.records, None, now)
+        self._end_early(now)
+        return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
 
     def _end_early(self, now: float) -> None:
         """Ends the join phase if the learner has the records of ``quorum`` peers, waits for no other record, and no
@@ -209,8 +210,9 @@ class PeerDiscovery:
         if all(len(self._records.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._records):
             self._all_there(now)
 
-    def _absorb(self, envelopes: tuple[bytes, ...], pulled: int | None, now: float) -> None:
-        news = 0
+    def _absorb(self, envelopes: tuple[bytes, ...], pulled: int | None, now: float) -> list[str]:
+        """Adds received records. Returns the reasons for refused ones."""
+        news, refused = 0, []
         for envelope in envelopes:
             try:
                 entry = open_record(
@@ -221,15 +223,19 @@ class PeerDiscovery:
                     now=now,
                     enrolment_key=self._manifest.enrolment_key,
                 )
-                if self._records.knows(entry) or entry.content.cluster >= self._opened.clustering.count:
+                if self._records.knows(entry):
                     continue
+                if entry.content.cluster >= self._opened.clustering.count:
+                    raise MalformedMessage(f"the record is for cluster {entry.content.cluster}, which does not exist")
                 news += self._records.add(entry)
                 self._contacts.remove(entry.signer)
                 self._expected.discard(entry.signer)
             except ProtocolError as exc:
-                self._machine.reject(cause(exc), now)
+                refused.append(cause(exc))
+                self._machine.reject(refused[-1], now)
         if pulled is not None:
             self._quiet[pulled] = 0 if news else min(self._quiet.get(pulled, 0) + 1, 16)
+        return refused
 
     def _save_addresses(self, now: float) -> None:
         if self._unsaved:

@@ -16,8 +16,8 @@ from functools import partial
 from typing import cast
 
 from p2p_labeldp.crypto.keys import MemberKeys
-from p2p_labeldp.errors import MalformedMessage, ProtocolError
-from p2p_labeldp.events import Answered, Held
+from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
+from p2p_labeldp.events import SHORT_ID, Answered, Held
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import AnyMessage, Call, CallReply, Message, Refusal
@@ -139,19 +139,28 @@ class Calls:
         return None if entry is None else (address_of(entry), call, partial(self._take, member))
 
     def _take(self, member: bytes, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        if not isinstance(reply, CallReply):
+        if reply is None or (isinstance(reply, Refusal) and (reply.retry or reply.reason == "too_late")):
             return
         try:
-            box = self._channel(member).open_reply(reply)
-        except ProtocolError:
-            return
-        if len(box) != self._box_length:  # checked for every reply, because the reach must not show the wanted one
+            box = self._box_in(reply, member)
+        except ProtocolError as exc:
+            if self._roster.roster.adversary == "malicious":  # otherwise the call itself shows the selection
+                self._peer.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(exc)}", now)
             return
         self._boxes[member] = box
         self._unanswered &= ~(1 << self._roster.places[member])
         self._note_answer(member, now)
         if not self._unanswered:
             self._on_complete(now)
+
+    def _box_in(self, reply: AnyMessage, member: bytes) -> bytes:
+        """Returns the box in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""
+        if not isinstance(reply, CallReply):
+            raise MalformedMessage(reply.reason if isinstance(reply, Refusal) else f"it is a {type(reply).__name__}")
+        box = self._channel(member).open_reply(reply)
+        if len(box) != self._box_length:  # checked for every reply, because the reach must not show the wanted one
+            raise MalformedMessage(f"its box has {len(box)} bytes instead of {self._box_length}")
+        return box
 
     def _note_answer(self, member: bytes, now: float) -> None:
         peer = self._peer
@@ -166,8 +175,8 @@ class Calls:
         try:
             channel = self._channel(sender)
             wanted = channel.open_call(call)
-        except ProtocolError:
-            return Refusal("malformed")
+        except ProtocolError as exc:
+            return self._peer.refusal_with("malformed", f"Call.wanted: {cause(exc)}")
         if sender in self._hurry:  # it has its roster now, so a call to it that was too early need not wait longer
             self._hurry[sender]()
         return channel.reply(self._exchange.seal(sender, wanted=wanted))

@@ -14,7 +14,7 @@ request's sender would otherwise learn when other members were asked.
 
 from __future__ import annotations
 
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import roster, timetable
 from p2p_labeldp.protocol.gossip.directory import address_of
@@ -188,7 +188,7 @@ class EarlyPhases:
             ends = timetable.open_timetable(envelope, keys=peer.keys, opened=peer.opened)
         except ProtocolError as exc:
             peer.mistrust(exc, now)
-            return Refusal("malformed")
+            return peer.refusal_with("malformed", f"Begin.timetable: {cause(exc)}")
         if now > ends.exchange - LEAST_SECONDS:
             return Refusal("too_late")
         if exchange_is_shorter(ends, LEAST_TIMED_SECONDS):

@@ -217,6 +217,7 @@ class Peer(Participant):
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
         self.wake(now)  # a peer that was suspended past a deadline must change its state before it replies
+        self.refusal_detail = ""
         match message:
             case _ if self._silent:
                 reply: Message = Refusal("takes_no_part")
@@ -245,7 +246,7 @@ class Peer(Participant):
         if isinstance(reply, Refusal) and not reply.retry and not (isinstance(message, Call) and self.hides_calls):
             is_call = isinstance(message, Call | Ask | Probe)
             refused = CALL if is_call else f"{type(message).__name__} of {sender.hex()[:16]}"
-            self.reject(f"{refused}: {reply.reason}", now)
+            self.reject_request(refused, reply, now)
         return reply
 
     @property

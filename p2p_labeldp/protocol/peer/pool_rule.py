@@ -58,6 +58,7 @@ class PoolRule:
         self._polls = Polls(peer, request=self._poll, on_reply=self._on_pool_reply)
         self._took: TookPool | None = None
         self._endorsement = b""
+        self._saw_invalid = False  # whether the learner has sent an invalid certificate
         self._decided: Reason | None = None  # why a cleared peer abstains
 
     def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> Membership:
@@ -162,7 +163,11 @@ class PoolRule:
             reply.endorsements, self._roster, self._took.pool, keys=peer.keys
         ):
             self._on_cleared(self._took, now)
-        elif is_new:
+            return
+        if reply.endorsements and not self._saw_invalid:
+            self._saw_invalid = True  # said once, because every later poll can get the same list
+            peer.reject("PoolReply.endorsements: they are no certificate of this peer's pool", now)
+        if is_new:
             self._polls.at_once(now)
 
     def _take(self, bits: bytes, now: float) -> None:

@@ -161,7 +161,7 @@ def test_invalid_records_are_refused_and_logged_without_an_exception():
     hand = rostered(record(8, opened=elsewhere), record(9)[:-1], b"", record(7, cluster=9))
     assert hand.machine.rosters[0].members == ids(MEMBERS)
     assert set(hand.machine.rosters) == {0}
-    assert len(hand.facts(Rejected)) == 3
+    assert len(hand.facts(Rejected)) == 4
 
 
 def test_a_peer_with_contradictory_records_is_not_in_the_roster():
