@@ -1,0 +1,213 @@
+// A peer that was written from docs/protocol.md alone. It takes part in one round against a malicious learner.
+//
+//     node peer.mjs EXAMPLE.json LEARNER_ID@HOST:PORT PORT MAX_EPSILON [CONTACT_ID@HOST:PORT]
+//
+// It tests the page and is not for real labels: it keeps no ledger, and its server has no limits and no check for replays.
+import crypto from "node:crypto";
+import fs from "node:fs";
+import http from "node:http";
+import { buffer } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { checkRoster, isCertificate } from "./roster.mjs";
+import * as wire from "./wire.mjs";
+
+const { EMPTY, Float, hex, pack, sha256, unpack } = wire;
+const address = (text) => (([id, host, port]) => ({ id: Buffer.from(id, "hex"), host, port }))(text.split(/[@:]/));
+const [exampleFile, learnerAddress, portText, maxEpsilon, ...contacts] = process.argv.slice(2);
+const [example, learner] = [JSON.parse(fs.readFileSync(exampleFile)), address(learnerAddress)];
+const [host, port, key, sealing] = ["127.0.0.1", Number(portText), wire.signingKey(), wire.sealingKey()];
+const peer = { id: key.id, state: crypto.randomBytes(8), learner: learner.id, records: new Map(), maxEpsilon: +maxEpsilon };
+const toldBy = new Set();
+let opened, calledBack, offered, round;
+const now = () => performance.now() / 1000 - opened;
+
+function end(outcome, status) {
+  console.log(outcome);
+  process.exit(status);
+}
+
+// Returns the reply, or ["failed", cause].
+function send(to, message) {
+  const [body, authority] = [pack(message), `${to.host}:${to.port}`];
+  const headers = { "user-agent": "p2p-labeldp/2", ...wire.signedFields(key, wire.ofRequest(authority), body, to.id) };
+  const options = { method: "POST", headers, agent: false, signal: AbortSignal.timeout(20_000) };
+  return new Promise((resolve, reject) => http.request(`http://${authority}/p2p/v1`, options, resolve).on("error", reject).end(body))
+    .then(async (response) => {
+      const reply = await buffer(response);
+      if (response.headers["p2p-detail"]) console.error(`${message[0]}: ${response.headers["p2p-detail"]}`);
+      if (response.statusCode !== 200) throw new Error(`${response.statusCode} ${reply}`);
+      if (!wire.verifyFields(response.headers, wire.ofResponse(headers), reply, key.id).equals(to.id)) throw new Error("signer");
+      return unpack(reply);
+    })
+    .catch((error) => ["failed", error.message]);
+}
+
+// Repeats a request until its reply is final.
+async function insist(to, message, goOn = () => true) {
+  for (;;) {
+    const reply = await send(to, message());
+    if (!(reply[0] === "failed" || (reply[0] === "no" && reply[2])) || !goOn()) return reply;
+    await sleep(250);
+  }
+}
+
+function learn(envelopes = []) {
+  for (const envelope of envelopes) {
+    const { signer: id, content } = wire.verify("peer", envelope);
+    const [roundId, cluster, host, port, sealingKey, sequence, , ordinal] = content;
+    const known = peer.records.get(hex(id));
+    if (!roundId.equals(peer.roundId) || cluster !== peer.cluster || known?.sequence >= sequence) continue;
+    peer.records.set(hex(id), { id, cluster, host, port, sealingKey, sequence, ordinal, envelope, since: known?.since ?? now() });
+  }
+}
+
+const envelopes = () => [...peer.records.values()].map((record) => record.envelope);
+const idOf = (envelope, salt) => wire.gossipId(wire.recordName(envelope), salt);
+const among = (ids, id) => ids.some((other) => other.equals(id));
+
+async function gossip(partner) {
+  const salt = crypto.randomBytes(8).readBigUInt64BE() >> 1n;
+  const have = wire.cat(...envelopes().map((envelope) => idOf(envelope, salt)));
+  const [tag, records, wanted] = await send(partner, ["digest", peer.roundId, 0, peer.cluster, have, [], salt, [host, port]]);
+  if (tag !== "offer") return;
+  learn(records);
+  if (peer.records.has(hex(partner.id))) toldBy.add(hex(partner.id));
+  const missing = envelopes().filter((envelope) => among(wire.split(wanted, 3), idOf(envelope, salt)));
+  if (missing.length) await send(partner, ["push", peer.roundId, 0, missing]);
+}
+
+const callKey = (member, purpose, sender, recipient, nonce) =>
+  wire.callKey(sealing, member.sealingKey, purpose, [peer.roundId, round.digest, sender, recipient, nonce]);
+const sealed = (content, purpose, id) => wire.seal(peer.manifest.round_key, content, purpose, [peer.roundId, round.digest, id]);
+
+const handlers = {
+  push(sender, roundId, topic, records) {
+    calledBack ||= sender.equals(learner.id);
+    learn(records);
+    return ["done"];
+  },
+  digest(sender, roundId, topic, cluster, have, records, salt = 0, at = null, root = EMPTY) {
+    if (cluster !== peer.cluster)
+      return ["offer", sender.equals(learner.id) ? envelopes().slice(0, 1) : [], EMPTY, [], false, peer.cluster];
+    learn(records);
+    if (root.length) return ["offer", [], EMPTY, [], !root.equals(wire.gossipRoot(envelopes().map(wire.recordName), salt))];
+    const [theirs, ours] = [wire.split(have, 3), envelopes().map((envelope) => idOf(envelope, salt))];
+    return ["offer", envelopes().filter((_, i) => !among(theirs, ours[i])), wire.cat(...theirs.filter((id) => !among(ours, id)))];
+  },
+  "roster?": () => (round ? ["roster", offered] : ["no", "no_roster", true]),
+  roster(sender, roster, proofs, timetable, records) {
+    if (!sender.equals(learner.id)) return ["no", "refused"];
+    if (!round) accept(roster, records, { early: true });
+    if (!round) return ["no", "not_yet", true];
+    return roster.equals(offered) ? ["done"] : ["no", "second_roster"];
+  },
+  call(sender, roster, nonce, wanted) {
+    if (!round) return ["no", "not_ready", true];
+    if (!roster.equals(round.digest)) return ["no", "roster_mismatch"];
+    const member = round.members.find(({ id }) => id.equals(sender));
+    if (!member) return ["no", "not_in_roster"];
+    const [flag] = wire.decrypt(callKey(member, "call", sender, key.id, nonce), wanted);
+    const [box, fresh] = [sealed(Buffer.of(flag === 1 ? round.flipped : 0), "answer", sender), crypto.randomBytes(16)];
+    return ["called", fresh, wire.encrypt(callKey(member, "answer", key.id, sender, fresh), box)];
+  },
+};
+
+async function serve(request, response) {
+  try {
+    const body = await buffer(request);
+    const sender = wire.verifyFields(request.headers, wire.ofRequest(request.headers.host), body, key.id);
+    const [tag, ...fields] = unpack(body);
+    const handler = Object.hasOwn(handlers, tag) ? handlers[tag] : () => ["no", "not_for_a_peer"];
+    const reply = pack(peer.manifest ? handler(sender, ...fields) : ["no", "not_ready", true]);
+    response.writeHead(200, wire.signedFields(key, wire.ofResponse(request.headers), reply, sender)).end(reply);
+  } catch (error) {
+    console.error(`refused a request: ${error.message}`);
+    response.writeHead(400, { "content-type": "text/plain" }).end("malformed");
+  }
+}
+
+// Accepts the roster, or ends the peer. Does neither while it must wait for gossip.
+function accept(roster, records, { early }) {
+  const limit = Math.min(now(), peer.manifest.deadlines.join) - peer.manifest.gossip_period / 2;
+  peer.mustList = [...peer.records.values()].filter(({ since }) => since <= limit).map(({ id }) => hex(id));
+  learn(records);
+  const ids = wire.split(wire.verify("roster", roster).content.members, 32).map(hex);
+  if (!ids.every((id) => peer.records.has(id)) || (early && toldBy.size < Math.min(2, ids.length - 1))) return;
+  try {
+    round = { ...checkRoster(roster, peer), digest: sha256(roster) };
+  } catch (error) {
+    end(`refused: ${error.message}`, 3);
+  }
+  const label = peer.manifest.classes.indexOf(example.label);
+  round.flipped = crypto.randomInt(2 ** 47) < round.f * 2 ** 47 ? 1 - label : label;
+  round.selected = crypto.randomInt(round.s);
+  offered = roster;
+}
+
+async function join() {
+  const [tag, signed, elapsed] = await insist(learner, () => ["manifest?", host, port, peer.state, true]);
+  if (tag !== "manifest") end(`no manifest: ${signed}`, 3);
+  opened = performance.now() / 1000 - elapsed;
+  const { signer, content: manifest } = wire.verify("manifest", signed);
+  const { classes, clustering, deadlines } = manifest;
+  if (!signer.equals(learner.id) || manifest.study || manifest.masking || classes.length !== 2 || !classes.includes(example.label))
+    end("refused: the manifest", 3);
+  if (clustering.mean.length !== example.features.length) end("refused: the number of features", 3);
+  const point = example.features.map((value, i) => (value - clustering.mean[i]) / clustering.scale[i]);
+  const distances = clustering.centroids.map((centroid) => centroid.reduce((sum, c, i) => sum + (c - point[i]) ** 2, 0));
+  const cluster = clustering.cluster_of_centroid[distances.indexOf(Math.min(...distances))];
+  Object.assign(peer, { manifest, cluster, roundId: sha256(signed) });
+  if (now() > deadlines.join - 2 * manifest.gossip_period) end("late", 3);
+  setTimeout(end, 1000 * (deadlines.report + 5 - now()), "the round has ended", 3);
+
+  for (; !calledBack; await sleep(250)) await send(learner, ["call me", host, port]);
+  const record = wire.sign(key, "peer", [peer.roundId, cluster, host, port, sealing.public, 0, new Float(deadlines.report), 0]);
+  learn([record]);
+  if (manifest.quorum) await insist(learner, () => ["push", peer.roundId, 0, [record]]);
+  while (!round) {
+    const partners = [...contacts.map(address), ...peer.records.values()].filter(({ id }) => !id.equals(key.id));
+    if (partners.length) await gossip(partners[crypto.randomInt(partners.length)]);
+    if (now() >= deadlines.join) {
+      const [tag, roster, , , records] = await insist(learner, () => ["roster?", peer.roundId, cluster]);
+      if (tag !== "roster") end(`no roster: ${roster}`, 3);
+      if (!round) accept(roster, records, { early: false });
+    }
+    if (!round) await sleep(1000 * Math.min(manifest.gossip_period, 0.5));
+  }
+}
+
+async function exchange() {
+  const { members, s, h, place, selected, digest } = round;
+  const boxes = new Map([[place, sealed(Buffer.of(round.flipped), "answer", key.id)]]);
+  let pool, endorsement = EMPTY;
+  members.forEach(async (member, i) => {
+    if (i === place) return;
+    const call = (nonce = crypto.randomBytes(16)) =>
+      ["call", digest, nonce, wire.encrypt(callKey(member, "call", key.id, member.id, nonce), Buffer.of(+(i === selected)))];
+    const [tag, nonce, box] = await insist(member, call, () => !pool);
+    if (tag !== "called" || box.length !== 65 || pool) return;
+    try {
+      boxes.set(i, wire.decrypt(callKey(member, "answer", member.id, key.id, nonce), box));
+    } catch {} // a reply that does not decrypt is no answer
+  });
+  for (;;) {
+    const reach = wire.bitmap(boxes.keys(), s);
+    const [tag, pause, fixed = EMPTY, endorsements = []] = await insist(learner, () => ["pool?", digest, reach, endorsement]);
+    if (tag !== "pool") end(`no pool: ${pause}`, 3);
+    if (!pool && fixed.length) [pool, endorsement] = [fixed, wire.sign(key, "pool", [digest, sha256(fixed)])];
+    if (pool && isCertificate(endorsements, members.map(({ id }) => hex(id)), digest, pool)) break;
+    await sleep(1000 * Math.max(pause, 0.25));
+  }
+  const places = members.map((_, i) => i).filter((i) => pool[i >> 3] & (1 << (i & 7)));
+  const reports = places.length >= h && places.every((i) => boxes.has(i)) && places.includes(place) && places.includes(selected);
+  const report = reports ? sealed(pack([example.features.map((x) => new Float(x)), boxes.get(selected)]), "report", key.id) : EMPTY;
+  const [tag, receipt] = await insist(learner, () => ["report", peer.roundId, digest, report]);
+  if (tag !== "receipt") end(tag === "done" ? "abstained" : `no receipt: ${receipt}`, 3);
+  const { signer, content } = wire.verify("receipt", receipt);
+  const valid = signer.equals(learner.id) && pack(content).equals(pack([peer.roundId, digest, key.id, sha256(report)]));
+  end(valid ? "reported" : "no receipt: it is not for this report", valid ? 0 : 3);
+}
+
+http.createServer(serve).listen(port, host);
+await join();
+await exchange();

@@ -1,0 +1,67 @@
+"""A peer in another language, written from ``docs/protocol.md``, has the same bytes and reports beside our peers."""
+
+import json
+import shutil
+import subprocess
+from contextlib import ExitStack
+from pathlib import Path
+
+import numpy as np
+import pytest
+from end_to_end.forked import PATIENCE, Command
+from end_to_end.test_by_hand import ADDRESS, peer_command
+from free_ports import free_ports
+
+from p2p_labeldp.cli.app import main
+
+PROGRAMS = Path(__file__).parent / "javascript"
+VECTORS = Path(__file__).parents[2] / "docs" / "protocol-vectors.json"
+# Every phase ends when all four peers are done, so these deadlines cost no time.
+UNHURRIED = [f"--set=exchange.deadlines.{phase}=300" for phase in ("join", "exchange", "closing", "report")]
+
+
+@pytest.fixture(scope="module")
+def node():
+    found = shutil.which("node")
+    if found is None or int(subprocess.check_output([found, "--version"], text=True)[1:].partition(".")[0]) < 20:
+        pytest.skip("needs Node.js 20 or newer")
+    return found
+
+
+def test_it_has_the_results_of_all_vectors(node):
+    checked = subprocess.check_output([node, PROGRAMS / "vectors.mjs", VECTORS], text=True, timeout=PATIENCE)
+    assert ["about", *checked.split()] == list(json.loads(VECTORS.read_text(encoding="utf-8")))
+
+
+@pytest.mark.processes
+@pytest.mark.parametrize(("limit", "outcome"), [("1", "reported"), ("0.9", "refused: the roster breaks rule 7")])
+def test_it_checks_its_roster_and_reports_against_a_malicious_learner(node, tmp_path, capsys, limit, outcome):
+    assert main(["examples", "breast-cancer", "--count", "4", "--out", str(tmp_path / "people")]) == 0
+    ids, example = [], tmp_path / "people" / "3.json"
+    for number in range(3):
+        capsys.readouterr()
+        assert main(["keygen", str(tmp_path / f"{number}.key")]) == 0
+        ids.append(capsys.readouterr().out.strip())
+    port, *places = free_ports(5)
+    with ExitStack() as running:
+
+        def start(name, *arguments):
+            return running.enter_context(Command(*arguments, logs=tmp_path / f"logs-{name}"))
+
+        options = "--listen", f"127.0.0.1:{port}", "--json", "--out", str(tmp_path / "out"), "--set=exchange.quorum=4"
+        learner = start("learner", "learner", "by-hand", *options, *UNHURRIED)
+        address = learner.says(ADDRESS)[1]
+        commands = [peer_command(tmp_path, number, ids=ids, places=places, learner=address) for number in range(3)]
+        peers = [start(number, *command, "--max-epsilon=1") for number, command in enumerate(commands)]
+        arguments = example, address, str(places[3]), limit, f"{ids[0]}@127.0.0.1:{places[0]}"
+        ended = subprocess.run(
+            [node, PROGRAMS / "peer.mjs", *arguments], capture_output=True, text=True, timeout=PATIENCE, check=False
+        )
+        assert ended.stdout.strip() == outcome, ended.stderr
+        if outcome != "reported":
+            return
+        assert [json.loads(peer.output())["outcome"] for peer in peers] == ["reported"] * 3
+        assert json.loads(learner.output())["outcomes"] == {"reported": 4}
+        assert all("even if it breaks the protocol" in peer.said() for peer in peers)
+    features = np.loadtxt(tmp_path / "out" / "noisy.csv", delimiter=",", skiprows=1)[:, :30]
+    assert np.isclose(features, json.loads(example.read_text())["features"]).all(axis=1).any()
