@@ -116,6 +116,7 @@ def test_only_in_memory_networks_create_transparent_keys():
     assert uses == {
         "engines/fault_simulation/false_pools.py",
         "engines/virtual.py",
+        "engines/fault_simulation/studies/rounds.py",
         "updates/engines/virtual.py",
         "updates/engines/masked.py",
     }

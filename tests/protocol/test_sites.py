@@ -92,6 +92,11 @@ def test_an_absent_learner_costs_no_attempt(absence):
     assert (result.rounds, result.reports, result.broken) == (1, 5, [])
 
 
+def test_the_learner_waits_longer_while_a_present_site_could_not_report():
+    cut = Partition(start=0.0, seconds=2 * PHASE_SECONDS, sources=(0,), targets=(1,), one_way=False)
+    assert run.play(study(*[(0,)] * 6, faults=(cut,))).reports == 6
+
+
 def test_after_its_absence_the_learner_waits_a_phase_for_sites_that_lack_the_opening():
     back = 5 * PHASE_SECONDS
     learner = Stop(party=LEARNER, start=0.0, seconds=back)

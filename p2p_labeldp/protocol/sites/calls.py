@@ -144,9 +144,9 @@ class SiteCalls:
         try:
             wanted = self._channel(place).decrypt("call", call.nonce, call.wanted)
         except ProtocolError:
-            return Refusal("malformed")
+            return self._machine.refusal_with("malformed", "wanted cannot be decrypted")
         if len(wanted) != len(self._rosters.rows[place]):
-            return Refusal("malformed")
+            return self._machine.refusal_with("malformed", "wanted needs one byte for each row of the sender")
         if place in self._hurry:  # it has entered the round now, so a call to it that was too early need not wait
             self._hurry[place]()
         return SiteCallReply(*self._channel(place).encrypt("answer", self._seal(place, wanted)))

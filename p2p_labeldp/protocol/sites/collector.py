@@ -5,8 +5,10 @@ a site needs time to restart. So the learner waits for missing sites:
 
     from                                it proposes
     the moment when all reach all       the pool of all sites
-    the end of the first phase          its best pool, if that keeps enough rows of every cluster
-    the end of the third phase          the empty pool, against which all sites vote, so that the round is void
+    the end of the first phase          its best pool, if that keeps enough rows of every cluster, and if every site
+                                        that is present can report with it
+    the end of the third phase          its best pool, if that keeps enough rows of every cluster; otherwise the empty
+                                        pool, against which all sites vote, so that the round is void
 
 In the study's last attempt, a pool that keeps only some clusters comes before the empty one, because nothing better can
 follow. The learner never proposes a smaller pool while reaches still grow. After its own restart, or after a time in
@@ -16,7 +18,7 @@ fetched the opening. So its own absence costs the sites no attempt. No guarantee
 
 from typing import Any
 
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Event, Settled
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -115,8 +117,8 @@ class SiteCollector(Collector):
             if isinstance(message, GetPool):
                 return self._take_poll(message, place, now)
             return self._take_reports(message, place, now)
-        except ProtocolError:
-            return Refusal("malformed")
+        except ProtocolError as exc:
+            return self.refusal_with("malformed", cause(exc))
 
     # -- the pool --------------------------------------------------------------------------------------------------
 
@@ -153,10 +155,11 @@ class SiteCollector(Collector):
         if now < due or not self._enough_present(now):
             return
         choice = best_pool(self.sites, self._reaches, present=self.present(now))
-        if choice is not None and choice.whole:
+        if now >= ends.closing:
+            usable = choice is not None and (choice.whole or self._last_attempt)
+            self._propose(choice.sites if choice is not None and usable else 0, now)
+        elif choice is not None and choice.whole and not self.present(now) & ~choice.able:
             self._propose(choice.sites, now)
-        elif now >= ends.closing:
-            self._propose(choice.sites if choice is not None and self._last_attempt else 0, now)
 
     def _propose(self, sites: int, now: float) -> None:
         self._store(Proposed(peer=self.name, at=now, pool=pool.bitmap(sites, self._size)))
@@ -168,7 +171,7 @@ class SiteCollector(Collector):
         if not self.decision:
             return Refusal("not_yet", retry=True)
         if len(message.sealed) != len(rows):
-            return Refusal("malformed")
+            return self.refusal_with("malformed", f"sealed has {len(message.sealed)} items for {len(rows)} rows")
         for row, sealed in zip(rows, message.sealed, strict=True):
             roster, reply = self.sites.roster_of[row], None
             if sealed and (self.pool or 0) >> place & 1 and row not in self._abstained:

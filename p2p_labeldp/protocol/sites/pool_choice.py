@@ -17,11 +17,15 @@ from p2p_labeldp.protocol.sites.rosters import SiteRosters
 
 
 class SiteChoice(NamedTuple):
-    """A pool, whether it keeps enough rows of every cluster, and its expected number of reports."""
+    """A pool, whether it keeps enough rows of every cluster, and its expected number of reports.
+
+    ``able`` has the sites of the pool that reach all of it.
+    """
 
     whole: bool
     reports: float
     sites: int
+    able: int
 
 
 def best_pool(rosters: SiteRosters, reaches: Mapping[int, int], *, present: int) -> SiteChoice | None:
@@ -37,7 +41,7 @@ def best_pool(rosters: SiteRosters, reaches: Mapping[int, int], *, present: int)
         if (able & present & rosters.sites_in(kept)).bit_count() >= pool.majority(size):
             shares = {one: rosters.count(one, sites) / len(rosters.rosters[one].members) for one in kept}
             reports = sum(share * rosters.count(one, able) for one, share in shares.items())
-            found.append(SiteChoice(len(kept) == len(rosters.rosters), reports, sites))
+            found.append(SiteChoice(len(kept) == len(rosters.rosters), reports, sites, able))
         votes: dict[int, float] = defaultdict(float)
         for place, gap in gaps.items():
             for missed in (other for other in range(size) if gap >> other & 1):
