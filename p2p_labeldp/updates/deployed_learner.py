@@ -1,7 +1,5 @@
 """Runs private updates as the learner of independently operated peers, and saves the result."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable
@@ -24,6 +22,7 @@ from p2p_labeldp.updates import learner, saved_run, shared_result
 from p2p_labeldp.updates.engines.interface import FederationTerms, trained
 from p2p_labeldp.updates.protocol.manifest import open_federation
 from p2p_labeldp.updates.public_run import PublicRun
+from p2p_labeldp.updates.shared_result import Finished
 
 _SECONDS_BETWEEN_LOOKS = 2.0
 _MOST_SILENT_SECONDS = 15.0
@@ -32,7 +31,7 @@ _MOST_SILENT_SECONDS = 15.0
 class Led(NamedTuple):
     """The end of a run: its result, its signed manifest, and the number of peers that were admitted."""
 
-    done: shared_result.Finished
+    done: Finished
     manifest: bytes
     peers: int
 
@@ -98,7 +97,7 @@ async def lead(
     if peers < terms.population:
         say("warning: the noise was chosen for all peers, so the missing ones cost accuracy; the guarantees still hold")
 
-    def conclude() -> shared_result.Finished:
+    def conclude() -> Finished:
         model = trained(aggregator)
         done = shared_result.finished(run.config, run.public, terms, model, engine=Engine.DEPLOYMENT, seed=None)
         if out is not None:

@@ -186,7 +186,7 @@ def assemble(study, options):
 
 def play(study, rng, options):
     """Runs the study to its end, and returns its faults: party, kind, beginning and length in phases."""
-    faults = [(RESTARTED, "restarted", RESTART_PHASES, 0.0)] * study.troubled
+    faults = []
     weights = dict.fromkeys(NAMES[3:], 1) | {"learner": 4, "relay": 4}
     for _ in range(options.faults):
         [party] = rng.choices(list(weights), list(weights.values()))
@@ -195,19 +195,27 @@ def play(study, rng, options):
         faults.append((party, kind, round(rng.uniform(0, RESTART_PHASES + 0.2), 2), round(rng.uniform(0, 4), 2)))
     steps = [(at + ends * length, ends, party, kind) for party, kind, at, length in faults for ends in (0, 1)]
     began = time.monotonic()
-    for at, ends, party, kind in sorted(steps):
-        time.sleep(max(began + at * options.phase - time.monotonic(), 0))
-        if (party, ends) == (RESTARTED, 0):  # it has killed itself, or will when it enters the round
-            until(lambda: not study.running(RESTARTED))
+
+    def revived():
+        """Restarts the site that has killed itself, when that is due. Returns the phases since the opening."""
+        phases = (time.monotonic() - began) / options.phase
+        if phases >= RESTART_PHASES and not study.running(RESTARTED) and study.statuses[RESTARTED] == -signal.SIGKILL:
             del study.statuses[RESTARTED]
+            study.start(RESTARTED)
+        return phases
+
+    for at, ends, party, kind in sorted(steps):
+        until(lambda at=at: revived() >= at)
         study.fault(party, kind, not ends)
     if options.kind == "frozen":
         until(lambda: not [name for name in NAMES if name != FROZEN and study.running(name)])
         os.kill(study.pids[FROZEN], signal.SIGCONT)
 
     def ended():
+        revived()
         assert "the most that the study allows" not in log(RESTARTED), "all attempts were void"
-        return not [party for party in (*NAMES, "learner") if study.running(party)]
+        running = [party for party in (*NAMES, "learner") if study.running(party)]
+        return not running and study.statuses[RESTARTED] != -signal.SIGKILL
 
     until(ended)
     return faults
