@@ -105,7 +105,7 @@ class HostedRound:
     def reply(self, site: bytes, message: Record) -> Record:
         """Replies to a site. Its vote and its reports are on disk before the reply is returned."""
         if isinstance(message, InRound) and message.round_id == self.agreed.opened.round_id:
-            return Data(self.host.handle(site, message.body))
+            return Data(bytes(self.host.handle(site, message.body)))
         return No("it does not know this round")
 
     def close(self) -> tuple[Collected, list[Event]]:

@@ -87,7 +87,7 @@ class SiteHost:
         """Replies to the message of another site."""
         if not isinstance(message, InRound) or message.round_id != self._agreed.opened.round_id:
             return No("not in this round")
-        return Data(self._host.handle(sender, message.body))
+        return Data(bytes(self._host.handle(sender, message.body)))
 
     async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:
         """Sends a request of the state machine, and returns the reply. Each route has a timeout of its own."""

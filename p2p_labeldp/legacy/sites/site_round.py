@@ -183,7 +183,7 @@ class SiteRound:
         if host is None or self._site_of.get(message.sender) != site or site not in self.agreed.line_up.members:
             return No("not a peer of this round")
         try:
-            return Data(host.handle(message.sender, message.body))
+            return Data(bytes(host.handle(message.sender, message.body)))
         except OSError:  # ``exchange`` raises it
             return No("the site cannot store its state")
 
