@@ -3,10 +3,22 @@
 import json
 
 from p2p_labeldp import events
-from p2p_labeldp.events import SHORT_ID, Accepted, Exchanged, Listed, Opened, Pooled, Rejected, Settled, Signed, Traffic
+from p2p_labeldp.events import (
+    SHORT_ID,
+    Accepted,
+    Exchanged,
+    Listed,
+    Opened,
+    Pooled,
+    Rejected,
+    Settled,
+    Signed,
+    Surveyed,
+    Traffic,
+)
 from p2p_labeldp.results.statement.evidence_checks import from_file
 
-OF_THE_LEARNER = (Opened, Exchanged, Signed, Listed, Pooled, Settled, Accepted, Rejected, Traffic)
+OF_THE_LEARNER = (Opened, Exchanged, Surveyed, Signed, Listed, Pooled, Settled, Accepted, Rejected, Traffic)
 NAMELESS = ("config.json", "guarantee.json", "noisy.csv", "report.html", "result.json")
 MODEL = ("columns.json", "model.npz")
 
