@@ -137,7 +137,9 @@ def test_every_order_gives_the_same_deployment(in_each_order, own_examples):
             content = {"features": [example // 2, 0, 1], "label": ("No", "Yes")[example % 2]}
             Path(f"people/{i}.json").write_text(json.dumps(content))
         more = ["--examples", "people"] * own_examples
-        return saved("deploy", "k8s", "round.toml", "--peers", "30", "--shards", "3", *more)
+        files = saved("deploy", "k8s", "round.toml", "--peers", "30", "--shards", "3", *more)
+        files.pop("out/held-out.csv", None)  # the owner's own rows with their true labels, which no party gets
+        return files
 
     assert_equal(in_each_order(deploy))
 

@@ -216,7 +216,7 @@ def test_an_invalid_ready_record_is_logged_without_an_exception():
     hand, member = closing_peer()
     before = len(hand.facts(Rejected))
     push(hand, *REFUSED.values(), ready(member))
-    assert len(hand.facts(Rejected)) == before + len(REFUSED)
+    assert len(hand.facts(Rejected)) == before + len(REFUSED) + 1  # and the push that held them
     assert keys(member).peer_id in hand.machine.my.closing.records
 
 

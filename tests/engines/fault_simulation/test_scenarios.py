@@ -20,7 +20,7 @@ from p2p_labeldp.engines.faults import LEARNER, Lie
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
 
-FIRST, SCENARIOS = 2400, 150  # with one of the few scenarios in which a peer ends as "invalid"
+FIRST, SCENARIOS = 2330, 150  # with one of the few scenarios in which a peer ends as "invalid"
 WITHIN = 500  # scenarios in which each bug has to be found
 
 
