@@ -3,7 +3,7 @@
 import time
 
 from p2p_labeldp.crypto.identity import SigningKey
-from p2p_labeldp.errors import LabelAlreadyReleased
+from p2p_labeldp.errors import LabelAlreadyReleased, PeerUnreachable
 from p2p_labeldp.events import Event, Reason
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http.client import TrafficCount
@@ -13,7 +13,7 @@ from p2p_labeldp.protocol.sites.rows import RowSetup
 from p2p_labeldp.protocol.sites.site import SiteMachine, Stage
 from p2p_labeldp.sites.endings import Changes, RoundEnd, Say, counted
 from p2p_labeldp.sites.lobby import absent_after, call_seconds
-from p2p_labeldp.sites.messages import Data, InRound, No, Record
+from p2p_labeldp.sites.messages import Data, Declined, InRound, No, Record
 from p2p_labeldp.sites.opening import Round
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
@@ -93,11 +93,14 @@ class SiteHost:
         """Sends a request of the state machine, and returns the reply. Each route has a timeout of its own."""
         message = InRound(self._agreed.opened.round_id, body)
         if to.peer_id != self._agreed.opened.learner:
-            return (await self._routes.ask(to.peer_id, message, Data, timeout=call_seconds(self._study))).body
+            try:
+                return (await self._routes.ask(to.peer_id, message, Data, timeout=call_seconds(self._study))).body
+            except Declined as exc:  # usually the site has not entered the round yet, which is no fault to log
+                raise PeerUnreachable(str(exc)) from None
         try:
             reply = await self._learner.ask(message, Data)
         except FAILURES as exc:
             self._show_contact(f"no contact with the learner: {exc}. Trying again; {_IF_IT_LASTS}")
-            raise
+            raise PeerUnreachable(str(exc)) from None
         self._show_contact()
         return reply.body

@@ -65,6 +65,8 @@ SETTINGS = settings(
     database=None,
     suppress_health_check=list(HealthCheck),
 )
+# The examples also depend on the constants of all imported modules, so a rare state can need more of them.
+LONGER = settings(SETTINGS, max_examples=400)
 ROUND_IDS = st.sampled_from([OPENED.round_id, OPENED.round_id, OPENED.round_id, bytes(32)])
 ROSTER = little.open_roster()
 DIGESTS = st.sampled_from([ROSTER.digest, ROSTER.digest, bytes(32)])
@@ -414,6 +416,8 @@ CASES = {
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(machine):
     machine.visited.clear()
     run_state_machine_as_test(machine, settings=SETTINGS)
+    if machine.visited != CASES[machine]:
+        run_state_machine_as_test(machine, settings=LONGER)
     assert machine.visited == CASES[machine]
 
 
@@ -422,7 +426,7 @@ def test_an_illegal_input_that_changes_anything_is_found(machine, monkeypatch):
     """Control."""
     careless(monkeypatch)
     with pytest.raises(AssertionError):
-        run_state_machine_as_test(machine, settings=SETTINGS)
+        run_state_machine_as_test(machine, settings=LONGER)
 
 
 def test_a_peer_that_answers_too_late_is_found(monkeypatch):
@@ -441,21 +445,21 @@ def test_a_peer_that_answers_too_late_is_found(monkeypatch):
 
     monkeypatch.setattr(ExchangePhase, "reply", any_time)
     with pytest.raises(AssertionError):
-        run_state_machine_as_test(PeerThatIsAsked, settings=SETTINGS)
+        run_state_machine_as_test(PeerThatIsAsked, settings=LONGER)
 
 
 def test_a_peer_that_reports_without_a_certificate_is_found(monkeypatch):
     """Control."""
     monkeypatch.setattr(pool, "is_certificate", lambda *_, **__: True)
     with pytest.raises(AssertionError):
-        run_state_machine_as_test(PeerWithAMaliciousLearner, settings=SETTINGS)
+        run_state_machine_as_test(PeerWithAMaliciousLearner, settings=LONGER)
 
 
 def test_a_learner_that_accepts_a_report_before_the_certificate_is_found(monkeypatch):
     """Control."""
     monkeypatch.setattr(ClusterPool, "agreed", property(lambda self: bool(self._pool)))
     with pytest.raises(AssertionError):
-        run_state_machine_as_test(MaliciousCollector, settings=SETTINGS)
+        run_state_machine_as_test(MaliciousCollector, settings=LONGER)
 
 
 def test_a_snapshot_includes_nested_state():

@@ -31,7 +31,7 @@ from p2p_labeldp.protocol.peer.peer import Peer, PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.sites.endings import first_of
 from p2p_labeldp.sites.lobby import call_seconds
-from p2p_labeldp.sites.messages import Carry, Data, GetPeers, No, Peers
+from p2p_labeldp.sites.messages import Carry, Data, Declined, GetPeers, No, Peers
 from p2p_labeldp.sites.opening import Round
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES
@@ -175,7 +175,10 @@ class SiteRound:
             return reply.body
         if site is None or site == self._me or site not in self.agreed.line_up.members:
             raise PeerUnreachable("not a peer of this round")
-        return (await self._routes.ask(site, carry, Data, timeout=timeout)).body
+        try:
+            return (await self._routes.ask(site, carry, Data, timeout=timeout)).body
+        except Declined as exc:  # usually the site has not entered the round yet, which is no fault to log
+            raise PeerUnreachable(str(exc)) from None
 
     def deliver(self, site: bytes, message: Carry) -> Data | No:
         """Returns the reply of one of this site's peers to a peer of ``site``."""
