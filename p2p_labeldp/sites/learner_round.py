@@ -38,7 +38,8 @@ def stored(opening: Opening, keys: Keys, store: Store) -> dict[str, Any]:
             f"{str(store.path)!r} does not hold the study's round; give the state file that does", field="--state"
         )
     secret = next((event.round_secret for event in log if isinstance(event, OpenedWith)), bytes(32))
-    return dict(log=log, envelope=opening.manifest, keys=keys, round_keys=Keys(secret), rng=random.SystemRandom())  # noqa: C408
+    round_keys, rng = Keys(secret), random.SystemRandom()
+    return {"log": log, "envelope": opening.manifest, "keys": keys, "round_keys": round_keys, "rng": rng}
 
 
 class HostedRound:

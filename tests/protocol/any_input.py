@@ -79,7 +79,7 @@ class AnyInput(RuleBasedStateMachine):
         self._going_well = False  # then no input may raise
 
     def make(self):
-        raise NotImplementedError
+        raise NotImplementedError("a subclass creates its state machine")
 
     def messages(self):
         """Returns a strategy for messages that any peer could send to it."""

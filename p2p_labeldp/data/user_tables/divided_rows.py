@@ -113,7 +113,7 @@ def _shown(body: Body, present: _Positions, choices: Choices) -> _Positions:
     if not body.hidden_rows:
         return present
     lines = (present + body.line + 1).tolist()
-    marks = Rows(names=[""], columns=[[""] * len(lines)], separator="", notes=[], lines=lines)  # type: ignore[list-item]
+    marks = Rows(names=[""], columns=[[""] * len(lines)], separator="", notes=[], lines=lines)  # type: ignore[list-item]  # only its line numbers are used
     hidden = np.flatnonzero(np.isin(present, body.hidden_rows)).tolist()
     shown, findings = chosen_rows(replace(marks, hidden_rows=hidden), choices)
     if any(finding.open for finding in findings):

@@ -47,7 +47,7 @@ class Listener:
 
     def refuse_invalid(self) -> web.Response:
         """Returns the response to bytes that are not HTTP."""
-        raise NotImplementedError
+        raise NotImplementedError  # the server defines it
 
     async def start(self, host: str, port: int, *, tls: ssl.SSLContext | None = None) -> int:
         """Listens on ``host`` and ``port``, with TLS if ``tls`` is given. Returns the port; for 0 the system chooses.

@@ -88,7 +88,7 @@ def table_or_one_line(path):
     try:
         first = user_tables.look(path, label="state")
     except ConfigurationError as exc:
-        assert "\n" not in str(exc)  # noqa: PT017  # a table is right too
+        assert "\n" not in str(exc)  # noqa: PT017  a table may also be accepted  # a table is right too
         return False
     try:
         last, _ = ready_command.settled(first, Choices(), first.again)
@@ -96,7 +96,7 @@ def table_or_one_line(path):
             assert np.isfinite(last.table.reading.apply(last.rows).features).all()
     except ConfigurationError as exc:
         assert "\n" not in str(exc)  # noqa: PT017
-        assert exc.field != "data.read", "look refuses its own suggestion"  # noqa: PT017
+        assert exc.field != "data.read", "look refuses its own suggestion"  # noqa: PT017  as above
     return True
 
 
