@@ -81,18 +81,18 @@ coverage: install  ## lines and branches that the tests miss: build/coverage/ind
 		$(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$status
 
 soak: install  ## kills real peers and learners 200 times during rounds; about 15 minutes
-	$(BIN)/python tests/end_to_end/killing.py --kills 200
+	PYTHONPATH=tests $(BIN)/python -m support.soak.killing --kills 200
 
 soak-sites: install  ## 100 studies of twenty sites in network namespaces, with random faults; needs root and hours
-	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m sites.twenty --studies 100 --faults 2 --least 15 --phase 6
+	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m support.soak.twenty_sites --studies 100 --faults 2 --least 15 --phase 6
 
 soak-containers: install  ## kills, pauses and disconnects 20 containers during rounds; needs Docker, and root to make a base; about 15 minutes
 	[ "$(BASE)" != p2p-labeldp-base ] || docker image inspect $(BASE) > /dev/null 2>&1 || configs/deploy/make-base $(BASE)
 	PYTHON=$(BIN)/python configs/deploy/build-image $(BASE)
-	$(BIN)/python tests/end_to_end/containers.py
+	PYTHONPATH=tests $(BIN)/python -m support.soak.containers
 
 soak-kubernetes: install  ## deletes, drains and kills pods during rounds, on a cluster of its own; needs root and says what else; about 10 minutes
-	PYTHONPATH=tests $(BIN)/python -m end_to_end.cluster
+	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes
 
 clean:  ## remove what make made
 	rm -rf $(VENV) $(OLDEST) build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache

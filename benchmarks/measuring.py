@@ -28,7 +28,7 @@ import p2p_labeldp
 from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
 from p2p_labeldp.engines.population_source import PopulationSource
 
-FAULTS = Path(__file__).parents[1] / "tests" / "auditing" / "planted_faults.py"
+FAULTS = Path(__file__).parents[1] / "tests" / "support" / "bugs" / "planted_faults.py"
 TRUE_EPSILONS = (
     ("FlipsTooSeldom", 64, 0.843),
     ("FavouredMember", 64, 1.440),

@@ -25,10 +25,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import msgspec
-import preloaded
 import pytest
-import unhurried
-from free_ports import free_ports
+from support.commands import preloaded, unhurried
+from support.network.free_ports import free_ports
 
 import p2p_labeldp
 from p2p_labeldp import config

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.exact import brute_force
+from support.exact.exact_values import ROWS, WORST
 
-from accounting import brute_force
-from accounting.exact_values import ROWS, WORST
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.cluster import epsilon, profile
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool

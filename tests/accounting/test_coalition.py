@@ -7,9 +7,9 @@ from itertools import product
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.exact import brute_force
+from support.exact.exact_values import ALL_ZERO_COALITIONS, COALITIONS
 
-from accounting import brute_force
-from accounting.exact_values import ALL_ZERO_COALITIONS, COALITIONS
 from p2p_labeldp.accounting import cluster, coalition, planning
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.errors import ConfigurationError

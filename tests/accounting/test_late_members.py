@@ -7,9 +7,9 @@ from itertools import product
 import numpy as np
 import pytest
 from scipy.stats import binom
+from support.exact import brute_force
+from support.exact.exact_reports import deltas_by_reports, late_delta
 
-from accounting import brute_force
-from accounting.exact_reports import deltas_by_reports, late_delta
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.two_class_rosters import TwoClassRoster

@@ -4,9 +4,9 @@ import math
 from fractions import Fraction
 
 import pytest
+from support.exact import brute_force
+from support.exact.exact_values import K_CLASSES
 
-from accounting import brute_force
-from accounting.exact_values import K_CLASSES
 from p2p_labeldp.accounting import cluster, multiclass
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.errors import ConfigurationError

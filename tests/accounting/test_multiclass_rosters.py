@@ -6,8 +6,8 @@ from fractions import Fraction
 from itertools import product
 
 import pytest
+from support.exact import brute_force
 
-from accounting import brute_force
 from p2p_labeldp.accounting import multiclass, multiclass_rosters, planning
 from p2p_labeldp.accounting.distributions.binomial import pmf
 from p2p_labeldp.accounting.multiclass import Classes

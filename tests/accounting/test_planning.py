@@ -5,8 +5,8 @@ import math
 import random
 
 import pytest
+from support.exact.exact_reports import late_delta
 
-from accounting.exact_reports import late_delta
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.cluster import profile
 from p2p_labeldp.accounting.distributions.binomial import pmf

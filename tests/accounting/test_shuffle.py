@@ -3,8 +3,8 @@
 import math
 
 import pytest
+from support.exact.exact_values import SHUFFLE
 
-from accounting.exact_values import SHUFFLE
 from p2p_labeldp.accounting import cluster, shuffle
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from updates import patients
+from support.inputs import patient_table
 
 from p2p_labeldp import federate
 from p2p_labeldp.cli import main
@@ -38,7 +38,7 @@ def test_with_public_rows_every_row_is_protected():
 
 def test_a_frame_is_read_by_name_and_the_commands_read_the_saved_model(tmp_path, capsys):
     pandas = pytest.importorskip("pandas")
-    (tmp_path / "t.csv").write_text(patients.text(patients.rows(300)), encoding="utf-8")
+    (tmp_path / "t.csv").write_text(patient_table.text(patient_table.rows(300)), encoding="utf-8")
     frame = pandas.read_csv(tmp_path / "t.csv")
     model = federate(X=frame.drop(columns="outcome"), y=frame["outcome"], settings=CLEAR, seed=1)
     assert model.score(frame[frame.columns[::-1]], frame["outcome"]) > 0.75

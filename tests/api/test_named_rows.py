@@ -5,7 +5,7 @@ from http import HTTPStatus
 
 import pandas as pd
 import pytest
-import unhurried
+from support.commands import unhurried
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.api.parties import listening

@@ -6,8 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-import unhurried
-from free_ports import free_ports
+from support.commands import unhurried
+from support.network.free_ports import free_ports
 
 from p2p_labeldp import take_part
 from p2p_labeldp.cli import main

@@ -11,8 +11,8 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-import unhurried
-from free_ports import free_ports
+from support.commands import unhurried
+from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.cli import main

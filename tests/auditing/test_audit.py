@@ -8,13 +8,12 @@ import sys
 
 import numpy as np
 import pytest
+from support.bugs import broken_mechanisms as broken
 
 from p2p_labeldp import auditing
 from p2p_labeldp.auditing.audit import audit, default_delta
 from p2p_labeldp.auditing.conformance import ConformanceVerdict
 from p2p_labeldp.errors import ConfigurationError
-
-from . import broken_mechanisms as broken
 
 
 def law_of_t(size, flip, seed):

@@ -7,11 +7,10 @@ number of rounds, the probability of detection is above .99.
 
 import numpy as np
 import pytest
+from support.bugs import broken_mechanisms as broken
 
 from p2p_labeldp.auditing.conformance import ConformanceVerdict, conformance
 from p2p_labeldp.auditing.observations import OnesSample, Rounds
-
-from . import broken_mechanisms as broken
 
 SIZE, FLIP, SEEDS = 100, 0.1, range(10)
 

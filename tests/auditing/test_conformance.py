@@ -2,13 +2,12 @@
 
 import numpy as np
 import pytest
+from support.bugs import broken_mechanisms as broken
 
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE, ConformanceVerdict, conformance
 from p2p_labeldp.auditing.hypothesis_tests import occupancy_distribution
 from p2p_labeldp.auditing.observations import OnesSample, Rounds
 from p2p_labeldp.errors import ConfigurationError
-
-from . import broken_mechanisms as broken
 
 BOTH = {"flip_rate", "ones_at_zero", "ones_at_size", "ones_given_flips", "joint", "mate_uniformity", "self_picks"}
 RANDOMNESS = {"shared_coins", "repeated_rounds", "serial_mates", "serial_flips", "flip_apart_from_mate"}

@@ -5,14 +5,13 @@ import random
 
 import numpy as np
 import pytest
+from support.bugs import broken_mechanisms as broken
 
 from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.audit import audit
 from p2p_labeldp.auditing.conformance import ConformanceVerdict
 from p2p_labeldp.auditing.mechanism import Mechanism, ShowsRounds, Source, measured_epsilon
 from p2p_labeldp.errors import ConfigurationError
-
-from . import broken_mechanisms as broken
 
 
 class Response:

@@ -4,8 +4,8 @@ import dataclasses
 
 import msgspec
 import pytest
+from support.inputs.faultless_events import REPORTS, WELL
 
-from auditing.test_no_repeats import REPORTS, WELL
 from p2p_labeldp.auditing import invariants
 from p2p_labeldp.auditing.invariants import Given, RosterSeen, Rules, Witnessed
 from p2p_labeldp.events import (

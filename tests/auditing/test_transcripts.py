@@ -2,13 +2,12 @@
 
 import numpy as np
 import pytest
+from support.bugs import broken_mechanisms as broken
 
 from p2p_labeldp.auditing.conformance import ConformanceVerdict, conformance
 from p2p_labeldp.auditing.transcripts import rounds_of_facts
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Answered, Asked, Committed, Ended, Joined, Outcome, Ready
-
-from . import broken_mechanisms as broken
 
 
 def facts_of(rounds, name=int):

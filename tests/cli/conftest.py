@@ -1,7 +1,6 @@
 """Fixtures for all tests of commands."""
 
 import pytest
-from api.conftest import one_accuracy_run  # noqa: F401  a fixture
 
 from p2p_labeldp.cli.output import progress
 

@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from cli.printing import complaint, printed
+from support.commands.printed_output import complaint, printed
 
 from p2p_labeldp.cli import main
 

@@ -1,7 +1,7 @@
 """``account uniform-rr``, ``cluster-rr`` and ``dp-sgd`` print the library's numbers under fixed names."""
 
 import pytest
-from cli.printing import complaint, printed
+from support.commands.printed_output import complaint, printed
 
 from p2p_labeldp.cli import main
 

@@ -1,7 +1,7 @@
 """With ``--adversary`` or ``--tolerated-loss``, ``plan`` and ``account`` describe a round with an agreed pool."""
 
 import pytest
-from cli.printing import complaint, printed
+from support.commands.printed_output import complaint, printed
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.results.adversaries import rule_of

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from cli.printing import complaint
+from support.commands.printed_output import complaint
 
 import p2p_labeldp
 from p2p_labeldp import experiment

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from contracts.own_table_mistakes import NAMED, write_all
+from support.inputs.table_mistakes import NAMED, write_all
 
 from p2p_labeldp.api.comparing import READS
 from p2p_labeldp.cli import main

@@ -4,8 +4,8 @@ import gzip
 import json
 
 import pytest
-import tiny_images
-from altering import altered
+from support.inputs import tiny_images
+from support.inputs.damaged_bytes import altered
 
 from p2p_labeldp.cli import main
 

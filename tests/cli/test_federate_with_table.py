@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from updates import patients
+from support.inputs import patient_table
 
 from p2p_labeldp import config, randomness
 from p2p_labeldp.cli import main
@@ -27,11 +27,11 @@ CLEAR = ["--epsilon=20", "--set=updates.epsilon_direction=20", "--set=updates.ep
 @pytest.fixture(autouse=True)
 def _table(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    Path("t.csv").write_text(patients.text(patients.rows(300)), encoding="utf-8")
+    Path("t.csv").write_text(patient_table.text(patient_table.rows(300)), encoding="utf-8")
 
 
 def federate(capsys, *options, engine="population"):
-    assert main(["federate", "t.csv", "--label=outcome", f"--engine={engine}", *patients.QUICK, *options]) == 0
+    assert main(["federate", "t.csv", "--label=outcome", f"--engine={engine}", *patient_table.QUICK, *options]) == 0
     return capsys.readouterr()
 
 
@@ -71,7 +71,7 @@ def test_from_a_table_to_predictions(capsys):
 
 @pytest.mark.parametrize("label", ["outcome", "ward"])
 def test_the_saved_model_scores_rows_as_the_rounds_did(label):
-    quick = [option.removeprefix("--set=") for option in patients.QUICK]
+    quick = [option.removeprefix("--set=") for option in patient_table.QUICK]
     loaded = config.from_mapping({"data": {"csv": "t.csv", "label": label}}, quick)
     prepared = experiment.prepare(loaded, engine="population", seed=1)
     played = experiment.play(prepared)
@@ -97,7 +97,7 @@ def test_a_table_has_no_seed_unless_one_is_given(capsys, engine):
 
 
 def test_a_built_in_data_set_keeps_seed_0_and_can_be_saved(capsys):
-    assert main(["federate", "--engine=population", "--json", "--out=run", *patients.QUICK]) == 0
+    assert main(["federate", "--engine=population", "--json", "--out=run", *patient_table.QUICK]) == 0
     printed = json.loads(capsys.readouterr().out)
     assert (printed["seed"], "cohorts" in printed) == (0, True)
     assert json.loads(Path("run/result.json").read_text())["parameters_digest"] == printed["parameters_digest"]
@@ -146,7 +146,7 @@ def test_a_model_of_no_use_says_how_many_rows_or_which_epsilon_it_would_take(cap
     assert "with the present rows" in verdict["advice"][1]
     assert main(["predict", "run", "t.csv", "--out=scored.csv"]) == 0
     assert "warning: this model is " in capsys.readouterr().err
-    Path("t.csv").write_text(patients.text(patients.rows(1000, strength=0)), encoding="utf-8")
+    Path("t.csv").write_text(patient_table.text(patient_table.rows(1000, strength=0)), encoding="utf-8")
     assert "the columns say little about the label" in result(capsys, "--seed=2")["verdict"]["advice"][0]
 
 
@@ -158,8 +158,8 @@ def test_a_good_auc_on_few_rows_says_how_many_would_confirm_it(capsys):
 
 def test_a_large_table_is_not_started_as_processes(capsys, monkeypatch):
     monkeypatch.setattr(experiment, "play", lambda *_, **__: pytest.fail("the rounds began"))
-    Path("t.csv").write_text(patients.text(patients.rows(2000)), encoding="utf-8")
-    assert main(["federate", "t.csv", "--label=outcome", *patients.QUICK]) == 2
+    Path("t.csv").write_text(patient_table.text(patient_table.rows(2000)), encoding="utf-8")
+    assert main(["federate", "t.csv", "--label=outcome", *patient_table.QUICK]) == 2
     assert capsys.readouterr().err.startswith("p2p-labeldp: --engine: 1600 rows for training would be 1600 processes")
 
 

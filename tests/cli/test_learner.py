@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options import round_source

@@ -4,7 +4,7 @@ import json
 import shlex
 
 import pytest
-from contracts.own_table_mistakes import lines, write
+from support.inputs.table_mistakes import lines, write
 
 from p2p_labeldp.cli import main
 

@@ -6,8 +6,8 @@ import time
 from pathlib import Path
 
 import pytest
-from altering import altered
-from free_ports import free_ports
+from support.inputs.damaged_bytes import altered
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.cli import main

@@ -6,7 +6,7 @@ import logging
 import threading
 
 import pytest
-from protocol.deployed_rounds import CLASSES, LEARNER, SUM, Round
+from support.rounds.deployed_rounds import CLASSES, LEARNER, SUM, Round
 
 from p2p_labeldp.cli import main, peer
 from p2p_labeldp.events import Guaranteed

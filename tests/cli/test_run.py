@@ -8,8 +8,8 @@ import sys
 
 import numpy as np
 import pytest
-import tiny_images
-from altering import altered
+from support.inputs import tiny_images
+from support.inputs.damaged_bytes import altered
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import progress

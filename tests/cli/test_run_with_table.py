@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from contracts.own_table_mistakes import HEADER, MISTAKES, NAMED, complaint, lines, write, write_all
+from support.inputs.table_mistakes import HEADER, MISTAKES, NAMED, complaint, lines, write, write_all
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import table_notes

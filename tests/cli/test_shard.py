@@ -9,8 +9,8 @@ import subprocess
 from contextlib import closing
 
 import pytest
-import unhurried
-from free_ports import free_ports
+from support.commands import unhurried
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of

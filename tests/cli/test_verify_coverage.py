@@ -5,7 +5,7 @@ import os
 import shutil
 
 import pytest
-from protocol.deployed_rounds import SUM, Round
+from support.rounds.deployed_rounds import SUM, Round
 
 from p2p_labeldp.cli import main
 

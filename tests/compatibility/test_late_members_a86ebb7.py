@@ -10,8 +10,8 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from protocol.scenes import Scene
-from results.statement.verdicts import why_not
+from support.results.verdicts import why_not
+from support.rounds.faulty_peers import Scene
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting import planning

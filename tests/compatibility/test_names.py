@@ -10,7 +10,7 @@ from importlib.machinery import SourceFileLoader
 from pathlib import Path
 
 import pytest
-from compatibility import names
+from support import public_names as names
 
 import p2p_labeldp
 from p2p_labeldp import _old_names

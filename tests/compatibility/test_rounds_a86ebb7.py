@@ -15,7 +15,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from protocol.deployed_rounds import LEARNER, SUM, Round
+from support.rounds.deployed_rounds import LEARNER, SUM, Round
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.network import store

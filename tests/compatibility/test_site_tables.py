@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from contracts.workbooks import Percent, hiding
+from support.inputs.workbooks import Percent, hiding
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.sites.endings import Ending, Exit

@@ -13,8 +13,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from sites import small
-from sites.conftest import _own_folder_cheap_codes_and_no_proxy  # noqa: F401  a fixture for all tests
+from support.rounds import five_sites
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.cli import main
@@ -24,8 +23,10 @@ from p2p_labeldp.sites import invitation, site_state
 from p2p_labeldp.sites.endings import Ending, Exit
 from p2p_labeldp.sites.messages import Listed
 
+pytestmark = pytest.mark.usefixtures("site_surroundings")
+
 STORED = Path(__file__).with_name("stored-a86ebb7") / "sites"
-SITES, AGES = small.NAMES[:3], (30.0, 50.0, 70.0)
+SITES, AGES = five_sites.NAMES[:3], (30.0, 50.0, 70.0)
 STOPPED_AT = 1.5  # seconds on the clock of the test
 CORRECTED = 0.119  # the invitation says 0.1
 
@@ -33,8 +34,8 @@ CORRECTED = 0.119  # the invitation says 0.1
 @pytest.fixture
 def study(monkeypatch):
     """The stored study, with learner and relay at free ports."""
-    monkeypatch.setattr(small, "STEP_SECONDS", 0.02)
-    found = small.Small(ages=AGES)
+    monkeypatch.setattr(five_sites, "STEP_SECONDS", 0.02)
+    found = five_sites.Small(ages=AGES)
     shutil.copytree(STORED, ".", dirs_exist_ok=True)
     stored, own = invitation.read("heart.invite"), found.invitation.study
     moved = msgspec.structs.replace(stored.study, learner=own.learner, relays=own.relays)
@@ -53,7 +54,7 @@ def test_a_round_finishes_with_warnings_and_its_statement_has_the_corrected_epsi
     reporters, accept = [], LearnerRound.accept
     monkeypatch.setattr(LearnerRound, "accept", lambda *given: reporters.append(given[1]) or accept(*given))
 
-    @small.on_own_clock
+    @five_sites.on_own_clock
     async def play():
         await asyncio.sleep(STOPPED_AT)
         study.start("learner", "relay", *SITES)
@@ -76,7 +77,7 @@ def test_a_round_finishes_with_warnings_and_its_statement_has_the_corrected_epsi
     assert CORRECTED - 0.001 < planning.roster_epsilon(9, 7, 0.3954, 1 / 81) <= CORRECTED
 
 
-@small.on_own_clock
+@five_sites.on_own_clock
 async def test_sites_stay_admitted_after_a_void_round_and_accept_the_next_by_the_earlier_check(study):
     await asyncio.sleep(10 * STOPPED_AT)
     study.start("learner", "relay", *SITES)
@@ -84,7 +85,7 @@ async def test_sites_stay_admitted_after_a_void_round_and_accept_the_next_by_the
     assert await study.line("Graz", "voted the round void")
 
 
-@small.on_own_clock
+@five_sites.on_own_clock
 async def test_a_site_that_has_only_applied_gets_new_ids_and_is_admitted_again(study):
     before_the_round()
     before = site_state.site_list(Path("Graz"), study.invitation)
@@ -120,7 +121,7 @@ def test_join_shows_what_holds_and_compares_its_limit_with_that(study, monkeypat
     assert main([*join, "--max-epsilon=0.1"]) == 5
 
 
-@small.on_own_clock
+@five_sites.on_own_clock
 async def test_sites_refuse_the_earlier_flip_probability_in_a_new_invitation(study):
     study.invitation = dataclasses.replace(study.invitation, earlier=False)
     await asyncio.sleep(10 * STOPPED_AT)
@@ -130,7 +131,7 @@ async def test_sites_refuse_the_earlier_flip_probability_in_a_new_invitation(stu
 
 
 def test_the_mark_of_an_earlier_invitation_is_signed():
-    small.invited()
+    five_sites.invited()
     text = Path("heart.invite").read_text()
     assert not invitation.opened(text).earlier
     with pytest.raises(ConfigurationError, match="was changed"):

@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli import main

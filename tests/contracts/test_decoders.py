@@ -15,13 +15,13 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from altering import damaged
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.inputs.damaged_bytes import damaged
+from support.inputs.decoders import DECODERS, FACT, MESSAGES, Case, read_config
 
 import p2p_labeldp
 import p2p_labeldp.updates.protocol
-from contracts.decoders import DECODERS, FACT, MESSAGES, Case, read_config
 from p2p_labeldp import events, legacy, protocol, updates
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError

@@ -6,9 +6,9 @@ import logging
 import socket
 
 import pytest
-from network.http.wire import until as until_true
+from support.network.raw_http import until as until_true
+from support.suites.driver_contract import DriverContract, StoreFailed
 
-from contracts.driver_contract import DriverContract, StoreFailed
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Host

@@ -4,8 +4,8 @@ import contextlib
 import random
 
 import pytest
+from support.suites.driver_contract import DriverContract, StoreFailed
 
-from contracts.driver_contract import DriverContract, StoreFailed
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Persist

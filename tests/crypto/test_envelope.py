@@ -1,9 +1,9 @@
 """Signed records are verified before they are decoded, and for one kind only. Only valid ones are cached."""
 
 import pytest
-from altering import altered
 from hypothesis import given
 from hypothesis import strategies as st
+from support.inputs.damaged_bytes import altered
 
 from p2p_labeldp.crypto import envelope
 from p2p_labeldp.crypto.envelope import OVERHEAD_BYTES, Signed

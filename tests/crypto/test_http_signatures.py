@@ -6,8 +6,8 @@ import re
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from support.inputs.signed_request import ADA, BEN, EVE, NOW, QUESTION, TYPE, answer, ask, check, check_answer
 
-from crypto.questions import ADA, BEN, EVE, NOW, QUESTION, TYPE, answer, ask, check, check_answer
 from p2p_labeldp.crypto.http_signatures import (
     FIELDS,
     REQUEST_COMPONENTS,

@@ -8,8 +8,8 @@ import http_message_signatures as library
 import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from http_message_signatures._components import _parse_component_ids
+from support.inputs.signed_request import BEN, NOW, QUESTION, answer, ask
 
-from crypto.questions import BEN, NOW, QUESTION, answer, ask
 from p2p_labeldp.crypto import http_signatures
 from p2p_labeldp.crypto.http_signatures import (
     REFUSAL_COMPONENTS,

@@ -10,7 +10,7 @@ from pathlib import Path
 import kubernetes_validate
 import pytest
 import yaml
-from end_to_end.cluster import write_table
+from support.soak.kubernetes import write_table
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from end_to_end.cluster import write_table
+from support.soak.kubernetes import write_table
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.output import next_commands

@@ -9,7 +9,7 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network.http import HttpClient, HttpServer

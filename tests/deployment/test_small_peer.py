@@ -13,8 +13,8 @@ from importlib import metadata
 from pathlib import Path
 
 import pytest
-import unhurried
-from free_ports import free_ports
+from support.commands import unhurried
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from updates.deployed import small_table
+from support.inputs import unique_value_table
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.deployment import update_plan
@@ -20,7 +20,7 @@ TABLE = ["t.csv", "--label", "ill", "--set", "updates.rounds=20", "--shards", "2
 @pytest.fixture(autouse=True)
 def _folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    Path("t.csv").write_text(small_table.text())
+    Path("t.csv").write_text(unique_value_table.text())
 
 
 def shards():
@@ -38,7 +38,7 @@ def test_no_protected_cell_changes_a_public_file_or_a_note(monkeypatch, capsys, 
         files = [file for file in Path("run").rglob("*.*") if not file.name.startswith(("shard-", "peers."))]
         return {file.name: file.read_text() for file in files}, capsys.readouterr()
 
-    lines = small_table.text().splitlines()
+    lines = unique_value_table.text().splitlines()
     usual = public_side(lines)
     held_out = [i for i, line in enumerate(lines) if i and str(float(line.split(",")[0])) in str(usual[0])]
     protected = min(set(range(1, len(lines))) - set(held_out))

@@ -11,15 +11,13 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-import unhurried
-from free_ports import free_ports
-from results.statement.secrecy import told
+from support.commands import unhurried
+from support.commands.forked import Command
+from support.commands.peer_command import ADDRESS, CLASSES, peer_command
+from support.network.free_ports import free_ports
+from support.results.secrecy import told
 
-from end_to_end.forked import Command
 from p2p_labeldp.cli.app import main
-
-CLASSES = "malignant,benign"
-ADDRESS = r"([0-9a-f]{64}@127\.0\.0\.1:\d+);"
 
 
 @pytest.fixture
@@ -28,15 +26,6 @@ def start(tmp_path):
     logs = (tmp_path / f"logs-{number}" for number in itertools.count())
     with ExitStack() as running:
         yield lambda *arguments, **options: running.enter_context(Command(*arguments, logs=next(logs), **options))
-
-
-def peer_command(folder, number, *, ids, places, learner):
-    """Returns the arguments of a peer. The first peer is the contact of the others."""
-    return (
-        *("peer", str(folder / "people" / f"{number}.json"), "--key", str(folder / f"{number}.key")),
-        *("--classes", CLASSES, "--listen", f"127.0.0.1:{places[number]}", "--learner", learner, "--json"),
-        *(("--contact", f"{ids[0]}@127.0.0.1:{places[0]}") if number else ()),
-    )
 
 
 @pytest.mark.processes

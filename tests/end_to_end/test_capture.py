@@ -37,7 +37,7 @@ pytestmark = pytest.mark.processes
 SIZES = (5, 9)
 FLIP = 0.3
 DEFENCES_OFF = ("sealing_off", "sealed_for_the_asker", "unflipped")
-TAPPED = Path(__file__).with_name("tapped.py")
+TAPPED = Path(__file__).parents[1] / "support" / "commands" / "tapped.py"
 
 
 @dataclasses.dataclass

@@ -3,11 +3,11 @@
 import json
 
 import pytest
-import unhurried
-from free_ports import free_ports
+from support.commands import unhurried
+from support.commands.forked import Command
+from support.network.free_ports import free_ports
+from support.soak.containers import KINDS, check, drawn, on_disk, selections
 
-from end_to_end.containers import KINDS, check, drawn, on_disk, selections
-from end_to_end.forked import Command
 from p2p_labeldp import events
 from p2p_labeldp.events import Accepted, Asked, Flipped
 

@@ -9,8 +9,8 @@ from contextlib import ExitStack
 
 import msgspec
 import pytest
+from support.network.hosts import Hosts, why_not
 
-from end_to_end.hosts import Hosts, why_not
 from p2p_labeldp import events, randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual

@@ -1,6 +1,6 @@
 """After ``kill -9`` of real peers and a real learner, nothing happens twice and no accepted report is lost.
 
-The tests run a few rounds of ``tests/end_to_end/killing.py``. ``make soak`` runs it with hundreds of kills.
+The tests run a few rounds of ``tests/support/soak/killing.py``. ``make soak`` runs it with hundreds of kills.
 """
 
 import json
@@ -13,7 +13,7 @@ import pytest
 
 pytestmark = pytest.mark.processes
 
-SCRIPT = Path(__file__).with_name("killing.py")
+SCRIPT = Path(__file__).parents[1] / "support" / "soak" / "killing.py"
 
 
 def soak(*arguments):

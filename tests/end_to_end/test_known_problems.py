@@ -17,13 +17,13 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from engines.processes.test_launcher import MOMENTS, assert_that_a_signal_leaves_no_process, processes_of
-from free_ports import free_ports
-from network.http.wire import ADA, BEN, Place, ask, client, clock, listening, parsed, request, send
-from network.test_peers import REPORTED, SKEW, play
-from own_clock import on_own_clock
-from protocol.lives import LEARNER, Lives
-from protocol.scenes import Scene
+from support.network.free_ports import free_ports
+from support.network.own_clock import on_own_clock
+from support.network.raw_http import ADA, BEN, Place, ask, client, clock, listening, parsed, request, send
+from support.rounds.faulty_peers import Scene
+from support.rounds.launched_round import MOMENTS, assert_that_a_signal_leaves_no_process, processes_of
+from support.rounds.restarting_peers import LEARNER, Lives
+from support.rounds.socket_round import REPORTED, SKEW, play
 
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher

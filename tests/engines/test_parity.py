@@ -2,8 +2,8 @@
 
 import numpy as np
 import pytest
-from contracts.engines import accuracy, on_arrays, on_machines
-from protocol.scenes import ADVERSARIES
+from support.rounds.every_engine import accuracy, on_arrays, on_machines
+from support.rounds.faulty_peers import ADVERSARIES
 
 from p2p_labeldp import events
 from p2p_labeldp.engines import virtual

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 import p2p_labeldp
 from p2p_labeldp import config

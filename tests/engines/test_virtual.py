@@ -54,7 +54,7 @@ def test_the_same_seed_gives_the_same_trace_and_another_seed_latency_or_gossip_p
 SCRIPT = """
 import sys
 sys.path[:0] = [{tests!r}]
-from conftest import make_round
+from support.rounds.synthetic_round import make_round
 from p2p_labeldp.network import virtual
 networks = []
 class Remembered(virtual.VirtualNetwork):

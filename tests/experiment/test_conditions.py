@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import numpy as np
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 import p2p_labeldp
 from p2p_labeldp import config, experiment

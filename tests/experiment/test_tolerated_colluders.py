@@ -6,9 +6,9 @@ import json
 from pathlib import Path
 
 import msgspec
-import own_clock
 import pytest
-from protocol.deployed_rounds import LEARNER, ROUND_KEYS, Round
+from support.network import own_clock
+from support.rounds.deployed_rounds import LEARNER, ROUND_KEYS, Round
 
 from p2p_labeldp import config, experiment, open_round, take_part
 from p2p_labeldp.accounting import masked_sums

@@ -6,7 +6,7 @@ reports.
 """
 
 import pytest
-from protocol.scenes import Scene, only_the_label_request
+from support.rounds.faulty_peers import Scene, only_the_label_request
 
 from p2p_labeldp import randomness
 from p2p_labeldp.engines.phase_lengths import phases

@@ -3,8 +3,8 @@
 import collections
 
 import pytest
-from protocol.scenes import Scene
-from protocol.test_attacks import BAD_BOX, NEXT_ROUND, REPORTED, VICTIM, abouts, outcomes, unbound
+from support.rounds.attacked_round import BAD_BOX, NEXT_ROUND, REPORTED, VICTIM, abouts, outcomes, unbound
+from support.rounds.faulty_peers import Scene
 
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, transcript

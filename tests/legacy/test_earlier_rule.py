@@ -6,12 +6,12 @@ The faults happen on the virtual network. The same round without faults shows th
 import collections
 
 import pytest
-from protocol.little_round import (
+from support.rounds.faulty_peers import Scene
+from support.rounds.hand_driven_round import (
     DEADLINES,
     committed,
 )
-from protocol.peer.test_peer import askers_of, popular
-from protocol.scenes import Scene
+from support.rounds.peer_stages import askers_of, popular
 
 from p2p_labeldp.events import Accepted, Answered, Flipped, Held, Outcome, Reason
 from p2p_labeldp.protocol.manifest import Deadlines

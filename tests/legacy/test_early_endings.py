@@ -5,10 +5,10 @@ from functools import partial
 
 import msgspec
 import pytest
-from conftest import make_round
-from protocol import test_early_endings
-from protocol.scenes import Scene
-from protocol.test_early_endings import LATEST, REPORTED, losing
+from support.rounds import early_endings
+from support.rounds.early_endings import LATEST, REPORTED, losing
+from support.rounds.faulty_peers import Scene
+from support.rounds.synthetic_round import make_round
 
 from p2p_labeldp import events
 from p2p_labeldp.events import Outcome, Reason
@@ -17,7 +17,7 @@ from p2p_labeldp.legacy.report_phase import ReportPhase
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.messages import Answer, Ask, Begin, Probe, RosterReply
 
-scene = partial(test_early_endings.scene, adversary=None)
+scene = partial(early_endings.scene, adversary=None)
 
 
 def test_a_peer_that_is_stopped_in_the_closing_phase_still_finds_the_others():

@@ -1,8 +1,8 @@
 """No schedule makes a peer's report depend on which of its calls is the label request. See ``schedules``."""
 
 import pytest
+from support.soak import schedules
 
-from legacy import schedules
 from p2p_labeldp.legacy import probes
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.messages import Probe

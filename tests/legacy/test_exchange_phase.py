@@ -3,8 +3,8 @@
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from protocol.little_exchange import ROSTER, ask, expected_flip, opened_box
-from protocol.little_round import DEADLINES, OPENED, address, committed, gathered, keys, peer, record
+from support.rounds.hand_driven_exchange import ROSTER, ask, expected_flip, opened_box
+from support.rounds.hand_driven_round import DEADLINES, OPENED, address, committed, gathered, keys, peer, record
 
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Held, Outcome, Reason

@@ -9,8 +9,19 @@ import dataclasses
 
 import msgspec
 import pytest
-from protocol.little_round import DEADLINES, MEMBERS, OPENED, address, back, committed, gathered, given, keys, roster
-from protocol.scenes import Scene, only_the_label_request
+from support.rounds.faulty_peers import Scene, only_the_label_request
+from support.rounds.hand_driven_round import (
+    DEADLINES,
+    MEMBERS,
+    OPENED,
+    address,
+    back,
+    committed,
+    gathered,
+    given,
+    keys,
+    roster,
+)
 
 from p2p_labeldp.engines.fault_simulation import scenario, scenario_run
 from p2p_labeldp.engines.faults import Stop

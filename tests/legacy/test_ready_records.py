@@ -6,8 +6,8 @@ from functools import lru_cache
 
 import msgspec
 import pytest
-from altering import altered
-from protocol.little_round import (
+from support.inputs.damaged_bytes import altered
+from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
     OPENED,

@@ -1,8 +1,8 @@
 """Under the rule of 0.2.0, late label requests and answers are refused. Without the checks they are taken."""
 
 import pytest
-from protocol.scenes import Scene
-from protocol.test_replays import REPORTED, VICTIM, replayed
+from support.rounds.faulty_peers import Scene
+from support.rounds.replayed_messages import REPORTED, VICTIM, replayed
 
 from p2p_labeldp.events import Held, Outcome, Reason
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase

@@ -4,10 +4,10 @@ import collections
 
 import msgspec
 import pytest
-from protocol.little_round import DEADLINES, OPENED, committed, keys, open_round
-from protocol.little_round import roster as signed
-from protocol.peer.test_peer import STAGES
-from protocol.scenes import Scene
+from support.rounds.faulty_peers import Scene
+from support.rounds.hand_driven_round import DEADLINES, OPENED, committed, keys, open_round
+from support.rounds.hand_driven_round import roster as signed
+from support.rounds.peer_stages import STAGES
 
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.events import Outcome, Reason, Rejected, Reported

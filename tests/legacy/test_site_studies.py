@@ -7,8 +7,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from sites.conftest import _own_folder_cheap_codes_and_no_proxy  # noqa: F401  a fixture for all tests
-from sites.small import NAMES, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
+from support.rounds.five_sites import NAMES, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
 
 from p2p_labeldp.legacy.sites.learner_round import LearnerRound, VotingRound
 from p2p_labeldp.legacy.sites.site_round import SiteRound
@@ -17,6 +16,8 @@ from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.stored_events import AcceptedFrom, HeldBox
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.messages import Decision, Peers, Status
+
+pytestmark = pytest.mark.usefixtures("site_surroundings")
 
 Released = partial(Small, released=True)
 

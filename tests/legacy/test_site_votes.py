@@ -5,13 +5,14 @@ import math
 from collections import Counter
 
 import pytest
-from sites.conftest import _own_folder_cheap_codes_and_no_proxy  # noqa: F401  a fixture for all tests
-from sites.small import KEYS, invited
+from support.rounds.five_sites import KEYS, invited
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.sites import messages
+
+pytestmark = pytest.mark.usefixtures("site_surroundings")
 
 
 @pytest.mark.parametrize("sites", range(3, 8))

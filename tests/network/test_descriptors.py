@@ -12,8 +12,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 import pytest
+from support.network.raw_http import ask, listening, until
 
-from network.http.wire import ask, listening, until
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import event_loop, http, open_files

@@ -9,9 +9,9 @@ import dataclasses
 import re
 
 import pytest
-from own_clock import on_own_clock
+from support.network.own_clock import on_own_clock
+from support.rounds.socket_round import REPORTED, play, terms
 
-from network.test_peers import REPORTED, play, terms
 from p2p_labeldp.crypto import http_signatures as signatures
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Asked, Held, Outcome, Reason

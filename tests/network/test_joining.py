@@ -8,8 +8,8 @@ from types import SimpleNamespace
 
 import msgspec
 import pytest
+from support.network import raw_http
 
-from network.http import wire
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.network import manifest_request
@@ -49,7 +49,7 @@ async def test_the_first_peer_of_a_process_asks_alone_and_the_others_a_few_at_a_
 
 @pytest.mark.parametrize(("age", "elapsed"), [(3.0, 3.0), (-3600.0, 1.0), (3600.0, 1.0 + FIRST_ANSWER_SECONDS)])
 def test_only_a_launched_peer_corrects_a_stale_reply_by_the_clock(terms, age, elapsed, monkeypatch):
-    monkeypatch.setattr(time, "time", lambda: float(wire.NOW))
+    monkeypatch.setattr(time, "time", lambda: float(raw_http.NOW))
     reply, manifest = ManifestReply(b"", 1.0), manifest_of(terms, age=age)
     assert Scout(asyncio.Event()).elapsed(reply, manifest) == elapsed
     assert Scout().elapsed(reply, manifest) == 1.0
@@ -76,24 +76,24 @@ async def test_after_a_lost_request_a_peer_gives_the_reason_that_holds_now(monke
 @pytest.mark.parametrize(("named", "connections"), [(True, 1), (False, 3)])
 async def test_a_client_keeps_connections_only_to_the_named_addresses(named, connections, monkeypatch):
     monkeypatch.setattr("p2p_labeldp.network.http.posting.IDLE_SECONDS", 60.0)
-    async with wire.listening() as (server, place):
+    async with raw_http.listening() as (server, place):
         admitted, admit = [], server.admit
         server.admit = lambda connection: admitted.append(connection) or admit(connection)
-        async with wire.client(keep_alive=frozenset({(place.host, place.port if named else 1)})) as client:
+        async with raw_http.client(keep_alive=frozenset({(place.host, place.port if named else 1)})) as client:
             for _ in range(3):
-                assert await client.post(wire.ADA, place, b"ab", timeout=30) == b"ba"
+                assert await client.post(raw_http.ADA, place, b"ab", timeout=30) == b"ba"
     assert len(admitted) == connections
 
 
 @pytest.mark.parametrize(("simulated", "connections"), [(True, 1), (False, 3)])
 async def test_a_client_keeps_all_connections_only_on_the_simulated_clock(simulated, connections):
-    clock = SimpleNamespace(unix_time=lambda: float(wire.NOW)) if simulated else None
-    async with wire.listening() as (server, place):
+    clock = SimpleNamespace(unix_time=lambda: float(raw_http.NOW)) if simulated else None
+    async with raw_http.listening() as (server, place):
         admitted, admit = [], server.admit
         server.admit = lambda connection: admitted.append(connection) or admit(connection)
-        async with wire.client(clock=clock, keep_all=True) as client:
+        async with raw_http.client(clock=clock, keep_all=True) as client:
             for _ in range(3):
-                assert await client.post(wire.ADA, place, b"ab", timeout=30) == b"ba"
+                assert await client.post(raw_http.ADA, place, b"ab", timeout=30) == b"ba"
     assert len(admitted) == connections
 
 
@@ -125,10 +125,10 @@ async def test_a_peer_of_the_first_release_is_told_to_upgrade_for_a_new_round(te
         )
         tasks.create_task(learner)
         place = await announced
-        reply = await fetch_manifest(client, wire.EVE, place, host=place.host, port=place.port, patience=60)
+        reply = await fetch_manifest(client, raw_http.EVE, place, host=place.host, port=place.port, patience=60)
         body = msgspec.msgpack.encode(GetManifest(place.host, place.port))
-        data, _ = wire.request(place, body, to=LEARNER, now=time.time(), drop=["connection"], extra=last_lines)
-        answer = wire.parsed(await wire.send(place, data))
+        data, _ = raw_http.request(place, body, to=LEARNER, now=time.time(), drop=["connection"], extra=last_lines)
+        answer = raw_http.parsed(await raw_http.send(place, data))
         stopped.set()
     assert reply.manifest == envelope
     if refused:

@@ -5,7 +5,7 @@ import re
 
 import aiohttp
 import pytest
-from protocol.little_round import collector, keys, peer, record
+from support.rounds.hand_driven_round import collector, keys, peer, record
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError

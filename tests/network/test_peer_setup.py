@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from protocol.little_round import CLASSES, LEARNER_ADDRESS, OPENED, Hand, committed, example, keys, peer
+from support.rounds.hand_driven_round import CLASSES, LEARNER_ADDRESS, OPENED, Hand, committed, example, keys, peer
 
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace

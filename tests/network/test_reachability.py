@@ -6,10 +6,10 @@ from contextlib import ExitStack, closing
 from unittest import mock
 
 import pytest
-from free_ports import free_ports
-from own_clock import on_own_clock
+from support.network.free_ports import free_ports
+from support.network.own_clock import on_own_clock
+from support.rounds.socket_round import LEARNER, terms
 
-from network.test_peers import LEARNER, terms
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace

@@ -8,9 +8,9 @@ import ssl
 
 import pytest
 import uvloop
+from support.network.certificates import CLIENT, HOST, SERVER, loaded
+from support.network.raw_http import until
 
-from network.http.wire import until
-from network.test_tls import CLIENT, HOST, SERVER, loaded
 from p2p_labeldp.errors import TransportError
 from p2p_labeldp.network.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer
 from p2p_labeldp.protocol.address import Address

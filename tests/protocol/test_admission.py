@@ -5,7 +5,9 @@ import dataclasses
 from functools import partial
 
 import pytest
-from altering import altered
+from support.inputs.damaged_bytes import altered
+from support.rounds.faulty_peers import ADVERSARIES, Scene
+from support.rounds.hand_driven_round import LEARNER, Hand, keys, manifest, open_round, peer
 
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
@@ -13,8 +15,6 @@ from p2p_labeldp.events import Committed, Outcome, Reason, Rejected
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.admission import Admission, NotAdmitted, check, enrol, signer_of
 from p2p_labeldp.protocol.peer.policy import Policy
-from protocol.little_round import LEARNER, Hand, keys, manifest, open_round, peer
-from protocol.scenes import ADVERSARIES, Scene
 
 KEY, OTHER_KEY = transparent_keys(b"enrolment"), transparent_keys(b"other enrolment")
 REAL, REAL_OTHER = keys(700), keys(701)

@@ -2,9 +2,13 @@
 
 import msgspec
 import pytest
-from hypothesis import HealthCheck, Phase, settings
+from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import rule, run_state_machine_as_test
+from support.inputs.any_message import ANY
+from support.rounds import hand_driven_round as little
+from support.rounds.hand_driven_round import LEARNER, MEMBERS, OPENED, ROUND, keys, record, roster
+from support.suites.any_input import MESSAGE_SENDERS, SETTINGS, AnyInput, careless, snapshot
 
 from p2p_labeldp.crypto import sealing
 from p2p_labeldp.events import (
@@ -51,20 +55,7 @@ from p2p_labeldp.protocol.peer import peer
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.stored_events import Certified
-from protocol import little_round as little
-from protocol.any_input import MESSAGE_SENDERS, AnyInput, careless, snapshot
-from protocol.little_round import LEARNER, MEMBERS, OPENED, ROUND, keys, record, roster
-from protocol.test_wire import ANY
 
-SETTINGS = settings(
-    max_examples=40,
-    stateful_step_count=25,
-    phases=[Phase.generate],  # a failure is found by its seed; shrinking it would take minutes
-    deadline=None,
-    derandomize=True,
-    database=None,
-    suppress_health_check=list(HealthCheck),
-)
 # The examples also depend on the constants of all imported modules, so a rare state can need more of them.
 LONGER = settings(SETTINGS, max_examples=400)
 ROUND_IDS = st.sampled_from([OPENED.round_id, OPENED.round_id, OPENED.round_id, bytes(32)])

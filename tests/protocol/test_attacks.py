@@ -3,39 +3,14 @@
 import collections
 
 import pytest
+from support.rounds.attacked_round import BAD_BOX, NEXT_ROUND, REPORTED, VICTIM, abouts, outcomes, unbound
+from support.rounds.faulty_peers import ADVERSARIES, Scene
 
-from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Outcome, Reason, Rejected, transcript
-from p2p_labeldp.protocol import report
+from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Outcome, Reason, transcript
 from p2p_labeldp.protocol.messages import CallReply, GetRoster, Refusal, Report
-from p2p_labeldp.protocol.peer import resampling
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from protocol.scenes import ADVERSARIES, Scene
 
-REPORTED, BAD_BOX = (Outcome.REPORTED, None), (Outcome.INVALID, Reason.BAD_BOX)
 NOT_IN_POOL = (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
-VICTIM = 3
-NEXT_ROUND = b"\1" * 16
-
-
-def unbound(monkeypatch, *, binds):
-    """Switches the check off: an answer is bound only to those of (round, roster, recipient) that ``binds`` returns."""
-    bound = resampling.answer_info
-
-    def loose(round_id, roster, asker):
-        return bound(
-            *(value if kept else bytes(32) for value, kept in zip((round_id, roster, asker), binds, strict=True))
-        )
-
-    for module in (resampling, report):
-        monkeypatch.setattr(module, "answer_info", loose)
-
-
-def outcomes(scene):
-    return collections.Counter(scene.ends().values())
-
-
-def abouts(scene):
-    return collections.Counter(event.about.rpartition(": ")[2] for event in scene.facts(Rejected))
 
 
 @pytest.fixture(params=ADVERSARIES)

@@ -5,7 +5,10 @@ from functools import partial
 
 import msgspec
 import pytest
-from conftest import make_round
+from support.rounds import deployed_rounds
+from support.rounds.early_endings import LATEST, PEERS, REPORTED, SIZES, losing, scene
+from support.rounds.faulty_peers import ADVERSARIES, RULES, Scene
+from support.rounds.synthetic_round import make_round
 
 from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
@@ -15,40 +18,10 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Begin, GetManifest, Refusal, RosterReply
-from protocol import deployed_rounds
-from protocol.scenes import ADVERSARIES, RULES, Scene
 
-SIZES = 12, 8
-PEERS = sum(SIZES)
-REPORTED = (Outcome.REPORTED, None)
 TIMED = "curious", None  # the rules with a timetable; against a malicious learner, calls begin with the roster
-LATEST = Deadlines(join=16.0, exchange=24.0, closing=32.0, report=40.0)
 # Time before which a round does not end if it follows the manifest.
 WITHOUT_TIMETABLE = {"malicious": LATEST.join, "curious": LATEST.exchange, None: LATEST.closing}
-
-
-class Losing:
-    """A peer that some messages do not reach. ``lost`` is a function of message and ``now``."""
-
-    def __init__(self, machine, lost):
-        self._machine, self._lost = machine, lost
-
-    def __getattr__(self, name):
-        return getattr(self._machine, name)
-
-    def receive(self, message, sender, now):
-        return None if self._lost(message, now) else self._machine.receive(message, sender, now)
-
-
-def losing(lost, of=range(PEERS)):
-    """The argument ``made`` of a scene in which these peers lose messages."""
-    return lambda ordinal, machine: Losing(machine, lost) if ordinal in of else None
-
-
-def scene(seed=1, *, sizes=SIZES, quorum=None, terms=None, adversary="curious", **changes):
-    quorum = sum(sizes) if quorum is None else quorum
-    study = make_round(seed=seed, sizes=sizes, deadlines=LATEST, quorum=quorum, adversary=adversary, **(terms or {}))
-    return Scene(study, **changes)
 
 
 def ends_at(played):

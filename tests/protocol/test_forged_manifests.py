@@ -9,6 +9,7 @@ from collections import OrderedDict
 from functools import partial
 
 import pytest
+from support.rounds.faulty_peers import RULES, Scene
 
 from p2p_labeldp.crypto import envelope as envelopes
 from p2p_labeldp.crypto.keys import Keys
@@ -20,7 +21,6 @@ from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.admission import enrol
 from p2p_labeldp.protocol.messages import Ask, Call
 from p2p_labeldp.protocol.peer.policy import Policy
-from protocol.scenes import RULES, Scene
 
 SIZE = 12
 IMPOSTOR = transparent_keys(b"impostor")

@@ -9,6 +9,8 @@ from functools import partial
 
 import msgspec
 import pytest
+from support.rounds.faulty_peers import ADVERSARIES, Scene
+from support.rounds.hand_driven_round import gathered, keys, record
 
 from p2p_labeldp.crypto import envelope as envelopes
 from p2p_labeldp.engines import virtual
@@ -20,8 +22,6 @@ from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Push, Topic
-from protocol.little_round import gathered, keys, record
-from protocol.scenes import ADVERSARIES, Scene
 
 LIAR = 4
 REPORTED = (Outcome.REPORTED, None)

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from end_to_end.forked import PATIENCE, Command
-from end_to_end.test_by_hand import ADDRESS, peer_command
-from free_ports import free_ports
+from support.commands.forked import PATIENCE, Command
+from support.commands.peer_command import ADDRESS, peer_command
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
 

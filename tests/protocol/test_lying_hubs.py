@@ -2,12 +2,12 @@
 point."""
 
 import pytest
+from support.rounds.faulty_peers import RULES, Scene
 
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.messages import Digest, Offer, Topic
-from protocol.scenes import RULES, Scene
 
 
 def nothing(offer):

@@ -4,21 +4,14 @@ import math
 
 import msgspec
 import pytest
-from altering import altered
-
-from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
-from p2p_labeldp.events import Outcome, Reason, Rejected
-from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol.manifest import Deadlines, open_manifest, sign
-from p2p_labeldp.protocol.messages import Ask, Digest, Offer, Refusal, Topic
-from protocol.little_round import (
+from support.inputs.damaged_bytes import altered
+from support.inputs.refused_manifests import DISAGREEMENTS
+from support.rounds.hand_driven_round import (
     CLASSES,
     DEADLINES,
     LEARNER,
     OPENED,
     Hand,
-    address,
     committed,
     example,
     keys,
@@ -26,6 +19,13 @@ from protocol.little_round import (
     open_round,
     peer,
 )
+
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
+from p2p_labeldp.events import Outcome, Reason, Rejected
+from p2p_labeldp.protocol import manifest as manifests
+from p2p_labeldp.protocol.manifest import Deadlines, open_manifest, sign
+from p2p_labeldp.protocol.messages import Ask, Digest, Offer, Refusal, Topic
 
 
 def opened(envelope):
@@ -129,18 +129,6 @@ def test_deadlines_increase(ends):
     Deadlines(join=1, exchange=2, closing=3, report=4)
     with pytest.raises(ConfigurationError):
         Deadlines(**dict(zip(("join", "exchange", "closing", "report"), ends, strict=True)))
-
-
-DISAGREEMENTS = [
-    ("class 0 is 'yes' instead of 'no'", {"classes": ("yes", "no")}, {}),
-    ("a label space of 3 classes instead of 2", {"classes": ("no", "yes", "perhaps")}, {}),
-    ("class 1 is 'maybe' instead of 'yes'", {"classes": ("no", "maybe")}, {}),
-    ("minimum size 2 below 3", {"minimum_size": 2}, {}),
-    ("the round is a deployment, but this peer joins only local runs", {"study": False}, {}),
-    ("the round is a local run, but this peer joins only deployments", {}, {"study": False}),
-    ("2 features instead of 1", {}, {"example": Example(features=(1.0,), label=0)}),
-    (f"learner {LEARNER.peer_id.hex()} instead of {keys(7).peer_id.hex()}", {}, {"learner": address(7)}),
-]
 
 
 @pytest.mark.parametrize(("why", "terms", "own"), DISAGREEMENTS)

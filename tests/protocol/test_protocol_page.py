@@ -4,21 +4,21 @@ import asyncio
 import hashlib
 import hmac
 import http.client
-import math
 import re
 import time
 import typing
 from pathlib import Path
 
 import msgspec
-import numpy as np
 import pytest
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
-from free_ports import free_ports
 from msgspec import inspect
-from network.test_peers import LEARNER, terms
-from scipy.stats import binom
+from support.exact.page_divergence import divergence
+from support.network import foreign_peer as foreign
+from support.network.free_ports import free_ports
+from support.rounds.one_cluster import IDS, KEYS, ROUND, Cluster
+from support.rounds.socket_round import LEARNER, terms
 
 import p2p_labeldp
 from p2p_labeldp.crypto.identity import SigningKey
@@ -29,8 +29,6 @@ from p2p_labeldp.protocol import admission, manifest, messages, pool, report, ro
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.updates.protocol import manifest as updates
-from protocol import foreign_peer as foreign
-from protocol.pool.cluster import IDS, KEYS, ROUND, Cluster
 
 PAGE = (Path(__file__).parents[2] / "docs" / "protocol.md").read_text(encoding="utf-8")
 MODULES = (messages, manifest, directory, admission, roster, pool, timetable, ready_records, report, lists, updates)
@@ -102,15 +100,6 @@ def test_each_refusal_and_status_is_on_the_page():
     assert len(statuses) > 10
     assert not {reason for reason in reasons if f"`{reason}`" not in PAGE}
     assert not {pair for pair in statuses if "{} `{}".format(*pair) not in PAGE}
-
-
-def divergence(s, n, x, y, f, epsilon):
-    """Returns D(n, x, y) as the page defines it."""
-    p, a, b = x + y + 1, 1 - f - math.exp(epsilon) * f, math.exp(epsilon) * (1 - f) - f
-    ones = np.convolve(binom.pmf(range(x + 1), x, 1 - f), binom.pmf(range(y + 1), y, f))
-    r, t, j = np.ogrid[: n + 1, : n + 1, :p]
-    excess = (a * binom.pmf(t, r, j / p) - b * binom.pmf(t, r, (j + 1) / p)) @ ones
-    return binom.pmf(range(n + 1), n, p / s) @ np.maximum(excess, 0).sum(axis=1)
 
 
 def passes(s, h, f, epsilon, x1, x2, y1, y2):

@@ -10,6 +10,21 @@ import re
 from unittest import mock
 
 import pytest
+from support.inputs import earlier_releases, peer_limits, refused_manifests, refused_rosters
+from support.rounds import hand_driven_round
+from support.rounds.hand_driven_round import (
+    DEADLINES,
+    MEMBERS,
+    Hand,
+    committed,
+    gathered,
+    given,
+    keys,
+    open_round,
+    record,
+)
+from support.rounds.hand_driven_round import peer as party
+from support.rounds.hand_driven_round import roster as signed
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Rejected
@@ -23,12 +38,6 @@ from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing.peer import SummingPeer
-from protocol import little_round, test_manifest, test_roster
-from protocol.little_round import DEADLINES, MEMBERS, Hand, committed, gathered, given, keys, open_round, record
-from protocol.little_round import peer as party
-from protocol.little_round import roster as signed
-from protocol.peer import test_label_ledger as test_ledger
-from protocol.peer import test_policy
 
 ENROLMENT, OTHER = keys(700), keys(701)
 LISTED = {"admission": Admission.ALLOWLIST, "enrolment_key": ENROLMENT.peer_id}
@@ -64,12 +73,12 @@ def two_rosters(label):
 
 def again(label):
     """The label may be released in another roster, and a limit refuses what this costs."""
-    past = Ledger([test_ledger.release(flip_probability=test_ledger.SIX_FLIP)], another_roster=True)
-    return test_ledger.six(label=label, ledger=past, policy=Policy(epsilon=1.0))
+    past = Ledger([earlier_releases.release(flip_probability=earlier_releases.SIX_FLIP)], another_roster=True)
+    return earlier_releases.six(label=label, ledger=past, policy=Policy(epsilon=1.0))
 
 
 def spent(label, **changes):
-    return test_ledger.six(label=label, ledger=Ledger([test_ledger.release(**changes)]))
+    return earlier_releases.six(label=label, ledger=Ledger([earlier_releases.release(**changes)]))
 
 
 def after_a_sum(label):
@@ -82,8 +91,10 @@ def after_a_sum(label):
 def spent_in_this_roster(label):
     """The ledger has the release, but the log that would resume the roster is gone."""
     envelope = signed(adversary="malicious")
-    flip = little_round.open_roster(envelope).roster.flip_probability
-    return given(envelope, label=label, ledger=Ledger([test_ledger.release(envelope=envelope, flip_probability=flip)]))
+    flip = hand_driven_round.open_roster(envelope).roster.flip_probability
+    return given(
+        envelope, label=label, ledger=Ledger([earlier_releases.release(envelope=envelope, flip_probability=flip)])
+    )
 
 
 def distrusting(label):
@@ -99,7 +110,7 @@ def summed(label, opened):
     """The label was in the masked sum of the round ``MASKED``."""
     parameters = {"epsilon": 1.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
     entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **parameters)
-    with mock.patch.object(little_round, "Peer", SummingPeer if opened is MASKED else peer.Peer):
+    with mock.patch.object(hand_driven_round, "Peer", SummingPeer if opened is MASKED else peer.Peer):
         return joins(label, opened=opened, ledger=Ledger([entry]))
 
 
@@ -107,7 +118,7 @@ def summed(label, opened):
 REFUSED = {
     **{
         f"manifest: {why[:40]}": lambda label, terms=terms, own=own: joins(label, opened=open_round(**terms), **own)
-        for why, terms, own in test_manifest.DISAGREEMENTS
+        for why, terms, own in refused_manifests.DISAGREEMENTS
     },
     "a short exchange phase": lambda label: joins(label, opened=HURRIED, study=False),
     "a limit for all releases": after_a_sum,
@@ -120,12 +131,12 @@ REFUSED = {
     "an enrolment by another key": lambda label: enrolled(label, enrol(keys(1).peer_id, OTHER)),
     "an enrolment of no form": lambda label: enrolled(label, ENROLMENT.sign(admission.KIND, b"\xc1")),
     "a label spent in another round": lambda label: joins(
-        label, opened=test_ledger.OTHER, ledger=Ledger([test_ledger.release()])
+        label, opened=earlier_releases.OTHER, ledger=Ledger([earlier_releases.release()])
     ),
     "a label spent in another label space": lambda label: joins(
-        label, ledger=Ledger([test_ledger.release(label_space=LabelSpace(classes=("yes", "no")).digest)])
+        label, ledger=Ledger([earlier_releases.release(label_space=LabelSpace(classes=("yes", "no")).digest)])
     ),
-    "a label spent in another roster": lambda label: spent(label, flip_probability=test_ledger.SIX_FLIP),
+    "a label spent in another roster": lambda label: spent(label, flip_probability=earlier_releases.SIX_FLIP),
     "a label spent in a masked sum": lambda label: summed(label, open_round()),
     "a masked sum that the learner repeats": lambda label: summed(label, MASKED),
     "a label spent at another flip probability": spent,
@@ -133,8 +144,8 @@ REFUSED = {
     "a learner that is not trusted": distrusting,
     "a label that costs the local epsilon by now": again,
     **{
-        f"limit: {view}": lambda label, limits=limits: test_policy.wanting(limits, label=label)
-        for view, (limits, _, _) in test_policy.LIMITS.items()
+        f"limit: {view}": lambda label, limits=limits: peer_limits.wanting(limits, label=label)
+        for view, (limits, _, _) in peer_limits.LIMITS.items()
     },
     "a cluster below the peer's own minimum": lambda label: given(
         signed((1, 2), opened=open_round(minimum_size=3)),
@@ -142,7 +153,7 @@ REFUSED = {
     ),
     **{
         f"roster: {why}": lambda label, make=make: given(make(), hand=gathered(label=label))
-        for why, (make, _) in test_roster.REFUSED.items()
+        for why, (make, _) in refused_rosters.REFUSED.items()
     },
     "a flip that is not the manifest's": lambda label: given(
         signed(opened=FIXED, flip_probability=0.19), hand=gathered(opened=FIXED, label=label)

@@ -2,18 +2,17 @@
 
 import msgspec
 import pytest
+from support.rounds.faulty_peers import RULES, Scene
+from support.rounds.replayed_messages import BOUND, REPORTED, VICTIM, replayed
 
 from p2p_labeldp.events import Accepted, Outcome, Reason, transcript
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.messages import Answer, Ask, Call, Digest, GetPool, GetRoster, Push, Receipt, Refusal, Report
+from p2p_labeldp.protocol.messages import Answer, Ask, Call, Digest, GetPool, GetRoster, Receipt, Refusal, Report
 from p2p_labeldp.protocol.peer.peer import Peer
-from protocol.scenes import RULES, Scene
 
-REPORTED = (Outcome.REPORTED, None)
 BEFORE_ROSTERS = 15.0
 NEXT_ROUND = b"\1" * 16
-VICTIM = 3
 
 
 @pytest.fixture(params=RULES)
@@ -24,26 +23,10 @@ def study(round_of, request):
 
 # -- other rounds ---------------------------------------------------------------------------------------------------
 
-BOUND = Digest | Push | GetRoster | Ask | Call | GetPool | Report
-
 
 def requests_of(study):
     """Returns the kinds of requests that every round of this rule has."""
     return {Digest, GetRoster, Report, *([Ask] if study.terms.adversary is None else [Call, GetPool])}
-
-
-def replayed(study, into, *, late=0.0, said=BOUND):
-    """Repeats all messages of one round in another one, at the same times. Returns the replies by kind of message."""
-    before = Scene(study).play()
-    scene, replies = Scene(study, nonce=into), []
-
-    def say(to, message, sender):
-        replies.append((message, scene.network.request(to, message, sender)))
-
-    for when, sender, to, message, _ in before.traffic:
-        if isinstance(message, said):
-            scene.network.at(when + late, lambda to=to, message=message, sender=sender: say(to, message, sender))
-    return scene.play(), replies
 
 
 def test_messages_of_another_round_are_refused_and_change_nothing(study):

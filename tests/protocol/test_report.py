@@ -5,36 +5,24 @@ import math
 
 import msgspec
 import pytest
-from altering import altered
-
-from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError
-from p2p_labeldp.events import Outcome, Reason, Reported
-from p2p_labeldp.legacy.ready_records import KIND, ReadyRecord
-from p2p_labeldp.protocol import report as reports
-from p2p_labeldp.protocol.manifest import GRACE_SECONDS
-from p2p_labeldp.protocol.messages import Answer, Ask, Push, Receipt, Refusal, Report, Topic
-from p2p_labeldp.protocol.peer.peer import PeerState
-from p2p_labeldp.protocol.report import answer_info
-from protocol.little_round import (
+from support.inputs.damaged_bytes import altered
+from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
-    LEARNER_ADDRESS,
     MEMBERS,
     OPENED,
     ROUND,
-    committed,
     keys,
-    open_roster,
 )
+from support.rounds.reporting_peer import ROSTER, box, reporting
 
-ROSTER = open_roster()
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError
+from p2p_labeldp.events import Outcome, Reason, Reported
+from p2p_labeldp.protocol import report as reports
+from p2p_labeldp.protocol.manifest import GRACE_SECONDS
+from p2p_labeldp.protocol.messages import Receipt, Refusal, Report
+
 FEATURES = (0.5, -1.5)
-
-
-def box(reporter=1, plaintext=b"\1", digest=ROSTER.digest, to=ROUND):
-    """The sealed label of a member for ``reporter``."""
-    info = answer_info(OPENED.round_id, digest, keys(reporter).peer_id)
-    return keys(2).seal(to.sealing_public, plaintext, info=info)
 
 
 def sealed(payload, reporter=1, digest=ROSTER.digest):
@@ -144,28 +132,6 @@ def test_a_signed_receipt_that_does_not_decode_is_malformed():
 
 
 # -- in the peer ----------------------------------------------------------------------------------------------------
-
-
-def reporting(number=1):
-    """A peer that has just sent its report."""
-    hand = committed(number)
-    hand.run(DEADLINES.join + 6.0)
-    for send in hand.sent(Ask)[:1]:  # none if the peer selected itself
-        hand.answer(send, Answer(box(number)), DEADLINES.join + 6.0)
-    hand.run(DEADLINES.exchange)
-    ready = [
-        keys(i).sign(KIND, msgspec.msgpack.encode(ReadyRecord(OPENED.round_id, ROSTER.digest, True)))
-        for i in MEMBERS
-        if i != number
-    ]
-    hand.receive(Push(OPENED.round_id, Topic.CLOSING, tuple(ready)), keys(2).peer_id, DEADLINES.exchange + 1.0)
-    hand.run(DEADLINES.closing)
-    assert hand.machine.state is PeerState.REPORTING
-    assert not hand.sent(Report)
-    hand.run(DEADLINES.report)
-    send = hand.sent(Report)[-1]
-    assert send.to == LEARNER_ADDRESS
-    return hand, send
 
 
 def test_a_report_is_sent_at_a_uniformly_random_time():

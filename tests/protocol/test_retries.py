@@ -4,6 +4,8 @@ import asyncio
 from collections import Counter
 
 import pytest
+from support.rounds.hand_driven_round import Hand, address
+from support.soak import retry_storms
 
 from p2p_labeldp.errors import DeadlineExceeded, PeerUnreachable
 from p2p_labeldp.network.manifest_request import fetch_manifest
@@ -12,8 +14,6 @@ from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import Done, ManifestReply, Refusal
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.retries import Retries
-from protocol import storms
-from protocol.little_round import Hand, address
 
 
 class Caller(StateMachine):
@@ -126,20 +126,20 @@ async def test_a_silent_request_for_the_manifest_is_repeated_while_earlier_tries
 def test_in_a_storm_no_fewer_peers_report_than_before_and_a_short_pause_loses_them(
     model, seconds, on_a86ebb7, monkeypatch
 ):
-    demo = storms.study()
-    assert storms.Storm(demo, model, seconds).reports >= on_a86ebb7
+    demo = retry_storms.study()
+    assert retry_storms.Storm(demo, model, seconds).reports >= on_a86ebb7
     monkeypatch.setattr(retries, "silence", lambda *_: 2.0)
-    assert storms.Storm(demo, model, seconds).reports < on_a86ebb7 / 2
+    assert retry_storms.Storm(demo, model, seconds).reports < on_a86ebb7 / 2
 
 
 @pytest.mark.parametrize(("model", "seconds"), [("learner", 0.016), ("computer", 0.0019)])
 def test_in_a_storm_all_peers_agree_on_their_pools_and_report(model, seconds):
     """Polls add to the learner's load, so it has to be faster than under the rule of 0.2.0."""
-    assert storms.Storm(storms.study(), model, seconds, "curious").reports == 455
+    assert retry_storms.Storm(retry_storms.study(), model, seconds, "curious").reports == 455
 
 
 def test_polls_wait_for_a_slow_learner_because_its_queue_would_otherwise_keep_all_reports_out(monkeypatch):
-    demo = storms.study()
-    assert storms.Storm(demo, "learner", 0.02, "curious").reports > 455 / 2
+    demo = retry_storms.study()
+    assert retry_storms.Storm(demo, "learner", 0.02, "curious").reports > 455 / 2
     monkeypatch.setattr(Participant, "_note_reply_time", lambda *_: None)
-    assert storms.Storm(demo, "learner", 0.02, "curious").reports < 455 / 4
+    assert retry_storms.Storm(demo, "learner", 0.02, "curious").reports < 455 / 4

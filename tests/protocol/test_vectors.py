@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+from support.exact.page_divergence import divergence
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.crypto.identity import derive_seed
@@ -25,7 +26,6 @@ from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
-from protocol.test_protocol_page import divergence
 
 FILE = Path(__file__).parents[2] / "docs" / "protocol-vectors.json"
 

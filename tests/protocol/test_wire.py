@@ -8,9 +8,13 @@ import msgspec
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.inputs.any_message import (
+    ANY,
+    MESSAGES,
+)
+from support.rounds.hand_driven_round import LEARNER, OPENED, ROUND, keys, open_roster
 
 from p2p_labeldp.errors import MalformedMessage, ProtocolError
-from p2p_labeldp.events import Reason
 from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.protocol import admission, manifest, pool, report, roster, wire
 from p2p_labeldp.protocol.gossip import directory
@@ -25,120 +29,31 @@ from p2p_labeldp.protocol.messages import (
     Answer,
     AnyMessage,
     Ask,
-    Begin,
     Call,
-    CallBack,
     CallReply,
-    Columns,
-    Confirmations,
     Contact,
-    Contradiction,
-    Contribute,
-    Deal,
-    Dealers,
     Digest,
     Done,
-    GetColumns,
-    GetDeal,
     GetManifest,
     GetPool,
     GetRoster,
-    GetRound,
     ManifestReply,
-    NoSum,
     Offer,
     Place,
     PoolReply,
     Probe,
-    Push,
     Receipt,
     Refusal,
     Report,
-    RosterReply,
-    RoundReply,
-    Shares,
-    SiteCall,
-    SiteCallReply,
-    SiteReceipts,
-    SiteReports,
-    Summands,
     Topic,
 )
 from p2p_labeldp.protocol.report import answer_info
-from protocol.little_round import LEARNER, OPENED, ROUND, keys, open_roster
 
-HASH = st.binary(min_size=32, max_size=32)
-IDS = st.binary(max_size=200)
-RECORDS = st.lists(st.binary(max_size=300), max_size=4).map(tuple)
-CLUSTER = st.integers(0, 1_000_000)
-TOPIC = st.sampled_from(Topic)
-BLOB = st.binary(max_size=500)
-ROUND_START = st.binary(min_size=8, max_size=32)
-NONCE = st.binary(min_size=16, max_size=16)
-HOST, PORT = st.from_regex(r"\A[a-z0-9_.:-]{1,253}\Z"), st.integers(1, 65535)
-PLACES = st.builds(Place, HOST, PORT)
 PLACE, NOWHERE = Place("h", 1), Place("", 1)
 CONTACT = Contact(bytes(32), 0, PLACE)
 ROOTED = Digest(bytes(8), Topic.CLOSING, 0, b"", (), 0, None, bytes(8))
 CALL = Call(bytes(32), bytes(16), bytes(17))
 LARGEST_BITMAP = pool.bitmap(pool.everyone(MAX_CLUSTER_SIZE), MAX_CLUSTER_SIZE)
-
-MESSAGES = {
-    GetDeal: st.builds(GetDeal, HASH),
-    Deal: st.builds(Deal, HASH, HASH, BLOB, BLOB),
-    Dealers: st.builds(Dealers, BLOB, BLOB),
-    **{kind: st.builds(kind, BLOB) for kind in (Summands, Confirmations, Shares)},
-    NoSum: st.builds(NoSum, st.sampled_from(Reason)),
-    GetManifest: st.builds(GetManifest, HOST, PORT)
-    | st.builds(GetManifest, HOST, PORT, st.binary(min_size=1, max_size=STATE_BYTES), st.booleans()),
-    GetColumns: st.just(GetColumns()),
-    Columns: st.builds(Columns, st.lists(st.text(max_size=9), max_size=3).map(tuple)),
-    CallBack: st.builds(CallBack, HOST, PORT),
-    ManifestReply: st.builds(ManifestReply, BLOB, st.floats(0, 1e9)),
-    Digest: st.builds(
-        Digest,
-        ROUND_START,
-        TOPIC,
-        CLUSTER,
-        IDS,
-        RECORDS,
-        st.integers(0, (1 << 63) - 1),
-        st.none() | PLACES,
-        st.binary(max_size=8),
-    ),
-    Offer: st.builds(
-        Offer,
-        RECORDS,
-        IDS,
-        st.lists(st.builds(Contact, HASH, CLUSTER, PLACES), max_size=MAX_CONTACTS).map(tuple),
-        st.booleans(),
-        st.none() | CLUSTER,
-    ),
-    Push: st.builds(Push, ROUND_START, TOPIC, RECORDS),
-    Done: st.just(Done()),
-    GetRoster: st.builds(GetRoster, HASH, CLUSTER),
-    RosterReply: st.builds(RosterReply, BLOB, RECORDS, BLOB),
-    Begin: st.builds(Begin, BLOB),
-    Contradiction: st.builds(Contradiction, BLOB, BLOB),
-    Call: st.builds(Call, HASH, NONCE, st.binary(min_size=17, max_size=17)),
-    SiteCall: st.builds(SiteCall, HASH, NONCE, st.binary(max_size=271)),
-    SiteCallReply: st.builds(SiteCallReply, NONCE, BLOB),
-    SiteReports: st.builds(SiteReports, HASH, RECORDS),
-    SiteReceipts: st.builds(SiteReceipts, RECORDS),
-    CallReply: st.builds(CallReply, NONCE, st.binary(max_size=256)),
-    GetPool: st.builds(GetPool, HASH, IDS, BLOB),
-    PoolReply: st.builds(PoolReply, st.floats(0, 1e9), IDS, RECORDS),
-    Ask: st.builds(Ask, HASH, HASH, NONCE),
-    Answer: st.builds(Answer, st.binary(max_size=256)),
-    Probe: st.builds(Probe, HASH, HASH),
-    Report: st.builds(Report, HASH, HASH, BLOB),
-    Receipt: st.builds(Receipt, BLOB),
-    GetRound: st.builds(GetRound, HASH),
-    RoundReply: st.builds(RoundReply, BLOB, st.booleans()),
-    Contribute: st.builds(Contribute, HASH, BLOB),
-    Refusal: st.builds(Refusal, st.text(max_size=64), st.booleans()),
-}
-ANY = st.one_of(*MESSAGES.values())
 
 
 def test_every_message_of_the_protocol_is_tested_here():

@@ -3,7 +3,7 @@
 import io
 
 import pytest
-from reports.runs import changed, cluster, kept, view
+from support.results.example_runs import changed, cluster, kept, view
 
 from p2p_labeldp.events import (
     Accepted,

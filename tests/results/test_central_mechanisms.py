@@ -5,8 +5,8 @@ import math
 
 import numpy as np
 import pytest
-import tiny_images
-from altering import altered
+from support.inputs import tiny_images
+from support.inputs.damaged_bytes import altered
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting.planning import plan_roster

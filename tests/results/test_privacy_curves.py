@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from reports.runs import changed, cluster, kept
+from support.results.example_runs import changed, cluster, kept
 
 from p2p_labeldp.accounting import multiclass, planning
 from p2p_labeldp.accounting.distributions.exact_loss import local_delta

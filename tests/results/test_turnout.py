@@ -2,7 +2,7 @@
 
 import msgspec
 import pytest
-from reports.runs import changed, kept
+from support.results.example_runs import changed, kept
 
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.events import Accepted, Listed, Settled, Signed

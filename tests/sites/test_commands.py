@@ -7,12 +7,12 @@ import shutil
 from pathlib import Path
 
 import pytest
+from support.rounds.five_sites import described, invited
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.options.study import Lines
 from p2p_labeldp.sites import codes, invitation
 from p2p_labeldp.sites.endings import Ending, Exit
-from sites.small import described, invited
 
 JOIN = ["join", "heart.invite", "patients.csv", "--site", "Graz"]
 

@@ -8,11 +8,11 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from support.rounds.five_sites import KEYS
 
 from p2p_labeldp import durable_files
 from p2p_labeldp.sites import office, services
 from p2p_labeldp.sites.study import Service
-from sites.small import KEYS
 
 
 @pytest.fixture

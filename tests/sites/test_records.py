@@ -7,13 +7,13 @@ from contextlib import suppress
 
 import msgspec
 import pytest
+from support.rounds.five_sites import KEYS, NAMES, NOON, application, invited, listed, reach
 
 from p2p_labeldp.errors import MalformedMessage, RemoteProtocolError, RosterMismatch
 from p2p_labeldp.sites import messages, opening, roll_call
 from p2p_labeldp.sites.lobby import Lobby
 from p2p_labeldp.sites.messages import Hello, Status
 from p2p_labeldp.sites.site_list import Application, Entries, ForkedList
-from sites.small import KEYS, NAMES, NOON, application, invited, listed, reach
 
 
 @pytest.fixture

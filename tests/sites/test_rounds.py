@@ -7,6 +7,7 @@ import sqlite3
 from pathlib import Path
 
 import pytest
+from support.rounds.five_sites import NAMES, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
@@ -17,7 +18,6 @@ from p2p_labeldp.sites.endings import Ending, Exit
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.messages import No, Status
 from p2p_labeldp.sites.site_host import SiteHost
-from sites.small import NAMES, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
 
 AGES = tuple(map(float, range(20, 40)))  # all rows of a site select the same other site with probability 5^-20
 

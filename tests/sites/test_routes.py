@@ -8,8 +8,9 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from free_ports import free_ports
-from network.test_tls import certified
+from support.network.certificates import certified
+from support.network.free_ports import free_ports
+from support.rounds.five_sites import HOST, KEYS, NAMES, Small, application, invited, listed, on_own_clock
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PeerUnreachable, ReplayedMessage
 from p2p_labeldp.legacy.sites.site_round import SiteRound
@@ -25,7 +26,6 @@ from p2p_labeldp.sites.roll_call import Direct
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import ServiceClient
 from p2p_labeldp.sites.site_list import SiteList
-from sites.small import HOST, KEYS, NAMES, Small, application, invited, listed, on_own_clock
 
 GRAZ, LYON, OUTSIDER = (KEYS[name].peer_id for name in ("Graz", "Lyon", "outsider"))
 

@@ -5,12 +5,12 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from support.rounds.five_sites import OF_THREE, THREE, Small, invited, on_own_clock
 
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.network.store import read_receipt
 from p2p_labeldp.sites import site_state
-from sites.small import OF_THREE, THREE, Small, invited, on_own_clock
 
 
 def two_clusters(ages=(20, 21, 80, 81)):

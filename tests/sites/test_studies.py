@@ -8,6 +8,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from support.rounds.five_sites import NAMES, NOON, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
@@ -17,7 +18,6 @@ from p2p_labeldp.protocol.stored_events import AcceptedFrom
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.sites import site_state
 from p2p_labeldp.sites.study import Study
-from sites.small import NAMES, NOON, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
 
 
 def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch, capsys):

@@ -3,13 +3,13 @@
 from pathlib import Path
 
 import pytest
-from contracts.tables import named
-from contracts.workbooks import Percent, hiding
+from support.inputs.table_formats import named
+from support.inputs.workbooks import Percent, hiding
+from support.rounds.five_sites import invited
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.sites import codes
 from p2p_labeldp.sites.endings import Ending, Exit
-from sites.small import invited
 
 TABLE = [("age", "ward", "diagnosis"), (61, "A", "yes"), (47, "B", "no"), (55, "A", "no")]
 

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from end_to_end.hosts import why_not
+from support.network.hosts import why_not
 
 pytestmark = pytest.mark.processes
 
@@ -17,7 +17,7 @@ def twenty(tmp_path, *options):
         pytest.skip(why)
     environment = {**os.environ, "OPENBLAS_NUM_THREADS": "1", "TMPDIR": str(tmp_path), "PYTHONUTF8": "1"}
     phase = min(max(10, round(3 * os.getloadavg()[0] / os.cpu_count())), 40)  # seconds; longer on a busy computer
-    command = [sys.executable, "-m", "sites.twenty", f"--phase={phase}", *options]
+    command = [sys.executable, "-m", "support.soak.twenty_sites", f"--phase={phase}", *options]
     done = subprocess.run(command, cwd=Path(__file__).parents[1], env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     return json.loads(done.stdout)

@@ -20,8 +20,8 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from free_ports import free_ports
-from sites.small import Small, described, on_own_clock
+from support.network.free_ports import free_ports
+from support.rounds.five_sites import Small, described, on_own_clock
 
 import p2p_labeldp
 from p2p_labeldp import config, durable_files, experiment

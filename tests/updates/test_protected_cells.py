@@ -9,9 +9,9 @@ from pathlib import Path
 import msgspec
 import numpy as np
 import pytest
-from contracts import workbooks
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.inputs import patient_table, workbooks
 
 from p2p_labeldp import config, federate, randomness
 from p2p_labeldp.cli import main
@@ -20,7 +20,6 @@ from p2p_labeldp.data import row_order
 from p2p_labeldp.data.user_tables import divided_rows
 from p2p_labeldp.updates import experiment, table_split
 from p2p_labeldp.updates.engines.interface import Trained, TrainedModel
-from updates import patients
 
 ROWS = 200
 CHANGES = [
@@ -52,8 +51,8 @@ def protected_positions():
 
 
 def changed(row, column, value):
-    table = patients.rows(ROWS)
-    table[row][patients.NAMES.index(column)] = value
+    table = patient_table.rows(ROWS)
+    table[row][patient_table.NAMES.index(column)] = value
     return table
 
 
@@ -74,34 +73,36 @@ def assert_only_one_peer_differs(before, after, row):
 
 @pytest.mark.parametrize("place", [min, max], ids=["first", "last"])
 def test_a_cell_changes_its_own_peer_only(place):
-    before, row = split_of(patients.text(patients.rows(ROWS)).encode()), place(protected_positions())
+    before, row = split_of(patient_table.text(patient_table.rows(ROWS)).encode()), place(protected_positions())
     for column, value in CHANGES:
-        assert_only_one_peer_differs(before, split_of(patients.text(changed(row, column, value)).encode()), row)
+        assert_only_one_peer_differs(before, split_of(patient_table.text(changed(row, column, value)).encode()), row)
 
 
 @settings(max_examples=25, database=None)
 @given(
-    st.integers(0, 159), st.sampled_from(patients.NAMES), st.text(st.characters(codec="utf-8", exclude_characters="\r"))
+    st.integers(0, 159),
+    st.sampled_from(patient_table.NAMES),
+    st.text(st.characters(codec="utf-8", exclude_characters="\r")),
 )
 def test_any_text_in_any_cell(index, column, value):
-    before, row = split_of(patients.text(patients.rows(ROWS)).encode()), protected_positions()[index]
-    assert_only_one_peer_differs(before, split_of(patients.text(changed(row, column, value)).encode()), row)
+    before, row = split_of(patient_table.text(patient_table.rows(ROWS)).encode()), protected_positions()[index]
+    assert_only_one_peer_differs(before, split_of(patient_table.text(changed(row, column, value)).encode()), row)
 
 
 @pytest.mark.parametrize("raw", [b"\xfc", b"\xff\xfe", b"75,5", b"1,2,3", b'a"b'])
 def test_bytes_that_damage_a_line(raw):
     row = min(protected_positions())
-    before = split_of(patients.text(patients.rows(ROWS)).encode())
-    after = split_of(patients.text(changed(row, "weight", "HERE")).encode().replace(b"HERE", raw))
+    before = split_of(patient_table.text(patient_table.rows(ROWS)).encode())
+    after = split_of(patient_table.text(changed(row, "weight", "HERE")).encode().replace(b"HERE", raw))
     assert_only_one_peer_differs(before, after, row)
 
 
 def test_a_decimal_point_among_decimal_commas():
     def data(table):
         commas = [[cell.replace(".", ",").replace("POINT", ".") for cell in row] for row in table]
-        return patients.text(commas, separator=";").encode("cp1252")
+        return patient_table.text(commas, separator=";").encode("cp1252")
 
-    before, row = split_of(data(patients.rows(ROWS))), min(protected_positions())
+    before, row = split_of(data(patient_table.rows(ROWS))), min(protected_positions())
     assert before.public.reading.columns[3].categories == ("north", "south", "süd-ost")
     for value in ("75POINT5", "1POINT075", "1POINT075,5"):
         assert_only_one_peer_differs(before, split_of(data(changed(row, "weight", value))), row)
@@ -111,18 +112,20 @@ def test_a_decimal_point_among_decimal_commas():
 def test_a_cell_of_a_workbook(value):
     def split(table):
         cells = [[*row[:2], row[2] if row[2] == value else 1.0 + i % 3, *row[3:]] for i, row in enumerate(table)]
-        workbooks.hiding(Path("t.xlsx"), [["Ward report"], patients.NAMES, *cells], corner=(1, 2))
+        workbooks.hiding(Path("t.xlsx"), [["Ward report"], patient_table.NAMES, *cells], corner=(1, 2))
         return split_of(None, "t.xlsx")
 
     row = protected_positions()[0]  # the first to be stored, so True would come before 1
-    assert_only_one_peer_differs(split(patients.rows(ROWS)), split(changed(row, "weight", value)), row)
+    assert_only_one_peer_differs(split(patient_table.rows(ROWS)), split(changed(row, "weight", value)), row)
 
 
 def output_of(table, capsys, *options):
     """Returns everything that the commands print and write."""
-    Path("t.csv").write_text(patients.text(table), encoding="utf-8")
+    Path("t.csv").write_text(patient_table.text(table), encoding="utf-8")
     assert (
-        main(["federate", "t.csv", "--label=outcome", "--engine=population", "--out=out", *patients.QUICK, *options])
+        main(
+            ["federate", "t.csv", "--label=outcome", "--engine=population", "--out=out", *patient_table.QUICK, *options]
+        )
         == 0
     )
     assert main(["verify", "out"]) == main(["report", "out"]) == 0
@@ -143,8 +146,8 @@ def test_given_the_model_every_file_and_line_is_the_same(capsys, monkeypatch, ca
         return Trained(model=model, seconds=number, messages=number, bytes=number)
 
     monkeypatch.setattr(experiment, "play", play)
-    Path("public.csv").write_text(patients.text(patients.rows(80)), encoding="utf-8")
-    before, row = output_of(patients.rows(ROWS), capsys, *options), max(protected_positions())
+    Path("public.csv").write_text(patient_table.text(patient_table.rows(80)), encoding="utf-8")
+    before, row = output_of(patient_table.rows(ROWS), capsys, *options), max(protected_positions())
     for column, value in CHANGES[:: 11 if options else 3]:
         assert output_of(changed(row, column, value), capsys, *options) == before, (column, value)
     assert not caplog.records
@@ -152,8 +155,8 @@ def test_given_the_model_every_file_and_line_is_the_same(capsys, monkeypatch, ca
 
 
 def test_with_real_rounds_only_the_model_and_what_follows_from_it_change(capsys):
-    before, row = output_of(patients.rows(ROWS), capsys), max(protected_positions())
-    assert output_of(patients.rows(ROWS), capsys) == before
+    before, row = output_of(patient_table.rows(ROWS), capsys), max(protected_positions())
+    assert output_of(patient_table.rows(ROWS), capsys) == before
     after = output_of(changed(row, "age", "1e9"), capsys)
     assert after["model.npz"] != before["model.npz"]
     assert all(after[name] == before[name] for name in ("config.json", "columns.json", "stderr"))
@@ -166,7 +169,9 @@ def test_with_real_rounds_only_the_model_and_what_follows_from_it_change(capsys)
 def test_a_held_out_cell_does_show():
     """So the tests above can notice a difference."""
     row = next(i for i in range(ROWS) if i not in protected_positions())
-    before, after = (split_of(patients.text(one).encode()) for one in (patients.rows(ROWS), changed(row, "age", "90")))
+    before, after = (
+        split_of(patient_table.text(one).encode()) for one in (patient_table.rows(ROWS), changed(row, "age", "90"))
+    )
     assert after.public.shift != before.public.shift
 
 
@@ -176,7 +181,7 @@ def test_a_cell_of_rows_that_a_program_gives(as_frame):
     row, quick = min(protected_positions()), {"updates.rounds": 3, "updates.sampling_rate": 1}
 
     def public_part(column=None, value=None):
-        table = [[int(one[1]), float(one[2]), int(one[6] == "ill")] for one in patients.rows(ROWS)]
+        table = [[int(one[1]), float(one[2]), int(one[6] == "ill")] for one in patient_table.rows(ROWS)]
         if column is not None:
             table[row][column] = value
         features = [one[:2] for one in table]

@@ -6,15 +6,14 @@ from pathlib import Path
 import msgspec
 import numpy as np
 import pytest
-from contracts import workbooks
+from support.inputs import patient_table, workbooks
 
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates import experiment, table_settings, table_split
 from p2p_labeldp.updates.public_rows import PublicRows
-from updates import patients
 
-TABLE = patients.rows()
+TABLE = patient_table.rows()
 
 
 @pytest.fixture(autouse=True)
@@ -24,7 +23,7 @@ def _folder(tmp_path, monkeypatch):
 
 def split_of(data=None, *overrides, seed=1, name="t.csv", label="outcome"):
     if not Path(name).exists() or data is not None:
-        Path(name).write_bytes(patients.text(TABLE).encode() if data is None else data)
+        Path(name).write_bytes(patient_table.text(TABLE).encode() if data is None else data)
     return table_split.of_config(config.from_mapping({"data": {"csv": name, "label": label}}, overrides), seed=seed)
 
 
@@ -57,31 +56,31 @@ def test_the_stored_secret_holds_out_the_same_rows_whatever_the_label_is(monkeyp
 
 
 def test_peers_are_not_in_the_order_of_a_sorted_table():
-    labels = split_of(patients.text(sorted(TABLE, key=lambda row: row[6])).encode()).labels
+    labels = split_of(patient_table.text(sorted(TABLE, key=lambda row: row[6])).encode()).labels
     assert np.count_nonzero(np.diff(labels)) > 40
 
 
 @pytest.mark.parametrize(
     "data",
     [
-        patients.text(TABLE, separator="\t").encode("utf-16"),
-        patients.text(TABLE, separator="|").encode("utf-8-sig"),
-        ("sep=;\nOutcome of 2024\n\n" + patients.text(TABLE, separator=";")).encode("cp1252"),
-        patients.text(TABLE).replace("\n", "\r\n").encode() + b",,,,,,\r\n\r\n",
-        patients.text(TABLE, names=patients.NAMES[1:]).encode(),  # as R writes row names
-        patients.text([[*row, ""] for row in TABLE]).encode(),
-        gzip.compress(patients.text(TABLE).encode(), mtime=0),
+        patient_table.text(TABLE, separator="\t").encode("utf-16"),
+        patient_table.text(TABLE, separator="|").encode("utf-8-sig"),
+        ("sep=;\nOutcome of 2024\n\n" + patient_table.text(TABLE, separator=";")).encode("cp1252"),
+        patient_table.text(TABLE).replace("\n", "\r\n").encode() + b",,,,,,\r\n\r\n",
+        patient_table.text(TABLE, names=patient_table.NAMES[1:]).encode(),  # as R writes row names
+        patient_table.text([[*row, ""] for row in TABLE]).encode(),
+        gzip.compress(patient_table.text(TABLE).encode(), mtime=0),
     ],
     ids=["utf-16", "mark", "title", "empty rows", "row names", "last separator", "packed"],
 )
 def test_forms_of_a_file_give_the_same_rows(data):
-    assert_same(split_of(data), split_of(patients.text(TABLE).encode()))
+    assert_same(split_of(data), split_of(patient_table.text(TABLE).encode()))
 
 
 def test_a_workbook_gives_the_same_rows_and_asks_about_hidden_ones():
-    workbooks.hiding(Path("t.xlsx"), [patients.NAMES, *TABLE])
+    workbooks.hiding(Path("t.xlsx"), [patient_table.NAMES, *TABLE])
     assert_same(split_of(name="t.xlsx"), split_of())
-    workbooks.hiding(Path("t.xlsx"), [patients.NAMES, *TABLE], rows=range(5, 15), columns=[2])
+    workbooks.hiding(Path("t.xlsx"), [patient_table.NAMES, *TABLE], rows=range(5, 15), columns=[2])
     with pytest.raises(ConfigurationError, match="hides 10 of 200 rows"):
         split_of(name="t.xlsx")
     found = split_of(None, "data.leave_out=['hidden rows']", name="t.xlsx")
@@ -90,14 +89,14 @@ def test_a_workbook_gives_the_same_rows_and_asks_about_hidden_ones():
 
 
 def test_a_column_that_counts_the_lines_is_left_out_whatever_its_name():
-    found = split_of(patients.text(TABLE, names=["entry", *patients.NAMES[1:]]).encode())
+    found = split_of(patient_table.text(TABLE, names=["entry", *patient_table.NAMES[1:]]).encode())
     assert "entry" not in found.public.reading.features
     assert "in the held-out rows: left out 'entry': it numbers the rows" in found.notes
 
 
 def test_what_cannot_be_read_gets_a_fixed_value_unless_the_user_says_what_it_means():
-    Path("p.csv").write_text(patients.text(TABLE), encoding="utf-8")
-    odd = patients.text([["1", "old", "70", "other", "west", "much", "dead"]] * 2).encode()
+    Path("p.csv").write_text(patient_table.text(TABLE), encoding="utf-8")
+    odd = patient_table.text([["1", "old", "70", "other", "west", "much", "dead"]] * 2).encode()
     found = split_of(odd, "updates.public_table='p.csv'")
     age, _, _, _, dose = found.public.reading.columns
     assert found.features[0].tolist() == [age.median, 70, 0.5, 0, 0, 0, dose.median, 1]
@@ -128,7 +127,7 @@ def test_what_cannot_be_read_gets_a_fixed_value_unless_the_user_says_what_it_mea
 )
 def test_bad_input_is_one_line(table, overrides, complaint):
     with pytest.raises(ConfigurationError) as caught:
-        split_of(patients.text(table).encode(), *overrides)
+        split_of(patient_table.text(table).encode(), *overrides)
     assert complaint in str(caught.value)
 
 
@@ -155,7 +154,7 @@ def test_a_given_setting_is_kept_even_if_it_is_the_default():
 
 def test_a_learner_without_the_table_plans_the_same_run():
     split_of()
-    quick = [option.removeprefix("--set=") for option in patients.QUICK]
+    quick = [option.removeprefix("--set=") for option in patient_table.QUICK]
     loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, quick)
     prepared = experiment.prepare(loaded, engine="processes", seed=None)
     assert experiment.terms_for(prepared.config, prepared.public, peers=160) == prepared.study.terms

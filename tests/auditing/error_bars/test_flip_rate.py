@@ -3,9 +3,9 @@
 import contextlib
 
 import pytest
+from support.bugs import planted_faults
 
 import p2p_labeldp
-from auditing import planted_faults
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing import Rounds

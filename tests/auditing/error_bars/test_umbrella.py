@@ -5,10 +5,10 @@ Seeds are fixed. With another seed, each check of an interval would fail with a 
 
 import numpy as np
 import pytest
+from support.bugs import planted_faults
+from support.bugs.planted_faults import Correct
 
 import p2p_labeldp
-from auditing import planted_faults
-from auditing.planted_faults import Correct
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing.distinguisher import expected_attack
 from p2p_labeldp.auditing.error_bars.estimate import NoInterval

@@ -11,7 +11,7 @@ from functools import partial
 from unittest.mock import Mock
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli import main

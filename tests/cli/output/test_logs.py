@@ -4,8 +4,8 @@ import json
 import logging
 import sys
 
-from network.test_peers import play
-from own_clock import on_own_clock
+from support.network.own_clock import on_own_clock
+from support.rounds.socket_round import play
 
 from p2p_labeldp.cli.output import logs
 from p2p_labeldp.cli.output.logs import JsonLines, fields_of

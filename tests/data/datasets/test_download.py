@@ -5,8 +5,8 @@ import http.server
 import threading
 
 import pytest
-import tiny_images
-from altering import altered
+from support.inputs import tiny_images
+from support.inputs.damaged_bytes import altered
 
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import catalogue, download

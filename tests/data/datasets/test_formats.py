@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tiny_images import idx_bytes
+from support.inputs.tiny_images import idx_bytes
 
 from p2p_labeldp.data.datasets import formats
 from p2p_labeldp.errors import ConfigurationError

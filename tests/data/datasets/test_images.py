@@ -4,8 +4,8 @@ import gzip
 
 import numpy as np
 import pytest
-import tiny_images
-from altering import altered
+from support.inputs import tiny_images
+from support.inputs.damaged_bytes import altered
 
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import catalogue, local_files

@@ -1,7 +1,7 @@
 """A text file with a header is read without guessing, or refused in one sentence."""
 
 import pytest
-from contracts.tables import named
+from support.inputs.table_formats import named
 
 from p2p_labeldp.data.user_tables.csv_reader import read
 from p2p_labeldp.errors import ConfigurationError

@@ -1,7 +1,7 @@
 """Columns that identify a person, or show that a person has several rows, get a warning."""
 
 import pytest
-from contracts.tables import warnings
+from support.inputs.table_formats import warnings
 
 from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.data.user_tables.rows import Rows

@@ -3,7 +3,7 @@
 import msgspec
 import numpy as np
 import pytest
-from contracts.tables import named, noted, told
+from support.inputs.table_formats import named, noted, told
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, TableReading, ready_command

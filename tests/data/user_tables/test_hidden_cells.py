@@ -6,8 +6,8 @@ import tracemalloc
 import zipfile
 
 import pytest
-from contracts.tables import noted, told
-from contracts.workbooks import hiding
+from support.inputs.table_formats import noted, told
+from support.inputs.workbooks import hiding
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables

@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 import pyreadstat
 import pytest
-from data.user_tables.test_table_files import workbook
+from support.inputs.plain_workbook import workbook
 
 from p2p_labeldp import open_round, release_labels, take_part
 from p2p_labeldp.cli import main

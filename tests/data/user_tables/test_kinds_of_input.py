@@ -5,8 +5,8 @@ import sys
 import msgspec
 import numpy as np
 import pytest
-from contracts.tables import named, noted, saved
-from contracts.workbooks import Percent, PercentText, hiding
+from support.inputs.table_formats import named, noted, saved
+from support.inputs.workbooks import Percent, PercentText, hiding
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, TableReading, UnsettledTable, ready_command

@@ -3,7 +3,7 @@
 import zipfile
 
 import pytest
-from contracts.tables import named, saved
+from support.inputs.table_formats import named, saved
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import csv_reader, hidden_cells, number_formats, records, statistics_files, workbooks

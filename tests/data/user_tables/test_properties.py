@@ -7,8 +7,8 @@ from random import Random
 import msgspec
 import numpy as np
 import pytest
-from contracts.tables import FORMATS, saved
-from contracts.workbooks import Percent
+from support.inputs.table_formats import FORMATS, saved
+from support.inputs.workbooks import Percent
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, TableReading, ready_command

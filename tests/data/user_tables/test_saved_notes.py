@@ -6,7 +6,7 @@ from dataclasses import astuple
 
 import msgspec
 import pytest
-from contracts.workbooks import hiding
+from support.inputs.workbooks import hiding
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables

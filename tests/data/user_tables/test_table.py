@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import numpy as np
 import pytest
-from contracts.tables import named, noted, told, warnings
+from support.inputs.table_formats import named, noted, told, warnings
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices

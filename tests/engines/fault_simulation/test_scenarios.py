@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from engines.fault_simulation.seeded_bugs import BUGS, POOL_BUGS, SHOWN_BY, mate_is_never_oneself
+from support.bugs.protocol_bugs import BUGS, POOL_BUGS, SHOWN_BY, mate_is_never_oneself
 
 import p2p_labeldp
 from p2p_labeldp.auditing.invariants import MATE_FAILURE

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from engines.fault_simulation.study_bugs import BUGS
+from support.bugs.study_bugs import BUGS
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.engines.fault_simulation import presets, search

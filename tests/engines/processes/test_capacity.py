@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 import pytest
-from engines.processes.test_launcher import EARLY, SIZES, held_still, processes_of, simulated
+from support.rounds.launched_round import EARLY, SIZES, held_still, processes_of, simulated
 
 from p2p_labeldp.engines.processes import capacity, launcher
 from p2p_labeldp.engines.processes.machine_limits import MachineLimits

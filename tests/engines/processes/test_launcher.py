@@ -4,7 +4,6 @@ The rounds are small, and their phases end when all members are done. Only a tes
 """
 
 import collections
-import contextlib
 import dataclasses
 import math
 import os
@@ -14,15 +13,23 @@ import struct
 import subprocess
 import sys
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import numpy as np
 import pytest
-from contracts.engines import accuracy, on_arrays
-from end_to_end.forked import Command
 from scipy.stats import chi2
+from support.rounds.every_engine import accuracy, on_arrays
+from support.rounds.launched_round import (
+    EARLY,
+    MOMENTS,
+    SIZES,
+    assert_that_a_signal_leaves_no_process,
+    held_still,
+    processes_of,
+    simulated,
+    wait_for,
+)
 
 from p2p_labeldp import config, events, experiment
 from p2p_labeldp.crypto.keys import Keys
@@ -35,19 +42,9 @@ from p2p_labeldp.protocol.manifest import Deadlines
 
 pytestmark = pytest.mark.processes
 
-SIZES = (5, 9, 12)  # unequal, the first at the minimum
-EARLY = {
-    "deadlines": Deadlines(join=60.0, exchange=90.0, closing=110.0, report=130.0),
-    "gossip_period": 0.4,
-    "quorum": sum(SIZES),
-}
 ROUNDS = [(2, 1), (2, 1), (3, 1), (3, 6), (10, 6), (10, 5)]  # classes, and clusters of each size; 520 peers in all
 MALICIOUS = 1, 2, 5  # seeds of the rounds against a malicious learner; the others are against a curious one
 AT_ONCE = 3  # simultaneous rounds, which also tests that runs can share a computer
-
-
-def simulated(local, **changes):
-    return dataclasses.replace(local, simulated_clock=True, **changes)
 
 
 @pytest.fixture(scope="module")
@@ -118,21 +115,6 @@ def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(ro
     assert abs(selves - expected_selves) <= (2 * expected_selves * 15) ** 0.5 + 10
 
 
-def processes_of(launcher_pid):
-    """Ids of all processes started for a launcher, by their command line."""
-    found = []
-    for entry in Path("/proc").iterdir():
-        if entry.name.isdigit():
-            try:
-                command = (entry / "cmdline").read_bytes().split(b"\0")
-            except OSError:
-                continue
-            module, parent = command[2:4] if len(command) > 3 else (b"", b"")
-            if module.startswith(b"p2p_labeldp.engines.") and parent == str(launcher_pid).encode():
-                found.append(int(entry.name))
-    return found
-
-
 def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fails(monkeypatch):
     def prepare(*_, **__):
         wait_for(lambda: len(processes_of(os.getpid())) == 2, seconds=300)  # a new process shows its command late
@@ -142,34 +124,6 @@ def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fa
     with pytest.raises(ConfigurationError, match="both run"):
         experiment.run(config.from_mapping({"data": {"name": "iris"}}), engine="processes", seed=0)
     assert not processes_of(os.getpid())
-
-
-LOOK_SECONDS = 0.05
-
-
-def wait_for(condition, *, seconds):
-    """Waits for a condition. Counts attempts instead of time, so that a busy computer gets longer."""
-    for _ in range(round(seconds / LOOK_SECONDS)):
-        if condition():
-            return
-        time.sleep(LOOK_SECONDS)
-    assert condition(), "it did not happen in time"
-
-
-MOMENTS = {"while spawning": 5, "in the middle": 60}  # processes that run by then
-
-
-def assert_that_a_signal_leaves_no_process(number, moment, logs):
-    """Starts ``run``, and sends the signal to its launcher. Two seconds after its end, no process may be left."""
-    settings = ("data.name=synthetic", "data.peers=60", "clusters.count=2", "clusters.minimum_size=5")
-    settings += ("exchange.deadlines.join=30",)
-    with Command("run", "--quiet", *(f"--set={setting}" for setting in settings), logs=logs) as run:
-        pid = run.process.pid
-        wait_for(lambda: len(processes_of(pid)) >= MOMENTS[moment], seconds=300)
-        os.kill(pid, number)
-        run.process.join(60)
-        assert run.process.exitcode not in (None, 0), run.said()
-        wait_for(lambda: not processes_of(pid), seconds=2)
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGINT, signal.SIGTERM])
@@ -186,18 +140,6 @@ def marked(local):
     features = local.features.copy()
     features[:, 1] = [struct.unpack(">d", MARK + i.to_bytes(2, "big"))[0] for i in range(len(local))]
     return dataclasses.replace(local, features=features)
-
-
-@contextlib.contextmanager
-def held_still(pids):
-    """Suspends the processes. Otherwise the round could end before a busy computer has read their memory."""
-    for pid in pids:
-        os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        for pid in pids:
-            os.kill(pid, signal.SIGCONT)
 
 
 def holds(pid):

@@ -16,8 +16,8 @@ import time
 from pathlib import Path
 
 import pytest
-from contracts.engines import on_arrays
-from engines.processes.test_launcher import processes_of, wait_for
+from support.rounds.every_engine import on_arrays
+from support.rounds.launched_round import processes_of, wait_for
 
 from p2p_labeldp import events
 from p2p_labeldp.engines.processes import batches, launcher, local_round_clock, process_table, supervisor

@@ -6,7 +6,7 @@ import ipaddress
 import socket
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.engines.processes import loopback_addresses
 from p2p_labeldp.engines.processes.loopback_addresses import PEERS_PER_BLOCK, claim

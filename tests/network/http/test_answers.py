@@ -6,8 +6,8 @@ import re
 from urllib.parse import urlsplit
 
 import pytest
+from support.network.raw_http import ADA, BEN, EVE, NOW, Place, answer_of, client, faking, listening, written
 
-from network.http.wire import ADA, BEN, EVE, NOW, Place, answer_of, client, faking, listening, written
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.errors import PeerUnreachable, RosterMismatch
 from p2p_labeldp.network import http

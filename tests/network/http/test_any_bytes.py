@@ -7,11 +7,11 @@ import asyncio
 import re
 
 import pytest
-from altering import altered, damaged
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from support.inputs.damaged_bytes import altered, damaged
+from support.network.raw_http import ADA, BEN, Place, clock, parsed, request, until
 
-from network.http.wire import ADA, BEN, Place, clock, parsed, request, until
 from p2p_labeldp.crypto.http_signatures import VerifiedRequest
 from p2p_labeldp.network.http import HttpServer, server
 

@@ -7,8 +7,8 @@ import logging
 import socket
 
 import pytest
+from support.network.raw_http import ADA, EVE, ask, client, listening, next_response, parsed, request, send, until
 
-from network.http.wire import ADA, EVE, ask, client, listening, next_response, parsed, request, send, until
 from p2p_labeldp.network import http
 from p2p_labeldp.network.http import HttpServer
 from p2p_labeldp.network.http.connection import Connection

@@ -3,8 +3,8 @@
 import asyncio
 
 import pytest
+from support.network.raw_http import ADA, client, listening
 
-from network.http.wire import ADA, client, listening
 from p2p_labeldp.errors import DeadlineExceeded
 from p2p_labeldp.network.http.connection_limit import ConnectionLimit
 

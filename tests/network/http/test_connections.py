@@ -6,8 +6,8 @@ import re
 import resource
 
 import pytest
+from support.network.raw_http import ADA, BEN, EVE, Place, answer_of, client, clock, faking, listening, until, usual
 
-from network.http.wire import ADA, BEN, EVE, Place, answer_of, client, clock, faking, listening, until, usual
 from p2p_labeldp.errors import ConfigurationError, DeadlineExceeded, PeerUnreachable
 from p2p_labeldp.network.http import HttpClient, HttpServer
 

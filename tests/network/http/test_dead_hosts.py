@@ -6,9 +6,9 @@ import socket
 from collections import Counter
 
 import pytest
-from own_clock import on_own_clock
+from support.network.own_clock import on_own_clock
+from support.network.raw_http import ADA, BEN, EVE, Place, client, listening
 
-from network.http.wire import ADA, BEN, EVE, Place, client, listening
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.http import Refused, connection_limit
 from p2p_labeldp.network.http.client import MAX_CLIENT_CONNECTIONS, MAX_CONNECTIONS_TO_ONE, SPARE_CONNECTIONS

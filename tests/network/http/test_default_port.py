@@ -3,8 +3,8 @@
 from contextlib import nullcontext
 
 import pytest
+from support.network.raw_http import ADA, BEN, NOW
 
-from network.http.wire import ADA, BEN, NOW
 from p2p_labeldp.crypto.http_signatures import sign_request, verify_request
 from p2p_labeldp.errors import AuthenticationFailed
 

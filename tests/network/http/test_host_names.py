@@ -5,9 +5,9 @@ import socket
 import threading
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
+from support.network.raw_http import ADA, clock, listening, until
 
-from network.http.wire import ADA, clock, listening, until
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.network.http import HttpClient, host_names
 

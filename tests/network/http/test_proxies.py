@@ -6,9 +6,9 @@ import os
 import shutil
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
+from support.network.raw_http import ADA, client, listening
 
-from network.http.wire import ADA, client, listening
 from p2p_labeldp.errors import MalformedMessage, PeerUnreachable
 from p2p_labeldp.network import http
 from p2p_labeldp.network.http import Refused

@@ -5,7 +5,7 @@ import math
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from protocol.scenes import Scene
+from support.rounds.faulty_peers import Scene
 
 from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.errors import ConfigurationError

@@ -17,8 +17,8 @@ from types import SimpleNamespace
 import http_message_signatures as library
 import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+from support.network.raw_http import ADA, BEN, EVE, NOW, ask, listening, parsed, request, send
 
-from network.http.wire import ADA, BEN, EVE, NOW, ask, listening, parsed, request, send
 from p2p_labeldp.crypto import http_signatures as signatures
 from p2p_labeldp.crypto.http_signatures import REFUSAL_COMPONENTS, sign_request
 from p2p_labeldp.network import http

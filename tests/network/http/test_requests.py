@@ -5,9 +5,9 @@ import logging
 import os
 
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
+from support.network.raw_http import ADA, BEN, EVE, Place, ask, client, clock, listening, parsed, request
 
-from network.http.wire import ADA, BEN, EVE, Place, ask, client, clock, listening, parsed, request
 from p2p_labeldp.errors import (
     AuthenticationFailed,
     ConfigurationError,

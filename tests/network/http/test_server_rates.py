@@ -1,8 +1,8 @@
 """Limits on the rate of requests to a server."""
 
 import pytest
+from support.network.raw_http import ADA, EVE, ask, client, listening, parsed, request, send, usual
 
-from network.http.wire import ADA, EVE, ask, client, listening, parsed, request, send, usual
 from p2p_labeldp.errors import PeerUnreachable
 
 

@@ -3,8 +3,7 @@
 import asyncio
 
 import pytest
-
-from network.http.wire import (
+from support.network.raw_http import (
     ADA,
     answer_of,
     ask,
@@ -17,6 +16,7 @@ from network.http.wire import (
     send,
     verified,
 )
+
 from p2p_labeldp.network.http import ROUTE
 
 

@@ -1,8 +1,8 @@
 """Opens state files in the temporary folder of a test."""
 
 import pytest
+from support.inputs.stored_events import ME
 
-from network.store.stored import ME
 from p2p_labeldp.network.store import Store
 
 

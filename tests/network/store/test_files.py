@@ -6,8 +6,8 @@ import stat
 from pathlib import Path
 
 import pytest
+from support.inputs.stored_events import ME, OTHER, A, contributed, joined, release
 
-from network.store.stored import ME, OTHER, A, contributed, joined, release
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import store as stores
 from p2p_labeldp.network.store import Store

@@ -4,8 +4,8 @@ import json
 from pathlib import Path
 
 import pytest
+from support.inputs.stored_events import ME, OTHER, release
 
-from network.store.stored import ME, OTHER, release
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import key_state
 from p2p_labeldp.network.key_state import open_beside

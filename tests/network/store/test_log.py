@@ -1,8 +1,8 @@
 """The log of a round is read as it was written, and secrets are erased from the file when the round ends."""
 
 import pytest
+from support.inputs.stored_events import ME, A, B, joined
 
-from network.store.stored import ME, A, B, joined
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome, Ready
 from p2p_labeldp.protocol.stored_events import (

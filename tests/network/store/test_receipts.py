@@ -3,8 +3,8 @@
 import sqlite3
 
 import pytest
+from support.inputs.stored_events import ME, A, B, joined, release
 
-from network.store.stored import ME, A, B, joined, release
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.network import store as stores

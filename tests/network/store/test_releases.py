@@ -7,9 +7,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.inputs.stored_events import ME, A, B, contributed, release
 
 import p2p_labeldp
-from network.store.stored import ME, A, B, contributed, release
 from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyError
 from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger

@@ -3,8 +3,8 @@
 import random
 
 import pytest
-from altering import altered
-from protocol.little_round import DEADLINES, OPENED, keys, open_round, record
+from support.inputs.damaged_bytes import altered
+from support.rounds.hand_driven_round import DEADLINES, OPENED, keys, open_round, record
 
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
 from p2p_labeldp.protocol.gossip import directory, record_set

@@ -1,7 +1,7 @@
 """With which peers a peer gossips while it joins. The tests drive peer 1 by hand."""
 
 import pytest
-from protocol.little_round import Hand, address, keys, peer, record
+from support.rounds.hand_driven_round import Hand, address, keys, peer, record
 
 from p2p_labeldp.protocol.gossip import dissemination, other_clusters
 from p2p_labeldp.protocol.gossip.dissemination import FEW_MATES, HUB_VISITS

@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from protocol.little_round import OPENED, ids
+from support.rounds.hand_driven_round import OPENED, ids
 
 from p2p_labeldp.protocol.gossip.rendezvous import MEMBERS_A_HUB, distance, hubs, meeting_point
 

@@ -1,6 +1,6 @@
 """The learner calls peers that ask for it, within limits."""
 
-from protocol.little_round import DEADLINES, Hand, collector, keys
+from support.rounds.hand_driven_round import DEADLINES, Hand, collector, keys
 
 from p2p_labeldp.protocol.learner.call_backs import AT_ONCE
 from p2p_labeldp.protocol.learner.first_contacts import IDS_A_PLACE, TRIES

@@ -4,7 +4,7 @@ import random
 
 import msgspec
 import pytest
-from protocol.little_round import (
+from support.rounds.hand_driven_round import (
     CLASSES,
     DEADLINES,
     LEARNER,

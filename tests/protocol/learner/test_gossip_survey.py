@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import msgspec
 import pytest
-from conftest import make_round
-from protocol.scenes import RULES, Scene
+from support.rounds.faulty_peers import RULES, Scene
+from support.rounds.synthetic_round import make_round
 
 from p2p_labeldp import events
 from p2p_labeldp.errors import MalformedMessage

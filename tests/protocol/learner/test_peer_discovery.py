@@ -1,7 +1,7 @@
 """The learner requests peer records until it knows all peers, and ignores invalid ones."""
 
 import pytest
-from protocol.little_round import (
+from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
     OPENED,

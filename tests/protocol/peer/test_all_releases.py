@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from protocol.deployed_rounds import SUM, Round
+from support.rounds.deployed_rounds import SUM, Round
 
 from p2p_labeldp.protocol.peer.policy import Policy
 

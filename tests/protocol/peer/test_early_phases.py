@@ -2,8 +2,8 @@
 
 import msgspec
 import pytest
-from protocol.little_exchange import ask
-from protocol.little_round import (
+from support.rounds.hand_driven_exchange import ask
+from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
     MEMBERS,

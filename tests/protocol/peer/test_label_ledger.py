@@ -6,7 +6,8 @@ import msgspec
 import pytest
 from hypothesis import given as hypothesis_given
 from hypothesis import strategies as st
-from protocol.little_round import (
+from support.inputs.earlier_releases import FLIP, OTHER, OTHER_ROSTER, ROSTER, SIX_FLIP, release, six
+from support.rounds.hand_driven_round import (
     DEADLINES,
     LEARNER,
     OPENED,
@@ -17,7 +18,6 @@ from protocol.little_round import (
     keys,
     manifest,
     open_roster,
-    open_round,
     peer,
     roster,
 )
@@ -37,25 +37,6 @@ from p2p_labeldp.randomness import Secret
 
 NOW = DEADLINES.join + 3.5
 SPENT = (Outcome.REFUSED, Reason.LABEL_SPENT)
-ROSTER = open_roster()
-FLIP = ROSTER.roster.flip_probability
-OTHER = open_round(nonce=b"\1" * 16)  # the same learner's next round, with the same parameters
-OTHER_ROSTER = roster((1, 2, 3, 4, 5, 6))
-
-
-def release(*, opened=OPENED, envelope=None, flipped=1, label_id="1", **changes):
-    """A release before a restart."""
-    accepted = ROSTER if envelope is None else open_roster(envelope, opened=opened)
-    values = {
-        "peer": 1,
-        "label_id": label_id,
-        "flip_probability": FLIP,
-        "flipped_label": flipped,
-        "round_id": opened.round_id.hex(),
-        "roster": accepted.digest.hex(),
-        "label_space": opened.label_space.digest,
-    }
-    return Flipped(**{**values, **changes})
 
 
 def asked(hand, asker=2, *, opened=OPENED, envelope=None):
@@ -71,11 +52,6 @@ def start(**changes):
     hand = Hand(peer(**changes))
     hand.start()
     return hand
-
-
-def six(**changes):
-    """Returns a peer that got the roster of six members instead of that of five."""
-    return given(OTHER_ROSTER, hand=gathered(members=(1, 2, 3, 4, 5, 6), **changes))
 
 
 # -- a peer with an earlier release -----------------------------------------------------------------------------------
@@ -172,9 +148,6 @@ def test_a_spent_label_is_refused_in_another_roster_of_the_same_round():
     assert [event.about for event in zero.facts(Rejected)] == ["label spent: '1' was released in another roster"]
     assert zero.label_is_untouched
     assert six(ledger=Ledger()).machine.state is PeerState.EXCHANGING
-
-
-SIX_FLIP = open_roster(OTHER_ROSTER).roster.flip_probability
 
 
 @pytest.mark.parametrize("another_roster", [False, True])

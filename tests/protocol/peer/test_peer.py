@@ -8,21 +8,19 @@ import dataclasses
 import math
 
 import pytest
-from protocol.little_round import (
+from support.rounds.faulty_peers import ADVERSARIES, RULES, Scene
+from support.rounds.hand_driven_round import (
     DEADLINES,
     MEMBERS,
-    Hand,
     committed,
     gathered,
     given,
     keys,
     open_round,
-    peer,
     record,
     roster,
 )
-from protocol.scenes import ADVERSARIES, RULES, Scene
-from protocol.test_report import reporting
+from support.rounds.peer_stages import NOT_IN_POOL, REPORTED, STAGES, askers_of, joining, popular
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Accepted, Committed, Ended, Flipped, Gathered, Outcome, Reason, Rejected
@@ -30,20 +28,7 @@ from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, Call, Digest, Done, GetManifest, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.peer import PeerState
 
-REPORTED, NOT_IN_POOL = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
 BEFORE_ROSTERS = 15.99  # the learner has all records, and signs the rosters at 16 s
-
-
-def askers_of(scene, mate):
-    return {peer for peer, asked in scene.mates().items() if asked == mate}
-
-
-def popular(study):
-    """Returns a round without faults, and the peer that most others selected."""
-    scene = Scene(study).play()
-    assert set(scene.ends().values()) == {REPORTED}
-    member = max(range(len(study)), key=lambda i: len(askers_of(scene, i) - {i}))
-    return scene, member, askers_of(scene, member)
 
 
 @pytest.mark.parametrize("adversary", ADVERSARIES)
@@ -184,27 +169,6 @@ def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member
 
 
 # -- every round ends ------------------------------------------------------------------------------------------------
-
-
-def joining():
-    hand = Hand(peer())
-    hand.start()
-    return hand
-
-
-def closing():
-    hand = committed()
-    hand.run(DEADLINES.exchange)
-    return hand
-
-
-STAGES = {
-    PeerState.JOINING: (joining, 1.0),
-    PeerState.COMMITTING: (gathered, DEADLINES.join + 3.2),
-    PeerState.EXCHANGING: (committed, DEADLINES.join + 3.2),
-    PeerState.CLOSING: (closing, DEADLINES.exchange),
-    PeerState.REPORTING: (lambda: reporting()[0], DEADLINES.report),
-}
 
 
 @pytest.mark.parametrize("state", STAGES)

@@ -5,8 +5,8 @@ import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from protocol.little_exchange import ROSTER, ask, exchange, expected_flip, opened_box
-from protocol.little_round import MEMBERS, OPENED, ROUND, keys, open_roster, roster
+from support.rounds.hand_driven_exchange import ROSTER, ask, exchange, expected_flip, opened_box
+from support.rounds.hand_driven_round import MEMBERS, OPENED, ROUND, keys, open_roster, roster
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto import sealing

@@ -9,10 +9,10 @@ import collections
 import functools
 
 import pytest
-from protocol.any_input import snapshot
-from protocol.little_round import DEADLINES, Hand, back, committed, example, keys, open_round, peer, roster
-from protocol.lives import LEARNER, Lives
-from protocol.scenes import RULES
+from support.rounds.faulty_peers import RULES
+from support.rounds.hand_driven_round import DEADLINES, Hand, back, committed, example, keys, open_round, peer, roster
+from support.rounds.restarting_peers import LEARNER, Lives
+from support.suites.any_input import snapshot
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import (
@@ -282,7 +282,7 @@ def test_a_peer_that_restarts_in_the_last_two_periods_without_stored_members_abs
 
 
 def test_a_roster_without_a_member_that_was_known_before_the_restart_is_refused():
-    from protocol.little_round import MEMBERS, gathered, given, record
+    from support.rounds.hand_driven_round import MEMBERS, gathered, given, record
 
     hand = gathered()
     again = back(hand, DEADLINES.join + 3.3)

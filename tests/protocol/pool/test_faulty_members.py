@@ -2,6 +2,7 @@
 
 import msgspec
 import pytest
+from support.rounds.one_cluster import ENDS, IDS, KEYS, NEXT, ROUND, SELF, SIZE, Cluster, leaving
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import MAX_ABOUT, Rejected
@@ -10,7 +11,6 @@ from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.messages import Call, CallReply, Done, GetPool, PoolReply, Push, Refusal, Report, Topic
 from p2p_labeldp.reports import losses
 from p2p_labeldp.results import turnout
-from protocol.pool.cluster import ENDS, IDS, KEYS, NEXT, ROUND, SELF, SIZE, Cluster, leaving
 
 FAULTY = 3
 NAME = IDS[FAULTY].hex()[:16]

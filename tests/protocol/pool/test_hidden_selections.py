@@ -1,6 +1,7 @@
 """Until a peer is cleared, nothing that it does shows its selection or a label. The proof assumes this."""
 
 import pytest
+from support.rounds.one_cluster import ENDS, IDS, NEXT, ROUND, SELF, SIZE, Cluster, crash_once, leaving
 
 from p2p_labeldp.crypto import pair_masks
 from p2p_labeldp.engines.faults import Loss, Partition, Stop
@@ -13,7 +14,6 @@ from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.stored_events import AskedFor
-from protocol.pool.cluster import ENDS, IDS, NEXT, ROUND, SELF, SIZE, Cluster, crash_once, leaving
 
 ALL_LAST = [SIZE - 1] * SIZE
 CUT = Partition(start=ENDS.join, seconds=100.0, sources=(0,), targets=(1, SIZE - 1), one_way=False)

@@ -4,6 +4,7 @@ from itertools import pairwise
 
 import msgspec
 import pytest
+from support.rounds.one_cluster import ENDS, IDS, NEXT, SELF, SIZE, Cluster, crash_once, leaving
 
 from p2p_labeldp.events import Accepted, Flipped, Outcome, Pooled, Reason, Rejected, Settled, Signed
 from p2p_labeldp.protocol import pool, roster, wire
@@ -15,7 +16,6 @@ from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import TookPool
-from protocol.pool.cluster import ENDS, IDS, NEXT, SELF, SIZE, Cluster, crash_once, leaving
 
 BOTH = pytest.mark.parametrize("adversary", ["curious", "malicious"])
 LAST = SIZE - 1

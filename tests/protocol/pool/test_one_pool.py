@@ -4,6 +4,7 @@ import itertools
 
 import msgspec
 import pytest
+from support.rounds.one_cluster import ADDRESSES, ENDS, IDS, KEYS, LEARNER, MINIMUM, SELF, SIZE, Cluster, crash_once
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
@@ -15,7 +16,6 @@ from p2p_labeldp.protocol.messages import Call, CallReply, GetPool, PoolReply, R
 from p2p_labeldp.protocol.peer import channel, resampling
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.stored_events import Certified, TookPool
-from protocol.pool.cluster import ADDRESSES, ENDS, IDS, KEYS, LEARNER, MINIMUM, SELF, SIZE, Cluster, crash_once
 
 ALL, WITHOUT_LAST = b"\xff", b"\x7f"
 OUTSIDER = Keys(b"o" * 32)

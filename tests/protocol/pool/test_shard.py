@@ -6,8 +6,9 @@ from collections import Counter
 
 import msgspec
 import pytest
-from free_ports import free_ports
-from own_clock import on_own_clock
+from support.network.free_ports import free_ports
+from support.network.own_clock import on_own_clock
+from support.rounds.one_cluster import IDS, KEYS, LEARNER, NEXT, SIZE, TERMS, Chosen
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Committed, Traffic
@@ -20,7 +21,6 @@ from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import Call
 from p2p_labeldp.protocol.peer.state import Participant
-from protocol.pool.cluster import IDS, KEYS, LEARNER, NEXT, SIZE, TERMS, Chosen
 
 
 async def play(adversary, hear, selections=NEXT):

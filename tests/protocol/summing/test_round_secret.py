@@ -5,6 +5,7 @@ from contextlib import closing
 import msgspec
 import numpy as np
 import pytest
+from support.rounds.deployed_rounds import KEYS, LEARNER, ROUND_KEYS, SUM, Round
 
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.network.store import Store
@@ -13,7 +14,6 @@ from p2p_labeldp.protocol.round_outcome import collected
 from p2p_labeldp.protocol.stored_events import Abandoned, CommittedTo, EndedIn, JoinedAs, ReportedAs, TookList
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.lists import MaskedVector
-from protocol.deployed_rounds import KEYS, LEARNER, ROUND_KEYS, SUM, Round
 
 ME = KEYS[0].peer_id
 

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, suppress
 import aiohttp
 import msgspec
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.errors import ConfigurationError

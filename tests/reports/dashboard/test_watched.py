@@ -10,10 +10,10 @@ from dataclasses import replace
 import aiohttp
 import msgspec
 import pytest
-import unhurried
-from end_to_end.forked import Command
-from free_ports import free_ports
-from reports.dashboard.browser import CHROMIUM, browser
+from support.commands import unhurried
+from support.commands.forked import Command
+from support.network.free_ports import free_ports
+from support.results.browser import CHROMIUM, browser
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.cli.app import main

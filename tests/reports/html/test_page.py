@@ -7,7 +7,7 @@ from itertools import pairwise
 
 import numpy as np
 import pytest
-from reports.runs import IDS, PRIVATE, changed, cluster, kept, round_events, view
+from support.results.example_runs import IDS, PRIVATE, changed, cluster, kept, round_events, view
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.events import Accepted, Opened, Rejected, Signed

@@ -3,7 +3,7 @@
 import shutil
 
 import pytest
-from results.statement.rounds import play, write
+from support.results.signed_runs import play, write
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.results.statement import Engine

@@ -7,8 +7,8 @@ import shutil
 
 import msgspec
 import pytest
-from results.statement.rounds import document, receipt_of, sign
-from results.statement.verdicts import OTHER, refused, why_not
+from support.results.signed_runs import document, receipt_of, sign
+from support.results.verdicts import OTHER, refused, why_not
 
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError

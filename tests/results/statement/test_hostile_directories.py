@@ -7,8 +7,8 @@ from hashlib import sha256
 
 import msgspec
 import pytest
-from results.statement.rounds import CONFIG, play, receipt_of, sign, write
-from results.statement.verdicts import FILES
+from support.results.signed_runs import CONFIG, play, receipt_of, sign, write
+from support.results.verdicts import FILES
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.config import Mechanism

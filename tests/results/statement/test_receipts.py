@@ -6,9 +6,9 @@ from hashlib import sha256
 
 import msgspec
 import pytest
-from altering import altered
-from results.statement.rounds import receipt_of, sign, write
-from results.statement.verdicts import OTHER, statuses, why_not
+from support.inputs.damaged_bytes import altered
+from support.results.signed_runs import receipt_of, sign, write
+from support.results.verdicts import OTHER, statuses, why_not
 
 from p2p_labeldp.events import Accepted, Listed
 from p2p_labeldp.results import round_guarantees

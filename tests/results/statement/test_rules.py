@@ -4,8 +4,8 @@ import dataclasses
 
 import pytest
 from msgspec.structs import replace
-from results.statement.rounds import CONFIG, document, sign, write
-from results.statement.verdicts import why_not
+from support.results.signed_runs import CONFIG, document, sign, write
+from support.results.verdicts import why_not
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.events import Signed

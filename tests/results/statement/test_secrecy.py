@@ -4,8 +4,8 @@ import json
 import shutil
 
 import pytest
-from results.statement.rounds import play, write
-from results.statement.secrecy import told
+from support.results.secrecy import told
+from support.results.signed_runs import play, write
 
 from p2p_labeldp import events
 from p2p_labeldp.cli import main

@@ -5,8 +5,8 @@ from hashlib import sha256
 
 import msgspec
 import pytest
-from results.statement.rounds import play, sign, write
-from results.statement.verdicts import FILES, refused, statuses, why_not
+from support.results.signed_runs import play, sign, write
+from support.results.verdicts import FILES, refused, statuses, why_not
 
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError

@@ -6,12 +6,13 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from free_ports import free_ports
+from support.commands import seeded_updates
+from support.inputs import unique_value_table
+from support.network.free_ports import free_ports
 
 from p2p_labeldp import config
 from p2p_labeldp.cli import main
 from p2p_labeldp.updates import experiment
-from updates.deployed import seeded, small_table
 
 pytestmark = pytest.mark.processes
 
@@ -24,7 +25,7 @@ class Party:
     """A command under the seeded entry point, which can be killed and started again."""
 
     def __init__(self, *arguments):
-        self.command = [*seeded.COMMAND, str(SEED), *arguments, "--json", "--log-json", "--exit-status"]
+        self.command = [*seeded_updates.COMMAND, str(SEED), *arguments, "--json", "--log-json", "--exit-status"]
         self.start()
 
     def start(self):
@@ -50,7 +51,7 @@ class Party:
 def deployed(port):
     """Writes the files of a deployment, for a learner on this computer and peers that know their numbers."""
     with pytest.MonkeyPatch.context() as patch:
-        seeded.use_seed(SEED, patch.setattr)
+        seeded_updates.use_seed(SEED, patch.setattr)
         assert main(["deploy", "compose", *TABLE, "--shards", "2", "--out", "run"]) == 0
     chosen = config.from_mapping({"data": {"csv": "t.csv", "label": "ill"}}, SETTINGS)
     rows = experiment.prepare(chosen, engine="population", seed=SEED).study.features.tolist()
@@ -64,7 +65,7 @@ def deployed(port):
 
 def test_one_seed_gives_one_model_on_all_engines_and_with_deployed_parties_that_crash(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
-    Path("t.csv").write_text(small_table.text())
+    Path("t.csv").write_text(unique_value_table.text())
     digests = set()
     for engine in ("population", "virtual", "processes"):
         assert main(["federate", *TABLE, "--engine", engine, "--seed", str(SEED), "--json", "--quiet"]) == 0

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from free_ports import free_ports
+from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.cli import main

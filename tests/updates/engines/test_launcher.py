@@ -8,7 +8,8 @@ import sys
 
 import msgspec
 import pytest
-from free_ports import free_ports
+from support.inputs.twelve_peers import LABELS, TERMS, local_run
+from support.network.free_ports import free_ports
 
 from p2p_labeldp import events
 from p2p_labeldp.crypto.keys import Keys
@@ -19,7 +20,6 @@ from p2p_labeldp.updates.engines.interface import TrainedModel, specs_of
 from p2p_labeldp.updates.engines.learner import Order
 from p2p_labeldp.updates.peer import run_contributors
 from p2p_labeldp.updates.protocol.manifest import open_federation
-from updates.engines.twelve_peers import LABELS, TERMS, local_run
 
 pytestmark = pytest.mark.processes
 

@@ -5,7 +5,8 @@ import contextlib
 import msgspec
 import numpy as np
 import pytest
-from altering import altered
+from support.inputs.damaged_bytes import altered
+from support.inputs.twelve_peers import TERMS
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
@@ -13,7 +14,6 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
 from p2p_labeldp.updates.learner import _aggregator
-from updates.engines.twelve_peers import TERMS
 
 KEYS = Keys(b"\x22" * 32)
 

@@ -4,6 +4,7 @@ import asyncio
 
 import msgspec
 import pytest
+from support.inputs.twelve_peers import TERMS, local_run
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended, Outcome, Reason, Rejected
@@ -13,7 +14,6 @@ from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.updates.engines.interface import specs_of
 from p2p_labeldp.updates.peer import run_contributors
 from p2p_labeldp.updates.protocol.manifest import sign_manifest
-from updates.engines.twelve_peers import TERMS, local_run
 
 LEARNER, RUN = Keys(b"L" * 32), Keys(b"R" * 32)
 

@@ -7,6 +7,8 @@ import struct
 import msgspec
 import numpy as np
 import pytest
+from support.inputs.twelve_peers import FEATURES, LABELS, TERMS, local_run
+from support.rounds.hand_driven_updates import facts_of
 
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
@@ -16,8 +18,6 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.updates.engines import population, virtual
 from p2p_labeldp.updates.engines.interface import compute_of, model_of, specs_of, standardised, trained
-from updates.engines.twelve_peers import FEATURES, LABELS, TERMS, local_run
-from updates.protocol.little_run import facts_of
 
 
 def test_the_seed_determines_the_model():

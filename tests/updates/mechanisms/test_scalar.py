@@ -5,7 +5,7 @@ import math
 import numpy as np
 import pytest
 from scipy.stats import beta, chisquare
-from updates.mechanisms.scalar_values import ABSOLUTE, RELATIVE
+from support.exact.scalar_values import ABSOLUTE, RELATIVE
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates.mechanisms.scalar import MAX_GRID_EPSILON, MAX_LEVELS, ScalarDP, ScalarRelDP

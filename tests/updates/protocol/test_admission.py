@@ -1,7 +1,7 @@
 """The places of a run of private updates go to enrolled peers, and stay theirs after a restart."""
 
 import pytest
-from updates.protocol.little_run import (
+from support.rounds.hand_driven_updates import (
     Disk,
     aggregator,
     contribution,

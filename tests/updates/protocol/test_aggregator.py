@@ -4,7 +4,7 @@ import hashlib
 
 import numpy as np
 import pytest
-from updates.protocol.little_run import (
+from support.rounds.hand_driven_updates import (
     LEARNER,
     MANIFEST,
     SEED,
@@ -235,7 +235,7 @@ def test_a_peer_that_never_answers_costs_one_deadline():
             self._average_round(now)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("updates.protocol.little_run.Aggregator", Patient)
+        patch.setattr("support.rounds.hand_driven_updates.Aggregator", Patient)
         assert seconds([contributor(i) for i in range(3)])[-1] == 60.0
 
 

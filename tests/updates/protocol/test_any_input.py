@@ -5,11 +5,10 @@ import numpy as np
 import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import rule, run_state_machine_as_test
-from protocol.any_input import MESSAGE_SENDERS, AnyInput, careless
-from protocol.little_round import LEARNER, keys
-from protocol.test_any_input import SETTINGS
-from protocol.test_wire import ANY
-from updates.protocol import little_run as little
+from support.inputs.any_message import ANY
+from support.rounds import hand_driven_updates as little
+from support.rounds.hand_driven_round import LEARNER, keys
+from support.suites.any_input import MESSAGE_SENDERS, SETTINGS, AnyInput, careless
 
 from p2p_labeldp.events import Averaged, Contributed, Ended, Rejected
 from p2p_labeldp.protocol.messages import Contribute, Done, GetManifest, GetRound, ManifestReply, Refusal, RoundReply

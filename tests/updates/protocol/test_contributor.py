@@ -5,7 +5,7 @@ import itertools
 import msgspec
 import numpy as np
 import pytest
-from updates.protocol.little_run import (
+from support.rounds.hand_driven_updates import (
     LEARNER,
     MANIFEST,
     SEED,

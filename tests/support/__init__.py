@@ -1,0 +1,16 @@
+"""Code that several tests share. A test imports from here and never from another test, so each can be read alone.
+
+exact/       reference values that share no code with the package
+inputs/      tables, messages and events, both valid and damaged
+rounds/      rounds to run, or to drive step by step
+network/     ports, clocks, certificates, raw HTTP and lossy networks
+commands/    ways to run the commands
+results/     saved runs, and a browser for their pages
+bugs/        planted bugs, which show that a check can fail
+suites/      tests that several implementations must pass
+soak/        programs that run many rounds with faults
+
+``public_names.py`` lists the public interface, for the tests in ``compatibility/``.
+
+Fixtures are in the ``conftest.py`` files, where pytest finds them without an import.
+"""

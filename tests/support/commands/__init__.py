@@ -1,0 +1,1 @@
+"""Ways to run the commands in a test: in this process, in forks, with long deadlines or with recorded traffic."""

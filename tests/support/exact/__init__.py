@@ -1,0 +1,1 @@
+"""Reference values and computations that share no code with the package."""

@@ -1,0 +1,1 @@
+"""Tables, messages, events and other inputs, both valid and damaged."""

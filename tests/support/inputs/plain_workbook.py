@@ -1,0 +1,47 @@
+"""Writes a workbook from rows of values."""
+
+import zipfile
+
+CELLS = "http://schemas.openxmlformats.org/spreadsheetml/2006/main"
+PACKED = "http://schemas.openxmlformats.org/package/2006/relationships"
+LINKS = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
+
+
+def workbook(path, sheets):
+    """A workbook with the parts that a reader needs, and no more."""
+    listed = "".join(f'<sheet name="{name}" sheetId="{i}" r:id="r{i}"/>' for i, name in enumerate(sheets, 1))
+    links = "".join(
+        f'<Relationship Id="r{i}" Type="{LINKS}/worksheet" Target="worksheets/{i}.xml"/>' for i in range(1, 9)
+    )
+    with zipfile.ZipFile(path, "w") as archive:
+        archive.writestr("[Content_Types].xml", "<Types/>")
+        archive.writestr(
+            "_rels/.rels",
+            f'<Relationships xmlns="{PACKED}">'
+            f'<Relationship Id="r1" Type="{LINKS}/officeDocument" Target="xl/workbook.xml"/></Relationships>',
+        )
+        archive.writestr(
+            "xl/workbook.xml", f'<workbook xmlns="{CELLS}" xmlns:r="{LINKS}"><sheets>{listed}</sheets></workbook>'
+        )
+        archive.writestr(
+            "xl/_rels/workbook.xml.rels",
+            f'<Relationships xmlns="{PACKED}">{links}</Relationships>',
+        )
+        for number, (rows, reach) in enumerate(sheets.values(), 1):
+            archive.writestr(f"xl/worksheets/{number}.xml", sheet(rows, reach))
+    return path
+
+
+def sheet(rows, reach):
+    lines = []
+    for line, row in enumerate(rows, 1):
+        cells = (
+            f'<c r="{chr(65 + i)}{line}" t="inlineStr"><is><t>{cell}</t></is></c>'
+            if isinstance(cell, str)
+            else f'<c r="{chr(65 + i)}{line}"><v>{cell}</v></c>'
+            for i, cell in enumerate(row)
+        )
+        lines.append(f'<row r="{line}">{"".join(cells)}</row>')
+    return (
+        f'<worksheet xmlns="{CELLS}"><dimension ref="A1:{reach}"/><sheetData>{"".join(lines)}</sheetData></worksheet>'
+    )

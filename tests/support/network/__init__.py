@@ -1,0 +1,1 @@
+"""Ports, clocks, certificates, raw HTTP and networks that lose packets."""

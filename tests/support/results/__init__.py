@@ -1,0 +1,1 @@
+"""Saved runs, checks of their files, and a browser for their pages."""

@@ -1,0 +1,48 @@
+"""Brings a peer of the hand-driven round to each stage of the round."""
+
+from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.protocol.peer.peer import PeerState
+from support.rounds.faulty_peers import Scene
+from support.rounds.hand_driven_round import (
+    DEADLINES,
+    Hand,
+    committed,
+    gathered,
+    peer,
+)
+from support.rounds.reporting_peer import reporting
+
+REPORTED, NOT_IN_POOL = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
+
+
+def askers_of(scene, mate):
+    return {peer for peer, asked in scene.mates().items() if asked == mate}
+
+
+def popular(study):
+    """Returns a round without faults, and the peer that most others selected."""
+    scene = Scene(study).play()
+    assert set(scene.ends().values()) == {REPORTED}
+    member = max(range(len(study)), key=lambda i: len(askers_of(scene, i) - {i}))
+    return scene, member, askers_of(scene, member)
+
+
+def joining():
+    hand = Hand(peer())
+    hand.start()
+    return hand
+
+
+def closing():
+    hand = committed()
+    hand.run(DEADLINES.exchange)
+    return hand
+
+
+STAGES = {
+    PeerState.JOINING: (joining, 1.0),
+    PeerState.COMMITTING: (gathered, DEADLINES.join + 3.2),
+    PeerState.EXCHANGING: (committed, DEADLINES.join + 3.2),
+    PeerState.CLOSING: (closing, DEADLINES.exchange),
+    PeerState.REPORTING: (lambda: reporting()[0], DEADLINES.report),
+}

@@ -1,0 +1,1 @@
+"""Programs that run many rounds with faults. Each starts with ``PYTHONPATH=tests python -m support.soak.NAME``."""

@@ -1,0 +1,398 @@
+"""Rounds in containers, for ``make soak-containers``: real images and a real network, with containers that are killed,
+paused or disconnected.
+
+    PYTHONPATH=tests python -m support.soak.containers [--peers 20] [--rounds 3] [--seed 0]
+
+The three images of configs/deploy/build-image must exist. The first round uses the study
+image, and its transcript must equal that of the virtual engine for the same seed. The other rounds use the deployed
+image with the files that ``p2p-labeldp deploy compose`` writes: one without faults, the others with faults drawn from
+the seed. Each round must end, with one outcome for each peer, and nothing may be released twice. This is checked in the
+output and the state files of the containers.
+"""
+
+from __future__ import annotations
+
+import argparse
+import io
+import json
+import os
+import random
+import shutil
+import sqlite3
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import redirect_stderr, redirect_stdout
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import msgspec
+
+from p2p_labeldp import config, events, experiment, randomness
+from p2p_labeldp.auditing.no_repeats import violations
+from p2p_labeldp.cli.app import main as command
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.deployment.compose import LEARNER, shard_host
+from p2p_labeldp.engines import virtual
+from p2p_labeldp.engines.interface import draw_secrets, peer_specs
+from p2p_labeldp.events import Accepted, Asked, Ended, Event, Flipped, Listed, Listening, Outcome, Reason
+from p2p_labeldp.mechanisms.resampling import mate_index
+from p2p_labeldp.protocol import stored_events
+from p2p_labeldp.protocol.address import Address, parse_address
+
+PORT = 7741
+PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; two busy cores start 21 containers
+GRACE = 90.0  # beyond the last deadline
+KINDS = ("kill", "pause", "cut")
+
+
+def docker(*arguments: str, check: bool = True) -> str:
+    """Returns the output of a Docker command."""
+    done = subprocess.run(["docker", *arguments], capture_output=True, text=True, check=False)
+    if check and done.returncode:
+        raise RuntimeError(f"docker {' '.join(arguments[:3])}: {done.stderr.strip()}")
+    return done.stdout.strip()
+
+
+def settings(peers: int) -> list[str]:
+    """Settings of a small round with one cluster."""
+    phases = [f"exchange.deadlines.{name}={seconds}" for name, seconds in PHASES.items()]
+    return [f"clusters.minimum_size={peers // 2}", "clusters.count=1", "mechanism.tolerated_loss=0.3", *phases]
+
+
+# -- a seeded round ---------------------------------------------------------------------------------------------------
+
+
+def study_round(*, peers: int, seed: int) -> int:
+    """Runs a round of the study image, whose transcript must equal that of the virtual engine. Returns the length of
+    the transcript."""
+    overrides = [*settings(peers), "clusters.count=2", "clusters.minimum_size=8", f"data.peers={peers}"]
+    prepared = experiment.prepare(config.load("breast-cancer", overrides), engine="processes", seed=seed)
+    study = prepared.study
+    tag = f"p2p-study-{os.getpid()}"
+    docker("network", "create", "--internal", tag)
+    running: list[subprocess.Popen[bytes]] = []
+    names: list[str] = []
+    heard: list[Event] = []
+    listening = threading.Semaphore(0)
+
+    def start(host: str, stdin: bytes, *arguments: str) -> subprocess.Popen[bytes]:
+        name = f"{tag}-{host}"
+        options = ["--rm", "-i", "--read-only", "--cap-drop", "ALL", "--network", tag, "--network-alias", host]
+        process = subprocess.Popen(
+            ["docker", "run", *options, "--name", name, "p2p-labeldp-study", *arguments],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
+        names.append(name)
+        running.append(process)
+        assert process.stdin is not None
+        process.stdin.write(stdin)
+        process.stdin.close()
+        return process
+
+    def hear(process: subprocess.Popen[bytes]) -> None:
+        assert process.stdout is not None
+        for line in process.stdout:
+            fact = events.decode(line)
+            heard.append(fact)
+            if isinstance(fact, Listening):
+                listening.release()
+
+    try:
+        learner = start(LEARNER, msgspec.msgpack.encode(study.terms), "learner", LEARNER, "7800")
+        assert learner.stdout is not None
+        where = Address(*parse_address(learner.stdout.readline().decode().strip()))
+        ids = [Keys(randomness.replay(seed, i).identity()).peer_id for i in range(peers)]
+        specs = peer_specs(
+            study,
+            secrets=draw_secrets(study),
+            ids=ids,
+            places=[(f"peer-{i}", PORT) for i in range(peers)],
+            learner=where,
+        )
+        for spec in specs:
+            blank = msgspec.structs.replace(spec, seed=0)  # the entry point takes it
+            start(spec.host, msgspec.msgpack.encode(blank), "peer", str(seed))
+        readers = [threading.Thread(target=hear, args=(process,)) for process in running]
+        for reader in readers:
+            reader.start()
+        for _ in range(peers):
+            assert listening.acquire(timeout=300), "not every peer listens"
+        docker("kill", "--signal", "USR1", names[0])
+        for reader in readers:
+            reader.join(sum(PHASES.values()) + GRACE)
+            assert not reader.is_alive(), "the round did not end"
+    finally:
+        docker("rm", "--force", *names, check=False)
+        for process in running:
+            process.wait()
+        docker("network", "rm", tag, check=False)
+    transcript = events.transcript(heard)
+    assert transcript == events.transcript(virtual.play(study).facts), "not the virtual engine's transcript"
+    assert transcript != events.transcript(virtual.play(replace(study, seed=seed + 1)).facts), "any seed would do"
+    return len(transcript)
+
+
+# -- deployed ----------------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Fault:
+    """A container is stopped or disconnected ``at`` seconds after the start, for ``lasting`` seconds."""
+
+    kind: str
+    service: str
+    at: float
+    lasting: float
+
+
+def drawn(rng: random.Random, *, services: Sequence[str], count: int) -> list[Fault]:
+    """Draws the faults of one round, in order of time. A round without faults ends within its exchange phase."""
+    end = PHASES["join"] + PHASES["exchange"]
+    found = []
+    for kind, service in zip(KINDS * count, rng.sample(list(services), count), strict=False):
+        at = rng.uniform(10.0, 0.9 * end)
+        found.append(Fault(kind=kind, service=service, at=at, lasting=rng.uniform(2.0, 25.0)))
+    return sorted(found, key=lambda fault: fault.at)
+
+
+class Deployment:
+    """A round started by Compose."""
+
+    def __init__(self, directory: Path, *, peers: int, project: str) -> None:
+        self.project = project
+        self.peers = peers
+        self._file = directory / "compose.yaml"
+        self._killed: set[str] = set()
+        full_phases = "exchange.quorum=0"  # the faults are spread over their whole length
+        overrides = [text for setting in (*settings(peers), full_phases) for text in ("--set", setting)]
+        arguments = ["deploy", "compose", "breast-cancer", "--peers", str(peers), "--out", str(directory), *overrides]
+        with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
+            assert command(arguments) == 0
+
+    def compose(self, *arguments: str) -> None:
+        """Runs a Compose command, with the plugin or the older program."""
+        plugin = subprocess.run(["docker", "compose", "version"], capture_output=True, check=False).returncode == 0
+        tool = ["docker", "compose"] if plugin else ["docker-compose"]
+        place = ["--project-name", self.project, "--project-directory", str(self._file.parent)]
+        done = subprocess.run(
+            [*tool, *place, "--file", str(self._file), *arguments],
+            capture_output=True,
+            text=True,
+            check=False,
+            env={**os.environ, "COMPOSE_HTTP_TIMEOUT": "300"},
+        )
+        if done.returncode:
+            raise RuntimeError(f"{' '.join(tool)} {arguments[0]}: {done.stderr[-500:]}")
+
+    def container(self, service: str) -> str:
+        """Returns the id of a service's container."""
+        labels = (f"com.docker.compose.project={self.project}", f"com.docker.compose.service={service}")
+        found = docker("ps", "-aq", *(text for label in labels for text in ("--filter", f"label={label}")))
+        assert found, f"no container of {service}"
+        return found.split()[0]
+
+    @property
+    def services(self) -> list[str]:
+        """Returns the services of the peers."""
+        return [shard_host(i) for i in range(self.peers)]
+
+    def inflict(self, fault: Fault, *, back: bool) -> None:
+        """Starts or ends a fault."""
+        container, network = self.container(fault.service), f"{self.project}_round"
+        match fault.kind, back:
+            case "kill", False:
+                if docker("ps", "-q", "--filter", f"id={container}"):  # it may have ended by itself
+                    docker("kill", container, check=False)
+                    self._killed.add(container)
+            case "kill", True:
+                if container in self._killed:
+                    docker("start", container)
+            case "pause", _:
+                docker("unpause" if back else "pause", container, check=False)
+            case "cut", False:
+                docker("network", "disconnect", network, container, check=False)
+            case "cut", True:
+                docker("network", "connect", "--alias", fault.service, network, container, check=False)
+
+    def wait(self, *, seconds: float) -> None:
+        """Waits until every container has exited with status 0."""
+        end = time.monotonic() + seconds
+        while True:
+            left = docker("ps", "-q", "--filter", f"label=com.docker.compose.project={self.project}").split()
+            if not left:
+                break
+            assert time.monotonic() < end, f"{len(left)} containers still run: the round did not end"
+            time.sleep(2.0)
+        for service in (LEARNER, *self.services):
+            status = docker("inspect", "--format", "{{.State.ExitCode}}", self.container(service))
+            assert status == "0", (
+                f"{service} ended with {status}: {docker('logs', '--tail', '5', self.container(service))}"
+            )
+
+    def outcomes(self) -> dict[str, list[dict[str, str]]]:
+        """Returns the outcome in the output of each peer."""
+        found = {}
+        for service in self.services:
+            said = docker("logs", self.container(service)).splitlines()  # of standard output alone
+            found[service] = [json.loads(line) for line in said if line.startswith("{")]
+        return found
+
+    def exchanged(self) -> bool:
+        """Whether a peer has its pool. Then the calls that count have been answered."""
+        logs = (["docker", "logs", self.container(service)] for service in self.services)
+        return any(b'"event": "took"' in subprocess.run(log, capture_output=True, check=True).stderr for log in logs)
+
+    def shards(self) -> list[bytes]:
+        """Returns the files of the shards, which have the keys of the peers."""
+        return [file.read_bytes() for file in (self._file.parent / "secrets").glob("shard-*.json")]
+
+    def kept(self, scratch: Path) -> list[Event]:
+        """Reads the current state files of the peers."""
+        found: list[Event] = []
+        scratch.mkdir()
+        for service in self.services:
+            directory = scratch / service
+            docker("cp", f"{self.container(service)}:/state/.", str(directory))
+            found += [fact for file in directory.glob("*.state") for fact in on_disk(file)]
+        return found
+
+    def learnt(self, scratch: Path) -> list[Event]:
+        """Returns the events of the learner."""
+        docker("cp", f"{self.container(LEARNER)}:/state/result", str(scratch))
+        return [events.decode(line) for line in (scratch / "result" / "facts.jsonl").read_bytes().splitlines()]
+
+
+def on_disk(file: Path) -> list[Event]:
+    """A peer's log and the releases of its label."""
+    database = sqlite3.connect(file)
+    try:
+        log = [
+            stored_events.exported(stored_events.decode(row[0]))
+            for row in database.execute("SELECT fact FROM log ORDER BY n")
+        ]
+        columns = "label_id, flip_probability, flipped_label, round_id, roster"
+        rows = database.execute(f"SELECT {columns} FROM releases").fetchall()
+    finally:
+        database.close()
+    released = [Flipped(peer=file.stem, **dict(zip(columns.split(", "), row, strict=True))) for row in rows]
+    return [*(fact for fact in log if fact is not None), *released]
+
+
+def selections(shards: Iterable[bytes], found: Sequence[Event], learnt: Sequence[Event]) -> list[Event]:
+    """Calculates from its key which member each peer has to select, for each release of its label in ``found``.
+
+    A peer reports as soon as it is cleared, and then erases its log. So its stored selection often cannot be read in
+    time. Where it was read, ``check`` finds any difference as a second selection.
+    """
+    secrets = [randomness.Secret(bytes.fromhex(one["key"])) for shard in shards for one in json.loads(shard)["peers"]]
+    secret_of = {Keys(secret.identity()).peer_id.hex(): secret for secret in secrets}
+    cluster_of = {fact.peer: fact.cluster for fact in learnt if isinstance(fact, Listed)}
+    selected: list[Event] = []
+    for release in (fact for fact in found if isinstance(fact, Flipped)):
+        members = sorted(peer for peer, cluster in cluster_of.items() if cluster == cluster_of[release.peer])
+        word = secret_of[str(release.peer)].mate_word(
+            label_id=release.label_id, round_id=bytes.fromhex(release.round_id), roster=bytes.fromhex(release.roster)
+        )
+        selected.append(Asked(peer=release.peer, mate=members[mate_index(word, len(members))]))
+    return selected
+
+
+def check(outcomes: Iterable[list[dict[str, str]]], found: Sequence[Event], learnt: Sequence[Event]) -> Counter[str]:
+    """Checks the invariants of one round, and returns the number of peers with each outcome.
+
+    Args:
+        outcomes: Outcome that each peer printed.
+        found: State files of the peers, after the exchange and after the round, and their ``selections``.
+        learnt: Events of the learner.
+
+    Raises:
+        AssertionError: An invariant is violated.
+    """
+    ends = []
+    for said in outcomes:
+        assert len(said) == 1, f"{len(said)} outcomes of one peer"
+        reason = said[0]["reason"]
+        ends.append(
+            Ended(
+                peer=said[0]["peer"],
+                outcome=Outcome(said[0]["outcome"]),
+                reason=None if reason is None else Reason(reason),
+            )
+        )
+    accepted = [fact for fact in learnt if isinstance(fact, Accepted)]
+    told = [fact for fact in found if not isinstance(fact, Ended)]
+    wrong = violations([*told, *accepted, *ends], reports={fact.peer: fact.label for fact in accepted})
+    assert not wrong, "\n".join(wrong)
+    return Counter(f"{end.outcome.value}" + (f" ({end.reason.value})" if end.reason else "") for end in ends)
+
+
+def _after_the_exchange(deployment: Deployment, scratch: Path) -> list[Event]:
+    """Reads the state files of the peers when the first one has its pool. Peers that end erase their logs."""
+    end = time.monotonic() + sum(PHASES.values())
+    while not deployment.exchanged():
+        assert time.monotonic() < end, "no peer got a pool"
+        time.sleep(1.0)
+    return deployment.kept(scratch)
+
+
+def deployed_round(*, peers: int, faults: Sequence[Fault], number: int) -> Counter[str]:
+    """Runs a round of the deployed image with these faults."""
+    scratch = Path(tempfile.mkdtemp(prefix="p2p-containers-"))
+    deployment = Deployment(scratch / "round", peers=peers, project=f"p2p-soak-{os.getpid()}-{number}")
+    try:
+        deployment.compose("up", "--detach")
+        began = time.monotonic()
+        steps = sorted(
+            [(fault.at, False, fault) for fault in faults]
+            + [(fault.at + fault.lasting, True, fault) for fault in faults],
+            key=lambda step: step[:2],
+        )
+        with ThreadPoolExecutor(1) as beside:
+            asked = beside.submit(_after_the_exchange, deployment, scratch / "asked")
+            for at, back, fault in steps:
+                time.sleep(max(began + at - time.monotonic(), 0.0))
+                deployment.inflict(fault, back=back)
+            deployment.wait(seconds=sum(PHASES.values()) + GRACE)
+            found = asked.result()
+        found += deployment.kept(scratch / "kept")
+        learnt = deployment.learnt(scratch)
+        found += selections(deployment.shards(), found, learnt)
+        return check(deployment.outcomes().values(), found, learnt)
+    finally:
+        deployment.compose("down", "--volumes", "--timeout", "1")
+        shutil.rmtree(scratch)
+
+
+def main() -> int:
+    """Runs all rounds."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--peers", type=int, default=20)
+    parser.add_argument("--rounds", type=int, default=3, help="with faults")
+    parser.add_argument("--faults", type=int, default=6, help="in each of them")
+    parser.add_argument("--seed", type=int, default=0)
+    given = parser.parse_args()
+    length = study_round(peers=given.peers, seed=given.seed)
+    print(
+        f"{given.peers} containers, seed {given.seed}: the virtual engine's transcript, {length} events",
+        flush=True,
+    )
+    services = [shard_host(i) for i in range(given.peers)]
+    for number in range(given.rounds + 1):
+        rng = random.Random(f"{given.seed} {number}")
+        faults = drawn(rng, services=services, count=given.faults) if number else []
+        ended = deployed_round(peers=given.peers, faults=faults, number=number)
+        what = ", ".join(f"{n} {kind}" for kind, n in Counter(fault.kind for fault in faults).items()) or "no faults"
+        print(f"round {number} ({what}): {', '.join(f'{n} {name}' for name, n in ended.most_common())}", flush=True)
+        assert number or ended == {"reported": given.peers}, "without faults every peer reports"
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

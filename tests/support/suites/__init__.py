@@ -1,0 +1,1 @@
+"""Base classes with tests that several implementations must pass."""
