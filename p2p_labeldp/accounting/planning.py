@@ -1,26 +1,38 @@
-"""Finds the smallest flip probabilities at which rosters meet their target, whichever members are missing or late.
+"""Finds the flip probability that a cluster needs for a target epsilon, and the epsilon that a flip probability gives.
 
-**The agreed pool** (``pool=True``) is the rule of this version. A roster lists s peers, which agree on one pool of
-p >= h members. Each member of the pool selects one of the s, and reports if that one is in the pool too. So at flip
-probability f and target eps
+Two things hide a label from the learner: each member flips its label with a probability f, and the learner does not
+know whose flipped label a report holds. The more members a cluster has, the more the second helps, and the smaller f
+can be. Every flip costs accuracy, so the learner wants the smallest f that meets its target. It calls ``plan_roster``,
+and signs the result in the cluster's roster. Each peer then checks the roster with ``roster_fits``. For example:
 
-    pool(f) = max over pools p = h..s and label counts k of sum_{r=0..p} P(Bin(p, p/s) = r) delta_{r,p,k}(eps)
+    plan = plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, pool=True)
+    plan.flip_probability  # 0.027279; 20 members would need 0.064536, and 1,000 members only 0.0051078
+    plan.holding_minimum   # 75
+    plan.delta             # 0.0001
 
-must be at most 1/s^2. delta_{r,p,k} is the exact delta of r reports from a pool of p members, if k of the others have
-label one (``cluster``). The smallest pool is not always the worst. docs/proof.md proves that this covers a round.
+**Pass** ``pool=True`` **for the rounds of this version.** Without it, the functions here compute the numbers for the
+rule of version 0.2.0, so that earlier programs keep their results. ``roster_cases`` explains that rule's delta, and
+that of version 0.1.0 (``late_members=False``).
 
-**The rule of version 0.2.0** is the default, so that earlier programs keep their numbers. ``roster_cases`` defines
-its delta, and that of version 0.1.0 (``late_members=False``).
+**What is computed.** The flip probability is fixed before anyone knows which of the roster's s members will stay. Those
+who stay agree on a *pool* of p members (``protocol.pool``), and report only if p is at least the *holding minimum* h.
+Each member of the pool selects one of the s members, and reports if that one is in the pool too. So the number r of
+reports is binomial. The guarantee has to hold for every allowed pool and for all labels of the other members, so
 
-Under both rules, a small amount is added because 64-bit random numbers are not exactly uniform. The rule of 0.2.0 needs
-another one, because a learner can cut peers off from their cluster (``added_delta``).
+    delta(f, eps) = max over pools p = h..s and label counts k of sum_{r=0..p} P(Bin(p, p/s) = r) delta_{r,p,k}(eps)
 
-t colluders help the learner (``roster_colluders``). One of them requests the victim's flipped label with probability
-1 - (1 - 1/s)^t, which costs the local delta. Otherwise the learner knows the flipped labels of some other members, and
-only the reports from the remaining ones hide the victim.
+must be at most 1/s^2. Here delta_{r,p,k} is the exact delta of r reports from a pool of p members, if k of the others
+have label one (``cluster``). All pools have to be tried, because the smallest is not always the worst. docs/proof.md
+proves that this covers a whole round. A small amount is added to delta, because choices that are made from 64-bit
+random numbers are not exactly uniform (``added_delta``).
 
-Two classes are planned and decided by ``roster_blocks`` and ``flip_search``, many sizes at once. For more classes,
-``multiclass_rosters`` has a certified upper bound of the same maximum.
+**Colluders.** If t members help the learner, one of them selects the victim with probability 1 - (1 - 1/s)^t. The
+learner then sees the victim's flipped label, and only the flip protects it. Otherwise the learner knows the flipped
+labels of some other members, and only the reports from the remaining ones hide the victim (``roster_colluders``).
+
+**Where the work is done.** For two classes, ``roster_blocks`` decides whether a roster fits, and ``flip_search`` finds
+the smallest f, both for many sizes at once. For more classes, ``multiclass_rosters`` has a certified upper bound of the
+same maximum.
 """
 
 from __future__ import annotations

@@ -1,9 +1,22 @@
-"""Public clustering of features: which cluster a peer belongs to.
+"""Groups peers with similar features into clusters.
 
-The clustering is fitted once, to the features alone. The signed manifest contains it as plain numbers, from which each
-peer computes its own cluster. A peer and the learner must never disagree because of rounding. So ``Clustering.assign``
-adds up distances feature after feature, in elementwise arithmetic. IEEE 754 makes the result the same for one row and
-for many. Matrix products lack this property, so they only rule out centroids that are certainly not nearest.
+A peer reports its own features with the label of a random member of its cluster. Such a report is useful for training
+only if the members of a cluster tend to have the same label. Labels are private, so the clustering uses the next best
+thing, and groups peers whose public features are similar. Larger clusters hide a label better, and smaller ones give
+more accurate reports.
+
+``clustered`` standardises the features, runs k-means, and merges each cluster that is too small into its nearest
+neighbour. The result is a ``Clustering``, which consists of plain numbers. The learner signs these numbers in the
+manifest, and each peer computes its own cluster from them. For example, with the age as the only feature:
+
+    fitted = fit([[20], [22], [24], [70], [72], [74]], count=2, minimum_size=3, seed=0)
+    fitted.assign([[21], [30], [69]])  # the first two get one cluster, and the third gets the other
+
+A peer computes its cluster for one row, while a simulation computes it for all rows at once. Both must get the same
+answer, even for a row that lies almost exactly between two centroids. Matrix products cannot ensure that, because their
+rounding depends on the shape of the matrices. So ``Clustering.assign`` adds up each distance feature after feature, for
+which IEEE 754 prescribes the result. It uses the faster matrix products only to rule out centroids that are certainly
+not the nearest.
 """
 
 from __future__ import annotations

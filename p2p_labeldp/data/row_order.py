@@ -1,15 +1,25 @@
-"""Gives the rows of a table an order that depends neither on the order of its lines nor, visibly, on its labels.
+"""Sorts the rows of a table, so that the position of a row reveals nothing about its label.
 
-Tables are often sorted by their label, and anyone can undo a public shuffle. So a run without a seed sorts first:
+The position of a row is visible in a run: it decides whether the row is held out for testing, and which number its peer
+gets. But tables are often sorted by their label. If the first 100 lines are the sick patients, a peer's line number
+gives its label away, however well the label itself is protected. A public shuffle does not help, because anyone can
+undo it. So a run without a seed first brings the rows into an order that does not depend on the order of the lines:
 
-1. By the features. This step is public, so every computer finds the same features at each position, and the same
-   clusters. The column with the most distinct values counts first. Leaving out another column then moves few rows.
-2. Rows with equal features are sorted by their class, and then shuffled by a secret. Without the secret, all their
-   orders are equally likely, whatever the labels are. The user's state directory keeps the secret: with a new one for
-   each run, other rows would be held out each time, and held-out labels are not protected.
+1. It sorts the rows by their features. Features are public, so this reveals nothing, and every computer finds the same
+   features at each position, and with them the same clusters. The column with the most distinct values counts first,
+   so that leaving out another column moves few rows.
+2. It shuffles rows with equal features by a secret. Without the secret, all their orders are equally likely, whatever
+   the labels are. Before the shuffle it sorts them by class, so that the order of the lines has no effect here either.
 
-Changing one label changes nothing outside its group of equal rows. With two classes it changes one position. With K
-classes it can change K - 1 of them; no rule that ignores the order of lines always changes only one.
+For example, take the rows (61, sick), (54, sick), (54, healthy) and (47, healthy), where the age is the only feature.
+The row with 47 always comes first and the row with 61 last. The secret decides the order of the two in the middle.
+
+The secret is stored in the user's state directory and used for every run. The labels of held-out rows are not
+protected, so a new secret for each run would hold out other rows each time, and expose more and more labels.
+
+Changing one label changes nothing outside its group of rows with equal features. With two classes it changes the label
+at one position. With K classes it can change K - 1 positions. No rule that ignores the order of the lines always
+changes only one.
 """
 
 from __future__ import annotations

@@ -1,22 +1,30 @@
 """The agreed pool: the one set of members from which all reports of a cluster draw their labels.
 
-The guarantee assumes that all reports draw from the same members. If each peer decided alone who counts, a learner
-could arrange that most peers leave out one member. Their reports would then measure the noise that should hide that
-member's label. So the members agree first:
+Members can leave in the middle of a round, so the others have to decide who still counts. It is not safe for each peer
+to decide that alone. A learner could arrange, by blocking messages, that most peers leave out Ann while a few count
+her. The reports of the first group would show the learner the labels of everyone else, which are the very noise that
+should hide Ann's label in the reports of the second group. So the members agree on one set before anyone reports:
 
-1. Each peer calls members. Its *reach* is itself and the members that answered.
-2. The learner collects the reaches and fixes one set of members, the *pool*.
+1. Each peer calls members (``peer.calls``). Its *reach* is all members except those that have not answered its call.
+2. The learner collects the reaches, and fixes one set of members, the *pool*.
 3. A peer stores the first pool that it gets, whatever it contains, and signs an *endorsement* of it.
-4. Endorsements of that pool by more than half of the members are a *certificate*, which *clears* the peer.
-5. A cleared peer reports or abstains (``may_report``).
+4. Endorsements of that pool by more than half of the members are a *certificate*. The learner passes it on, and a peer
+   that has a certificate of its own pool is *cleared*.
+5. A cleared peer reports if the pool is large enough, lies within its reach, and contains both the peer itself and the
+   member that it selected (``may_report``). Otherwise it abstains.
 
-Two majorities share a member, and a member endorses once, so all cleared peers have the same pool. Until it is
-cleared, a peer does nothing that depends on its selection, so the learner cannot choose the pool by the selections.
-A curious learner follows the protocol and sends everyone the same pool, so there the pool clears a peer by itself.
-``docs/proof.md`` has the theorem.
+For example, a roster lists Ann, Bob, Carl, Dora and Emil, and requires a pool of at least four. Emil crashes before he
+answers any call. The other four reach each other, so the learner proposes these four, and three endorsements make the
+certificate. Ann, who selected Carl, reports. Bob, who selected Emil, abstains.
 
-Sets of members are integers here: bit i is the member at *place* i of the roster. In messages they are *bitmaps*, the
-same integers in little-endian bytes.
+A learner gains nothing by sending different pools to different peers. Any two majorities share a member, and a member
+endorses only once, so all cleared peers have the same pool. The learner cannot choose the pool to suit the selections
+either, because until a peer is cleared, nothing that the learner can see depends on its selection. docs/proof.md has
+the theorem. A curious learner follows the protocol and sends everyone the same pool. Its rosters therefore need no
+endorsements, and the pool alone clears a peer.
+
+In the code, a set of members is an integer, in which bit i stands for the member at *place* i of the roster. The pool
+of the example is 0b01111. Messages carry the same integers as little-endian bytes, which are called *bitmaps*.
 """
 
 import hashlib

@@ -1,8 +1,24 @@
-"""Reads a text table: encoding, separator, quotes and header.
+"""Reads a text table, and finds out its encoding, its separator and the line of its header.
 
-The separator is detected among , ; tab and |, with the space as a last resort. A candidate should split the first
-records into the same number of fields, at least two. If several do, the one that finds the header earliest wins, and
-then the one that gives the most fields.
+A file that is called CSV does not say how it was written. A German spreadsheet, for example, exports this:
+
+    Export of 3 May
+    age;weight;smoker
+    54;71,5;no
+    61;80,2;yes
+
+A reader that expected commas and a header in the first line would find the wrong columns. So ``parse`` tries the comma,
+the semicolon, the tab and the bar on the first lines of the file. Here the semicolon splits the header and all rows
+into three fields, while the comma splits only the rows. The result has the columns ``age``, ``weight`` and ``smoker``,
+and a note for the user that line 1 was taken for a title.
+
+If several separators are possible, the reader prefers one that gives nearly all rows the same number of fields. Among
+these it takes the one that finds the header earliest, and then the one that gives the most fields. It tries the space
+only if no other separator works, because in most files spaces belong to the cells.
+
+All cells are still text afterwards. ``feature_columns`` decides that ``71,5`` is a number, and ``label_column`` finds
+the classes. Private updates use ``body_of`` instead of ``parse``. Their rows are private, so ``body_of`` finds the
+separator and the header from the name of the label column, without examining the rows.
 """
 
 import csv

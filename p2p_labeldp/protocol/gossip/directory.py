@@ -1,12 +1,22 @@
-"""Directory of a peer: the signed records of its own cluster, and a few contacts in other clusters.
+"""The peers that one peer knows: all members of its own cluster, and a few contacts in other clusters.
 
-A new peer knows only a few first contacts (``id@host:port``). Each peer that it asks remembers its address, and names a
-few other peers: members of the new peer's cluster, and peers that may know more of them. In both groups, one peer is
-the nearest to the rendezvous point of that cluster, so that new members find each other there. A second peer is random,
-so that attackers cannot block all paths by choosing their ids.
+A round can have so many peers that no peer should store or verify them all. But a new peer knows only a few first
+contacts (``id@host:port``), which are usually in other clusters, and these must be able to help it on. So a peer keeps
+the signed record of each member of its own cluster, and only a few addresses for each other cluster.
 
-A contact is only an address. The peer there proves its id when it replies, and its record is verified. Records are only
-sent within their cluster, and there is no list of all peers.
+Suppose that Ann, of cluster 3, asks Bob, of cluster 7. Bob remembers her address for the next member of cluster 3 who
+asks him. In his reply (``Directory.reply``) he names up to four peers:
+
+* Two members of cluster 3, if he knows any.
+* Two other peers that may know more members of cluster 3.
+
+In each pair, one peer is the nearest that he knows to the rendezvous point of cluster 3 (``rendezvous``). All members
+of the cluster are sent towards that point, so they find each other there. The other peer is random, because attackers
+could choose ids near the point, and would otherwise block all paths.
+
+Ann need not trust Bob, because a contact is only an address. The peer at that address proves its id when it replies,
+and Ann verifies the signature of its record. Peers send each other records only within their cluster, so no peer has a
+list of all peers.
 """
 
 from __future__ import annotations

@@ -1,11 +1,25 @@
-"""Gossip of a peer: chooses partners, sends digests of its records and exchanges missing records.
+"""The gossip of one peer: it chooses partners, and exchanges peer records with them.
 
-Each tick of a timer (``pace``) starts push-pull exchanges with ``fan_out`` partners. A peer without new records sends
-only one hash of its set, and a list of its records only if the hashes differ. All members need all peer records.
-Therefore a peer that has new records takes them to one of the cluster's hubs, and otherwise asks a random member.
+Every member of a cluster needs the record of every other member. Sending each record to each member directly would need
+the very addresses that the records contain. So a peer repeatedly picks a partner that it already knows, and both give
+each other the records that the other lacks. If Ann has the records of Ann and Bob, and Carl has those of Bob and Carl,
+one exchange looks like this:
 
-Under the agreed pool, gossip spreads only peer records. Everything here about *ready records* and the closing phase
-serves the rule of 0.2.0 (``legacy``), in which members learn by gossip who is ready.
+    Ann  -> Carl    Digest    "I have Ann and Bob", as short ids
+    Carl -> Ann     Offer     the record of Carl, and "I lack Ann"
+    Ann  -> Carl    Push      the record of Ann
+
+A timer (``pace``) starts such exchanges with ``fan_out`` partners at each tick. Who is chosen depends on what the peer
+knows so far:
+
+* If it knows no other member, it asks peers of other clusters to name one (``other_clusters``).
+* If it has just got new records, it takes them to a *hub*, one of the few members that everyone visits
+  (``rendezvous``). This needs about half as many exchanges as random partners do.
+* Otherwise it asks a random member. Now and then it asks another cluster instead, because its cluster may have formed
+  in two parts that do not know of each other.
+
+Once all members have all records, nearly every exchange finds nothing. So a peer that has had no new records for a
+while sends only one hash of its whole set, and lists its records only if the partner's hash differs.
 """
 
 from __future__ import annotations

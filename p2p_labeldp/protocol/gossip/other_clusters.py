@@ -1,8 +1,16 @@
-"""Chooses peers of other clusters that can name members of a peer's own cluster.
+"""Chooses the peer of another cluster that a peer asks next, when it looks for the members of its own cluster.
 
-A new peer knows only its first contacts. Each peer that it asks names a few others (``Directory.reply``). Of these, it
-asks members of its cluster first, then the peers nearest to the rendezvous point of its cluster, which all its members
-look for. A named peer is only an address to ask; its cluster is not trusted.
+A new peer knows only its first contacts. Each peer that it asks names a few others (``Directory.reply``), so it soon
+has more addresses than it can try. It tries them in the order that most probably leads to a member:
+
+1. The first contacts from its configuration.
+2. Named peers that are said to be members of its cluster.
+3. Other named peers, beginning with the nearest to the rendezvous point of its cluster (``rendezvous``). The other
+   members search in the same direction, so these peers have probably heard from them.
+4. Peers that it has asked before, because another member may have asked them since. It mostly takes one near the
+   rendezvous point, and otherwise a random one.
+
+A named peer is only an address to try. It counts as a member only when its own signed record says so.
 """
 
 import random

@@ -1,11 +1,17 @@
-"""When a peer gossips.
+"""Decides how often a peer gossips.
 
-Each tick without new records doubles the pause, up to a few periods, and new records restore the normal pace. So there
-is almost no traffic once all members know all records, but a late peer still spreads its record quickly.
+Frequent gossip spreads records quickly, but is wasted once all members have all records. A peer cannot simply stop at
+that point, because another peer may still join late. So it slows down instead. The unit of time is the manifest's
+gossip *period*. After each tick without new records the pause doubles, up to ``SLOWEST`` periods. With a period of 1 s,
+the pauses are about 1 s, 2 s, 3 s, 3 s and so on. A new record brings the pause back to 1 s, so the record of a late
+peer still spreads quickly.
 
-If the learner waits for gossip, a peer slows down a little later, and it pauses when it has the learner's records.
-A learner that does not wait for gossip sends the members' records with an early roster. In its rounds, gossip is slow
-until shortly before the join deadline.
+The pace also depends on what the learner does when all expected peers have joined:
+
+* It can wait until gossip has finished (``learner.gossip_survey``). The slowest peer then delays the whole round, so
+  peers keep the normal pace for a few more ticks. A peer rests once it knows that it has all the learner's records.
+* It can sign the rosters at once, and send the members' records with them. Gossip is then needed only if some expected
+  peers never come, so it stays slow until shortly before the join deadline.
 """
 
 import random

@@ -1,16 +1,24 @@
-"""Set of signed records, which peers synchronise by push-pull gossip (anti-entropy).
+"""A set of signed records, and the way in which two peers merge their sets (push-pull gossip, or anti-entropy).
 
-The set contains at most one record per signer, and only verified ones. A record with a higher sequence number replaces
-an older one. If a signer signs different records with the same sequence number, it is excluded: its records are
-removed, and later ones are refused. The set remembers replaced records, so the result does not depend on the order of
-arrival: merging is commutative, associative and idempotent.
+Records reach a peer in any order, often more than once, and possibly from a malicious signer. All peers must still end
+up with the same set. So a set accepts only verified records, holds at most one for each signer, and has two rules:
 
-To synchronise, a peer sends a digest with a salted id of three bytes for each record, and then only missing records are
-sent. If two records have the same salted id, one can stay missing in this exchange. Therefore each exchange has its own
-salt. A salted id is the highest bits of (id * salt) mod 2^64. For a random odd salt, two given ids become equal with
-probability at most 2^-23 (multiply-shift hashing; Dietzfelbinger et al., A reliable randomized algorithm for the
-closest-pair problem, 1997, lemma 2.5). To hide the record of another peer, an attacker would have to know the salt
-before it creates its own record.
+* A record with a higher sequence number replaces an older one. A peer uses this if it restarts at another address.
+* A signer of two different records with the same sequence number is excluded. Its record is removed, and later ones are
+  refused. Otherwise each peer would keep whichever of the two it saw first.
+
+The set remembers replaced records, so that it also notices a contradiction with one of them. The result therefore does
+not depend on the order of arrival: merging is commutative, associative and idempotent.
+
+Sending all records in every exchange would be wasteful, because the partner has most of them. So a peer first sends a
+*digest*, which has an id of three bytes for each record. With 100 records that is 300 bytes. The partner compares these
+ids with its own, and then only the missing records travel.
+
+Ids so short can collide, and one of the two records then stays missing in this exchange. To keep that from happening
+again in the next one, the ids are *salted*: each exchange has a random odd number, the salt, and a record's id is the
+highest bits of (hash * salt) mod 2^64. Two given records then collide with probability at most 2^-23 (multiply-shift
+hashing; Dietzfelbinger et al., A reliable randomized algorithm for the closest-pair problem, 1997, lemma 2.5). To hide
+the record of another peer behind its own, an attacker would have to know the salt before it creates its record.
 """
 
 import hashlib

@@ -1,11 +1,16 @@
-"""Rendezvous points and hubs, through which the members of a cluster find each other.
+"""Rendezvous points and hubs: places that all members of a cluster can compute, so that they meet without a server.
 
-A cluster's *rendezvous point* is a hash of the round and cluster number. Its *hubs* are the members whose ids are
-nearest to this point.
+If a cluster has 20 members among 10,000 peers, a member that asks random peers rarely finds another one. It is much
+faster if all members ask the same few peers. So each cluster has a *rendezvous point*, a hash of the round and the
+cluster's number. Peer ids are hashes too, so a distance between an id and this point can be defined (``distance``). A
+member asks the peers nearest to the point that it knows. These remember it, and name it to the next member that asks.
 
-Peers that look for members of their cluster ask peers near the point, and so find each other. Records that all members
-need are collected by the hubs: each member has all of them after two visits. An attacker can choose an id near the
-point. So each peer asks a hub only a few times, and also asks other members.
+The same idea spreads records within a cluster. Its *hubs* are the members whose ids are nearest to the point, one for
+every 64 members. With a single hub, each member leaves its record there at the first visit, and gets the records of all
+others at the second.
+
+An attacker can generate keys until it has an id near the point, and then withhold records. So a peer asks hubs only a
+few times, and also asks random members.
 """
 
 import hashlib

@@ -1,16 +1,22 @@
-"""The learner's side of the agreed pool for one cluster. ``protocol.pool`` explains the rule.
+"""The learner's side of the agreement on one cluster's pool. ``protocol.pool`` explains why the members need it.
 
-The learner fixes the pool as soon as nothing better can come: when all members reach each other or, against a curious
-learner, when all have said whether they are ready. If members are missing, it has to stop waiting at some time. Peers
-stop calling when they get the pool, so a pool that is fixed too early costs reports:
+Members poll the learner again and again. At first each poll says whom the member has reached, and the learner collects
+these *reaches*. At some point it fixes the pool (``pool_choice``), stores it, and puts it into every reply. The
+following polls carry the members' endorsements. When more than half of the members have endorsed the pool, the learner
+adds this certificate to its replies, and the members can report. A curious learner needs no endorsements.
 
-    from                                           it fixes its best pool if
-    one exchange phase after it signed the roster  more than half of the members may report with it
-    the closing deadline                           any member may report with it
+The difficult part is when to fix the pool. That is easy if nothing better can come: when all members have reached each
+other or, for a curious learner, when all have said whether they are ready. But suppose that 19 of 20 members have
+reached each other, and the last one is silent. It may have crashed, or it may only be slow. Peers stop calling when
+they get the pool, so a pool that is fixed too early costs reports, while waiting for a crashed member delays everyone.
+The learner therefore asks for less as time goes on:
 
-The first condition keeps one fast or lying member from stopping the calls of all others. A curious learner waits for
-the second. In both cases the learner goes on waiting while reaches still grow, because the peers are then only slow,
-but not beyond the closing deadline of the manifest. No guarantee depends on these times.
+* From one exchange phase after it signed the roster, it accepts a pool with which more than half of the members may
+  report. It needs a majority here, so that one fast or lying member cannot stop the calls of all others.
+* From the closing deadline, it accepts a pool with which any member may report. A curious learner always waits so long.
+
+In both cases it goes on waiting while reaches still grow, because the peers are then only slow, but not beyond the
+closing deadline of the manifest. These times affect only the number of reports. The guarantee holds for every pool.
 """
 
 from dataclasses import dataclass

@@ -1,15 +1,19 @@
-"""The learner asks the members whether gossip has brought them the records of their whole cluster.
+"""The learner finds out when gossip has finished, so that it does not sign the rosters too early.
 
-A peer can notice that a roster leaves somebody out only if it has heard of that member from other peers. So when the
-quorum is there, the learner lets gossip finish before it signs the rosters. No peer can tell by itself that it knows
-everyone, but the learner has all records. It sends a member a digest with only the hash of these records, and the reply
-says whether the member's own set has the same hash. No record travels in either direction. Peers of 0.2.0 reply too.
+A peer can notice that a roster leaves out a member only if it has heard of that member from other peers. So when all
+expected peers (the *quorum*) have joined, the learner lets gossip finish before it signs the rosters. No peer can tell
+by itself that it knows everyone, but the learner has all records. It sends a member the hash of the records of its
+cluster, and the member replies whether its own set has the same hash. If so, the member is *complete*, and pauses its
+own gossip. No record travels in either direction, because the member would then depend on the learner after all.
 
-The members of a cluster become complete at about the same time. The learner therefore asks only one of them at each
-tick, and two more for every one that is complete, until one is not. That costs little more than one question for each
-member. A member that learns in this way that it has all records pauses its own gossip.
+Asking every member at every tick would cost many messages. But the members of a cluster become complete at about the
+same time, so one of them is a good sample. The learner therefore asks one member of each cluster at each tick. For
+every member that is complete it asks two more, until one is not. In a cluster of 15 that becomes complete just before
+the fourth tick, it asks one member in vain at each of three ticks. Then it asks 1, 2, 4 and 8 members in quick
+succession, which makes 18 questions in all.
 
-No guarantee depends on the replies. A member that lies can only delay the rosters until the learner's time limit.
+The question is an ordinary gossip digest, so peers of every version reply to it. No guarantee depends on the replies. A
+member that lies can only delay the rosters until the learner's time limit, ``MAX_PERIODS``.
 """
 
 from __future__ import annotations

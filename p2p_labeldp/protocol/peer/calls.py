@@ -1,13 +1,27 @@
-"""Calls between members: a peer gets the sealed label of the member that it selected, and answers the calls of others.
+"""Calls between members: a peer fetches the sealed label of its selected member, and answers the calls of others.
 
-Against a **malicious** learner, a peer calls all other members in random order, and wants a label only from the
-selected one. All calls and all replies have one length and cost the same work, and they are repeated by a rule that
-does not know which one is wanted (``retries``). So nothing that the learner can see or cause shows the selection.
+The selection must stay secret. If the learner saw that Ann called only Carl, it would know that her report holds Carl's
+flipped label. It could also find this out by blocking her messages to Carl, and watching whether she still reports. How
+a peer prevents this depends on the adversary that its roster names.
 
-Against a **curious** learner, which does not watch the network, a peer calls only the selected member. A peer that
-selected itself needs no call. But if all calls of some peer failed, it could then only ever report its own label, and
-its report would reveal that label. So it calls a few random members, its *stand-ins*, and needs their answers as much
-as another peer needs that of its selected member.
+A **malicious** learner may watch and block any message. So a peer calls *all* other members, in random order. Each call
+has one encrypted bit that says whether the label is wanted (``channel``). If Ann has selected Carl:
+
+    Ann -> Bob     not wanted    Bob replies with a sealed 0, which Ann never uses
+    Ann -> Carl    wanted        Carl replies with his sealed flipped label
+
+All calls have one length and cost the same work, and so do all replies. Lost calls are repeated by a rule that does not
+know which one is wanted (``retries``). So nothing that the learner can see or cause shows the selection. The price is
+s (s - 1) calls in a cluster of s members.
+
+A **curious** learner follows the protocol and does not watch the network, so a peer calls only the selected member. A
+peer that selected itself would need no call at all, but that would open a leak. Suppose that Ann's network is broken,
+so that all her calls fail. She could then report only if she had selected herself, and her report would reveal her own
+flipped label. So a peer that selected itself calls a few random members, its *stand-ins*. It needs their answers just
+as another peer needs the answer of its selected member.
+
+In both cases the result is the sealed label and the peer's *reach*: all members except those that it has called and
+that have not answered. ``protocol.pool`` explains how the reach decides whether the peer reports.
 """
 
 import math

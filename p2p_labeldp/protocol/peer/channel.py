@@ -1,9 +1,19 @@
-"""Encrypts calls and their replies between two members.
+"""Encrypts the calls between two members, and their replies, so that the learner cannot read them on the network.
 
-TLS is optional, and a learner that can block a message can also read it. It would see which call wants a label, and it
-has the key of the box in the reply. So both are encrypted with a secret that only the two members know: that of X25519
-for the keys in their peer records. Each message has a key of its own, which derives from that secret, the purpose, the
-round, the roster, the ids of sender and recipient, and 16 random bytes.
+A sealed label is already encrypted, but it is encrypted *for the learner*. If the learner copied Carl's reply to Ann
+from the network, it could open the label and would know that it is Carl's. From Ann's call it could also read whether
+she wants that label. TLS does not solve this, because it is optional. So calls and replies have a second layer of
+encryption, which only the two members can remove:
+
+    Ann     call = channel_to_carl.call(wanted=True)
+    Carl    wanted = channel_to_ann.open_call(call)
+    Carl    reply = channel_to_ann.reply(sealed_label)
+    Ann     sealed_label = channel_to_carl.open_reply(reply)
+
+No handshake is needed. Each member's signed peer record has an X25519 key, so any two members can compute a secret that
+only they know. Each message is encrypted with a key of its own. That key derives from the secret, the purpose (call or
+answer), the round, the roster, the ids of sender and recipient, and 16 random bytes. A message that is replayed in
+another round, to another member or in the other direction therefore cannot be decrypted.
 """
 
 import os

@@ -1,15 +1,27 @@
-"""Limits that a peer sets, and the check of manifests and rosters against them.
+"""A peer's own privacy limits, and the check of a round against them.
 
-A peer does not trust the guarantee that a learner states. It computes the epsilons itself from the size, the holding
-minimum and the flip probability of a roster: against the learner alone, against the learner with t colluding members
-(``accounting.planning``), and against an adversary that knows which flipped label is the peer's
-(``mechanisms.randomized_response``). The results are cached for all peers of a process.
+The learner chooses the parameters of a round, but the peer's label is at stake. So the peer's user can set limits in a
+``Policy``, and the peer refuses a round that exceeds them. It checks twice, both times before it releases its label:
 
-Only a roster against a malicious learner has its epsilon whatever the learner does, and the learner chooses the roster.
-So for any other roster, a peer compares its limits with the local epsilon, unless it trusts the learner.
+1. Before it joins, it checks the manifest: the learner, the classes and the minimum size of a cluster.
+2. When it gets the roster of its cluster, it checks the privacy. It trusts no epsilon that the learner states, but
+   computes its own from the roster's size, smallest pool and flip probability.
 
-No function here gets a label, so a refusal cannot depend on it. The label space is compared with the one in the peer's
-configuration. So a manifest that leaves out a class does not reveal which peers have it.
+There are three epsilons, each with a limit of its own. One holds against the learner alone, and one against the learner
+with some colluding members (both from ``accounting.planning``). The *local epsilon* holds even against an adversary
+that knows which flipped label is the peer's, so it depends only on the flip (``mechanisms.randomized_response``).
+
+For example, take two classes and a roster with 100 members, a smallest pool of 75 and a flip probability of 0.0273. Its
+epsilon against the learner is 1, and its local epsilon is 3.57. ``Policy(local_epsilon=3)`` refuses it.
+``Policy(epsilon=1)`` accepts it, but only if the roster names a malicious learner as its adversary. The epsilon of any
+other roster holds only if the learner follows the protocol. For such a roster the peer compares its limit with the
+local epsilon, 3.57, and so refuses, unless its user has set ``trust_learner``.
+
+A refusal is visible to the learner, so it must not depend on the label. That is why no function here gets a label. It
+is also why a peer compares the manifest's whole list of classes with its own. If it refused only when its own class was
+missing, a learner could leave out one class and see which peers refuse.
+
+Peers of one process mostly check the same few rosters, so the results are cached.
 """
 
 from __future__ import annotations

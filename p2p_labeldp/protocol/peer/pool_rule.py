@@ -1,18 +1,28 @@
-"""The rule of the agreed pool at one peer, from its roster to its outcome. ``protocol.pool`` explains the rule.
+"""What a peer does from the moment when it has accepted its roster until it has reported or abstained.
 
-A peer spends its label and selects a member as soon as it has stored its roster. It then calls members (``calls``), and
-asks the learner for the pool again and again. Each of these *polls* says whom the peer has reached, and later also
-carries its endorsement. The two modes differ in when this begins, and in what clears the peer:
+``protocol.pool`` explains why the members first agree on a pool. This module takes one peer through that agreement.
+Against a malicious learner, an undisturbed round goes like this:
+
+1. The peer flips its label, selects a member, and stores both (``begin``). From now on its label counts as released.
+2. It calls all other members (``calls``), and answers their calls.
+3. Meanwhile it asks the learner for the pool again and again. Each of these *polls* says whom it has reached so far.
+4. A reply brings the pool. The peer stores it and stops calling (``_take``). Its next polls carry its endorsement.
+5. A later reply brings the certificate, which clears the peer (``_on_cleared``). The peer now sends its report, or
+   tells the learner that it abstains.
+
+Against a curious learner the round needs fewer messages, but the peer has to wait for fixed times:
 
                   calls begin                     polls begin                   cleared by
     malicious     at once                         at once                       a certificate of its pool
     curious       when all have their rosters     at the end of the exchange    the pool
 
-Against a curious learner, a peer calls too few members to know who answers. So its poll says only whether it is
-*ready*: whether it had its roster in time and was not suspended, so that it could answer every call.
+Such a peer calls too few members to know who answers, and naming them would give away its selection. So its poll says
+only whether it is *ready*: whether it had its roster in time and was not suspended, so that it could answer every call.
 
-Until it is cleared, a peer must not exit, abstain or log anything because of its selection. A learner could otherwise
-try pools on it to learn the selection. So the selection is first looked at in ``_on_cleared``.
+One rule matters for every change to this module: until it is cleared, a peer must not exit, abstain or log anything
+because of its selection. Suppose that Ann gave up as soon as she got a pool without the member that she selected. The
+learner could then send her a pool without Carl, and learn from her reaction whether she selected him. So the selection
+is first compared with the pool in ``_on_cleared``, when the learner can no longer change the pool.
 """
 
 from p2p_labeldp.errors import ProtocolError

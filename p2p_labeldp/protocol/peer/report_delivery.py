@@ -1,4 +1,17 @@
-"""Sends the report of a peer that may report, and checks the learner's receipt."""
+"""Delivers a peer's report to the learner, although messages can be lost and the peer can crash.
+
+A peer that gets no reply cannot know whether its report or only the reply was lost. It has to send the report again,
+and the learner must not count it twice. So the peer encrypts its report once, stores it, and only then sends it. Every
+repetition has the same bytes, also after a restart. The learner recognises them, and replies with the same receipt.
+
+The learner's reply decides the peer's outcome:
+
+* With a valid receipt for this report, the peer has ``reported``. It keeps the receipt, with which its user can later
+  check that the run's signed guarantee covers the report.
+* If the learner could not use the report or the sealed label in it, the outcome is ``invalid``.
+* After any other final refusal, or an invalid receipt, the outcome is ``failed``. The same holds if the round ends
+  without a reply. The learner may have read the report in all these cases.
+"""
 
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Outcome, Reason

@@ -1,13 +1,21 @@
-"""Label resampling at one peer (Algorithm 2): it flips its label once, answers requests and requests one label itself.
+"""The two random choices of a peer: it flips its label, and it selects the member whose flipped label it will report.
 
-*Answering.* The peer flips its label once and gives every member the same flipped label. The answer, a *box*, is sealed
-for the learner and bound to the requesting member, so no other member can use it. The learner cannot tell whose label
-it opens: all boxes have the same length and a new ephemeral key, and do not contain the answering peer.
+This is the algorithm itself, as one peer sees it. Suppose that Ann, Bob and Carl form a cluster:
 
-*Requesting.* The peer selects one member uniformly from the roster, possibly itself. It never selects a second member:
-after a failure, the choice would not be uniform. ``calls`` sends the request.
+1. Each of them flips its own label with the roster's flip probability (``Exchange.flip``).
+2. Each selects one of the three, uniformly and possibly itself (``Exchange.draw``). Say that Ann selects Carl.
+3. Ann calls Carl (``calls``). He encrypts his flipped label so that only the learner can read it (``Exchange.seal``).
+   This is a *sealed label*, which fields and messages call ``box``.
+4. Ann reports her own features with that sealed label (``report_delivery``).
 
-The methods for ``Ask`` and ``Answer`` serve the rule of 0.2.0, which keeps each box and repeats the same bytes.
+Ann cannot read Carl's label. The learner can read it, but cannot tell whether it is Ann's, Bob's or Carl's: all sealed
+labels have the same length and a new ephemeral key, and none names the peer that sealed it. Each is bound to the member
+that asked for it, so Bob could not report the one that Carl sealed for Ann.
+
+Both choices are made only once, and are stored so that they survive a restart. If Carl flipped anew for each caller,
+the learner would get several independent copies of his label, and the flips would average out. If Ann selected another
+member when Carl does not answer, her selection would no longer be uniform. The guarantee assumes neither, so Ann then
+sends no report.
 
 Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering", arXiv 2110.02159,
 Algorithm 2.
