@@ -63,7 +63,7 @@ class FederatedModel(Tabular):
         accountant, result, seeded = Accountant(), run.result, run.result.seed is not None
         noise, epsilon, reports = result.central.noise_multiplier, result.local.epsilon_report, result.local.reports
         if reports and noise > 0:
-            rate, rounds = run.terms.sampling_rate, run.terms.rounds
+            rate, rounds = run.parameters.sampling_rate, run.parameters.rounds
             models = NoisySteps(noise_multiplier=noise, sampling_probability=rate, steps=rounds)
             accountant.record(UpdateRounds(models=models, report_epsilon=epsilon, reports=reports), seeded=seeded)
         elif reports:  # only the noise in the reports protects against readers of the models

@@ -27,7 +27,7 @@ _SCRIPT = "__mechanism__"  # name of the module for a file that was given by its
 _PACKAGE = Path(__file__).resolve().parents[1]
 
 
-class Source(NamedTuple):
+class ModuleSource(NamedTuple):
     """A module of the user. A package has ``folders``, and needs no ``file``."""
 
     name: str
@@ -43,14 +43,14 @@ def is_own(file: str) -> bool:
     return not ({"site-packages", "dist-packages"} & set(path.parts) or any(map(path.is_relative_to, libraries)))
 
 
-def read(place: str) -> tuple[Source, ...]:
+def read(place: str) -> tuple[ModuleSource, ...]:
     """Reads a file or module, followed by the user's modules that it imports. An installed module gives nothing."""
-    found: dict[str, Source] = {}
+    found: dict[str, ModuleSource] = {}
     folders = [*sys.path, str(Path.cwd())]  # the working directory counts, as with python -m
     importlib.invalidate_caches()
     if place.endswith(".py"):
         file = Path(place).resolve()
-        found[_SCRIPT] = Source(_SCRIPT, str(file), Path(place).read_bytes())
+        found[_SCRIPT] = ModuleSource(_SCRIPT, str(file), Path(place).read_bytes())
         folders.insert(0, str(file.parent))
     waiting = list(_imports(found[_SCRIPT])) if found else [place]
     while waiting:
@@ -67,13 +67,13 @@ def read(place: str) -> tuple[Source, ...]:
     return () if first is None else (first, *sorted(found.values()))
 
 
-def digest(sources: Sequence[Source]) -> str:
+def digest(sources: Sequence[ModuleSource]) -> str:
     """Returns the SHA-256 of the texts, which for a single file is that of the file."""
     others = (f"\0{one.name}\0".encode() + one.text for one in sources[1:])
     return hashlib.sha256(b"".join([sources[0].text, *others])).hexdigest()
 
 
-def data_digest(sources: Sequence[Source]) -> str:
+def data_digest(sources: Sequence[ModuleSource]) -> str:
     """Returns a digest of the files whose names are in the texts, which the mechanism may read; empty if none."""
     digests = []
     for source in sources:
@@ -86,7 +86,7 @@ def data_digest(sources: Sequence[Source]) -> str:
     return hashlib.sha256(b"".join(digests)).hexdigest()[:12] if digests else ""
 
 
-def run(sources: Sequence[Source]) -> ModuleType:
+def run(sources: Sequence[ModuleSource]) -> ModuleType:
     """Runs the first of the ``sources``, and returns its module."""
     package = "_own_mechanism_" + hashlib.sha256(repr(sources).encode()).hexdigest()[:12]
     for name in [name for name in sys.modules if name.partition(".")[0] == package]:
@@ -99,9 +99,9 @@ def run(sources: Sequence[Source]) -> ModuleType:
 class _Importer:
     """Provides the ``sources`` as modules of ``package``, and directs their imports of each other there."""
 
-    def __init__(self, package: str, sources: Sequence[Source]) -> None:
+    def __init__(self, package: str, sources: Sequence[ModuleSource]) -> None:
         self.package = package
-        self._sources = {f"{package}.{one.name}": one for one in sources} | {package: Source("", "", b"", ())}
+        self._sources = {f"{package}.{one.name}": one for one in sources} | {package: ModuleSource("", "", b"", ())}
 
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
         if (source := self._sources.get(name)) is None:
@@ -129,7 +129,7 @@ class _Importer:
         return module if fromlist else sys.modules[top]
 
 
-def _source(name: str, folders: Sequence[str]) -> Source | None:
+def _source(name: str, folders: Sequence[str]) -> ModuleSource | None:
     """Reads a module if it is the user's. ``folders`` are those of its package, or else the search path."""
     if name in sys.stdlib_module_names or name in ("", "__main__"):
         return None
@@ -141,13 +141,13 @@ def _source(name: str, folders: Sequence[str]) -> Source | None:
         return None
     inside = None if spec.submodule_search_locations is None else tuple(spec.submodule_search_locations)
     if spec.origin is None:  # a folder without __init__.py
-        return Source(name, "", b"", inside) if inside and all(map(is_own, inside)) else None
+        return ModuleSource(name, "", b"", inside) if inside and all(map(is_own, inside)) else None
     if not spec.origin.endswith(".py") or not is_own(spec.origin):
         return None
-    return Source(name, spec.origin, Path(spec.origin).read_bytes(), inside)
+    return ModuleSource(name, spec.origin, Path(spec.origin).read_bytes(), inside)
 
 
-def _imports(source: Source) -> Iterator[str]:
+def _imports(source: ModuleSource) -> Iterator[str]:
     """Yields the full name of all that a module imports, also inside functions. Some names are no modules."""
     package = source.name if source.folders is not None else source.name.rpartition(".")[0]
     for node in _nodes(source):
@@ -159,7 +159,7 @@ def _imports(source: Source) -> Iterator[str]:
                 yield from (f"{base}.{alias.name}" for alias in node.names)
 
 
-def _nodes(source: Source) -> Iterator[ast.AST]:
+def _nodes(source: ModuleSource) -> Iterator[ast.AST]:
     try:
         return ast.walk(ast.parse(source.text))
     except (SyntaxError, ValueError):  # running the module reports it, with its line

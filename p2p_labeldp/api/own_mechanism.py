@@ -44,7 +44,7 @@ class Code:
     Args:
         given: ``module:object``, ``file.py:object``, or the class, function or object itself.
         name: Name of the class, function or object.
-        text: Source code; empty if Python does not have it.
+        text: ModuleSource code; empty if Python does not have it.
         sources: The user's files that ``given`` names or that these import; empty for an installed module or an object.
         data: Digest of the files that the ``sources`` name, such as a table of rates; empty if there are none.
         must_be_current: Whether a class or object is refused if its file has been edited since the import.
@@ -53,7 +53,7 @@ class Code:
     given: Any
     name: str
     text: bytes
-    sources: tuple[own_files.Source, ...] = ()
+    sources: tuple[own_files.ModuleSource, ...] = ()
     data: str = ""
     must_be_current: bool = False
 
@@ -238,7 +238,7 @@ def _is_key(given: Any) -> bool:
 
 
 @cache
-def _module(place: str, sources: tuple[own_files.Source, ...], _data: str) -> ModuleType:
+def _module(place: str, sources: tuple[own_files.ModuleSource, ...], _data: str) -> ModuleType:
     """Runs the user's files, again if they or their data have changed, or imports an installed module."""
     if str(Path.cwd()) not in sys.path and "" not in sys.path and not place.endswith(".py"):
         sys.path.append(str(Path.cwd()))  # finds modules in the working directory, as with python -m

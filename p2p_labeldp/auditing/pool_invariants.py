@@ -10,7 +10,7 @@ import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 
-from p2p_labeldp.auditing.witnessed import Conduct, RosterSeen, Vote, Witnessed, holding_minimum
+from p2p_labeldp.auditing.witnessed import Conduct, RosterSeen, SeenEndorsement, Witnessed, holding_minimum
 from p2p_labeldp.events import Asked, Flipped, Name, Took
 
 
@@ -87,7 +87,7 @@ def _check_report(seen: Witnessed, peer: Name, roster: RosterSeen, bitmap: bytes
         yield "reported although its selected member is not in its pool"
     if seen.rules.adversary == "malicious":
         needed = pool
-        valid = {Vote(member, roster.digest, _digest(bitmap)) for member in roster.members}
+        valid = {SeenEndorsement(member, roster.digest, _digest(bitmap)) for member in roster.members}
         if not any(2 * len(valid & certificate) > size for certificate in conduct.certificates):
             yield "reported without a certificate"
     else:

@@ -44,7 +44,7 @@ class RosterSeen:
 
 
 @dataclass(frozen=True, slots=True)
-class Vote:
+class SeenEndorsement:
     """An endorsement with a valid signature. ``roster`` and ``pool`` are the two digests in it."""
 
     signer: Name
@@ -68,8 +68,8 @@ class Conduct:
     called: set[Name] = field(default_factory=set)
     reached: set[Name] = field(default_factory=set)
     answered: set[tuple[Name, bytes]] = field(default_factory=set)
-    votes: set[Vote] = field(default_factory=set)
-    certificates: set[frozenset[Vote]] = field(default_factory=set)
+    votes: set[SeenEndorsement] = field(default_factory=set)
+    certificates: set[frozenset[SeenEndorsement]] = field(default_factory=set)
     labels: set[int | None] = field(default_factory=set)
 
 

@@ -33,17 +33,17 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
     Raises:
         ConfigurationError: The deployment is impossible.
     """
-    run, study, policy = public_run.of(prepared), prepared.study, prepared.config.policy
+    run, local_run, policy = public_run.of(prepared), prepared.study, prepared.config.policy
     if policy.enrolment_key is not None:
         raise ConfigurationError(
             "given, but `deploy` enrols its peers with a key of its own; remove this setting",
             field="policy.enrolment_key",
         )
-    classes = list(study.terms.classes)
+    classes = list(local_run.terms.classes)
     if examples is None:
-        rows = zip(study.features.tolist(), study.labels.tolist(), strict=True)
+        rows = zip(local_run.features.tolist(), local_run.labels.tolist(), strict=True)
         examples = [ShardContent(features=row, label=classes[label]) for row, label in rows]
-    check_examples(examples, classes=classes, dimension=len(study.terms.shift))
+    check_examples(examples, classes=classes, dimension=len(local_run.terms.shift))
     limits, office, learner_key = _limits(prepared), Keys(secure().identity()), secure().to_hex()
 
     def member(example: ShardContent) -> Member:

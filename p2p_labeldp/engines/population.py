@@ -96,7 +96,7 @@ def play(
     sizes = _sizes(cluster, len(flip_probabilities))
     words = randomness.bulk_label_words(seed, 0, len(true), round_number)
     by_cluster = np.argsort(cluster, kind="stable")  # stable: members stay sorted by ordinal
-    flipped, mates = np.empty(len(true), dtype=np.uint8), np.empty(len(true), dtype=np.int64)
+    flipped, selected = np.empty(len(true), dtype=np.uint8), np.empty(len(true), dtype=np.int64)
     end = 0
     for (size, flip), alike in groupby(zip(sizes.tolist(), flip_probabilities, strict=True)):
         threshold = randomized_response.flip_threshold(flip, num_classes)
@@ -112,8 +112,8 @@ def play(
             exchange=exchange,
             num_classes=num_classes,
         )
-        mates[members] = members[chosen]
-    return Round(clusters=cluster.astype(np.int64), flipped=flipped, mates=mates, reports=flipped[mates])
+        selected[members] = members[chosen]
+    return Round(clusters=cluster.astype(np.int64), flipped=flipped, mates=selected, reports=flipped[selected])
 
 
 def count_ones(

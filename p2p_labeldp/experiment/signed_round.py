@@ -41,21 +41,21 @@ def with_earlier_defaults(
     """
     if signed is None or not planned.config.resamples:
         return planned
-    config, terms, pace, kept = planned.config, planned.study.terms, planned.pace, []
+    config, parameters, pace, kept = planned.config, planned.study.terms, planned.pace, []
     change = tolerated_loss.IF_ALL_STAY, tolerated_loss.IF_PEERS_LEAVE
-    if not loss_is_given and (signed.tolerated_loss, terms.tolerated_loss) == change:
+    if not loss_is_given and (signed.tolerated_loss, parameters.tolerated_loss) == change:
         mechanism = msgspec.structs.replace(config.mechanism, tolerated_loss=signed.tolerated_loss)
         config = msgspec.structs.replace(config, mechanism=mechanism)
-        terms = msgspec.structs.replace(terms, tolerated_loss=signed.tolerated_loss)
+        parameters = msgspec.structs.replace(parameters, tolerated_loss=signed.tolerated_loss)
         kept.append(f"tolerated loss of {signed.tolerated_loss:g}")
-    if signed.deadlines != terms.deadlines:
+    if signed.deadlines != parameters.deadlines:
         earlier = prepared(_curious(source), seed=seed).pace  # its phases are as long as all were in 0.2.0
         if signed.deadlines == earlier.deadlines():
-            terms, pace = msgspec.structs.replace(terms, deadlines=signed.deadlines), earlier
+            parameters, pace = msgspec.structs.replace(parameters, deadlines=signed.deadlines), earlier
             kept.append("shorter phases")
     if kept:
         say(f"note: this round was signed with the defaults of version 0.2.0, so it keeps its {' and its '.join(kept)}")
-    return replace(planned, config=config, pace=pace, study=replace(planned.study, terms=terms))
+    return replace(planned, config=config, pace=pace, study=replace(planned.study, terms=parameters))
 
 
 def _curious(source: Config | PublicRound) -> Config | PublicRound:

@@ -54,12 +54,14 @@ def as_signed(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
         return prepared
     assert isinstance(mechanism, MaskedCounts)
     section = msgspec.structs.replace(prepared.config.mechanism, colluders=colluders)
-    terms = msgspec.structs.replace(prepared.study.terms, masking=msgspec.structs.replace(planned, colluders=colluders))
+    parameters = msgspec.structs.replace(
+        prepared.study.terms, masking=msgspec.structs.replace(planned, colluders=colluders)
+    )
     return replace(
         prepared,
         config=msgspec.structs.replace(prepared.config, mechanism=section),
         mechanism=replace(mechanism, colluders=colluders),
-        study=replace(prepared.study, terms=terms),
+        study=replace(prepared.study, terms=parameters),
     )
 
 

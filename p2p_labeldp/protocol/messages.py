@@ -211,7 +211,7 @@ class CallReply(Message, frozen=True, tag="called"):
     """A member's flipped label if it was wanted, otherwise 0: sealed for the learner, then encrypted for the caller."""
 
     nonce: Nonce
-    box: Annotated[bytes, Meta(max_length=256)]
+    sealed_label: Annotated[bytes, Meta(max_length=256)]
 
 
 class GetPool(Message, frozen=True, tag="pool?"):
@@ -242,7 +242,7 @@ class SiteCallReply(Message, frozen=True, tag="site called"):
     """A box for each row of the caller: each sealed for the learner, then all encrypted for the caller."""
 
     nonce: Nonce
-    boxes: GroupBytes
+    sealed_labels: GroupBytes
 
 
 class SiteReports(Message, frozen=True, tag="site reports"):

@@ -177,8 +177,8 @@ def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
         )
 
 
-def _has_pool(terms: RosterParameters) -> bool:
-    return getattr(terms, "adversary", None) is not None
+def _has_pool(parameters: RosterParameters) -> bool:
+    return getattr(parameters, "adversary", None) is not None
 
 
 @lru_cache(maxsize=4096)

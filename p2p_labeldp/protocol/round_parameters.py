@@ -11,7 +11,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking
 
-_BY_STUDY: Any = "by study"  # stands for the default adversary until the other fields are known
+_BY_KIND_OF_RUN: Any = "by study"  # stands for the default adversary until the other fields are known
 
 
 class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
@@ -37,13 +37,13 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     enrolment_key: bytes | None = None
     quorum: int = 0
     masking: Masking | None = None
-    adversary: Adversary | None = _BY_STUDY
+    adversary: Adversary | None = _BY_KIND_OF_RUN
     fan_out: int = 1
 
     def __post_init__(self) -> None:
         if self.masking is not None:
             msgspec.structs.force_setattr(self, "adversary", None)
-        elif self.adversary is _BY_STUDY:
+        elif self.adversary is _BY_KIND_OF_RUN:
             msgspec.structs.force_setattr(self, "adversary", "curious" if self.study else "malicious")
 
     def published(self) -> dict[str, Any]:

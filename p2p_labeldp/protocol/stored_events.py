@@ -110,7 +110,7 @@ class TookPool(events.Took, frozen=True, kw_only=True, tag=True):
     """
 
     reach: bytes
-    box: bytes
+    sealed_label: bytes
 
 
 class ReportedAs(events.Reported, frozen=True, kw_only=True, tag=True):
@@ -207,11 +207,11 @@ class EnteredRound(Event, frozen=True, kw_only=True, tag=True):
     selected: bytes
 
 
-class GotBoxes(Event, frozen=True, kw_only=True, tag=True):
+class GotSealedLabels(Event, frozen=True, kw_only=True, tag=True):
     """The site at this place has answered a site's call, with one box for each of the caller's rows."""
 
     site: int
-    boxes: bytes
+    sealed_labels: bytes
 
 
 class Voted(Event, frozen=True, kw_only=True, tag=True):
@@ -367,7 +367,7 @@ KeptFact: TypeAlias = (
     | Abstained
     | Closed
     | EnteredRound
-    | GotBoxes
+    | GotSealedLabels
     | Voted
     | SentReports
     | GotReceipts

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from p2p_labeldp.reports import explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import gossip_spread
-from p2p_labeldp.results.adversaries import LEARNER, Rule, ordered, rule_of
+from p2p_labeldp.results.adversaries import LEARNER, RuleClaims, ordered, rule_of
 from p2p_labeldp.results.result import Result, ViewResult
 
 _METHODS = {
@@ -61,7 +61,7 @@ def protections(result: Result) -> list[Protection]:
     return found
 
 
-def rule(result: Result) -> Rule | None:
+def rule(result: Result) -> RuleClaims | None:
     """Returns the rule that the guarantee of the whole round rests on; None unless peers exchanged their labels."""
     return rule_of(*(cluster.adversary for cluster in result.clusters)) if _mechanism(result) == "resampling" else None
 

@@ -31,7 +31,7 @@ NAMES = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Rule:
+class RuleClaims:
     """What may be claimed for the epsilon against the learner alone, under one rule of resampling.
 
     Args:
@@ -55,20 +55,20 @@ _ONLY_IF = (
     "Epsilon holds only if the learner follows the protocol and does not watch the network, and the remaining members"
     " reach each other. Otherwise the local epsilon holds."
 )
-RULES: dict[str | None, Rule] = {
-    None: Rule(
+RULES: dict[str | None, RuleClaims] = {
+    None: RuleClaims(
         name="that of version 0.2.0 and earlier",
         learner=_TRUSTED_LEARNER,
         holds=_ONLY_IF,
         proof="This is not proved for rounds in which members are missing or late.",
     ),
-    "curious": Rule(
+    "curious": RuleClaims(
         name="agreed pool, for a curious learner",
         learner=_TRUSTED_LEARNER,
         holds=_ONLY_IF,
         proof="This is proved, also if members leave.",
     ),
-    "malicious": Rule(
+    "malicious": RuleClaims(
         name="agreed pool, for a malicious learner",
         learner="learner alone, even if it breaks the protocol",
         holds="Epsilon holds against the learner even if it breaks the protocol, provided that no member helps it,"
@@ -80,7 +80,7 @@ RULES: dict[str | None, Rule] = {
 """The rules by a roster's ``adversary``, the weakest first. None is the rule of version 0.2.0 and earlier."""
 
 
-def rule_of(*adversaries: str | None) -> Rule:
+def rule_of(*adversaries: str | None) -> RuleClaims:
     """Returns the rule whose claim holds for all rosters with these values of ``adversary``, which is the weakest.
 
     One round can have several rules, because a cluster with older peers keeps the older rule.
@@ -99,7 +99,7 @@ def has_rule(mechanism: str, exchange: str) -> bool:
     return mechanism == kinds.RESAMPLING and exchange != "permute"
 
 
-def name_of(view: str, mechanism: str, rule: Rule | None = None) -> str:
+def name_of(view: str, mechanism: str, rule: RuleClaims | None = None) -> str:
     """Returns the name of an adversary. ``mechanism`` is ``permute`` for a trusted shuffler, otherwise the kind.
 
     With the ``rule`` of a round of resampling, the name says whether the learner must follow the protocol.

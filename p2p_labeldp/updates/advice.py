@@ -31,14 +31,18 @@ _MORE_ROWS = (2, 4, 8, 16, 32, 64, 256)
 _LARGER_EPSILONS = ((2, 1), (4, 1), (2, 2), (4, 4), (8, 8))  # factors of the central epsilon and of a report's
 
 
-def for_a_useful_model(public: PublicRows, terms: FederationTerms, chosen: Updates) -> list[str]:
+def for_a_useful_model(public: PublicRows, parameters: FederationTerms, chosen: Updates) -> list[str]:
     """Returns sentences on what would make the model useful. The same public rows and settings give the same ones."""
-    if terms.rounds > _MOST_ROUNDS:
+    if parameters.rounds > _MOST_ROUNDS:
         return [f"what would help is estimated only for runs of up to {_MOST_ROUNDS} rounds"]
-    trial = _Trial(public, terms, chosen)
+    trial = _Trial(public, parameters, chosen)
     basis = f"in a simulation on the {len(public.labels):,} {public.source}"
-    goal = f"a mean AUC of {USEFUL_AUC}" if len(terms.classes) == 2 else "a useful recall"
-    enough = (factor * terms.population for factor in _MORE_ROWS if trial.is_useful(factor * terms.population, chosen))
+    goal = f"a mean AUC of {USEFUL_AUC}" if len(parameters.classes) == 2 else "a useful recall"
+    enough = (
+        factor * parameters.population
+        for factor in _MORE_ROWS
+        if trial.is_useful(factor * parameters.population, chosen)
+    )
     if (rows := next(enough, None)) is None:
         return [
             f"{basis}, not even {_MORE_ROWS[-1]} times as many protected rows reach {goal}: either the columns say"
@@ -50,7 +54,7 @@ def for_a_useful_model(public: PublicRows, terms: FederationTerms, chosen: Updat
         if report > 1:
             larger |= {name: report * getattr(chosen, name) for name in ("epsilon_direction", "epsilon_magnitude")}
         try:
-            if trial.is_useful(terms.population, msgspec.structs.replace(chosen, **larger)):
+            if trial.is_useful(parameters.population, msgspec.structs.replace(chosen, **larger)):
                 settings = ", ".join(f"updates.{name}={value:g}" for name, value in larger.items())
                 return [*advice, f"with the present rows it takes {settings}; a further run spends privacy again"]
         except ConfigurationError:  # an epsilon above the mechanism's limit
@@ -61,13 +65,13 @@ def for_a_useful_model(public: PublicRows, terms: FederationTerms, chosen: Updat
 class _Trial:
     """Simulates the rounds on the public rows."""
 
-    def __init__(self, public: PublicRows, terms: FederationTerms, chosen: Updates) -> None:
+    def __init__(self, public: PublicRows, parameters: FederationTerms, chosen: Updates) -> None:
         self._rng = np.random.default_rng(0)  # everything here is public
         sample = self._rng.permutation(len(public.labels))[: max(200, _MOST_CELLS // len(public.shift))]
-        rows = standardised(np.array(public.features)[sample], terms)
+        rows = standardised(np.array(public.features)[sample], parameters)
         self._rows, self._labels = np.column_stack([rows, np.ones(len(rows))]), np.array(public.labels)[sample]
-        self._terms, self._chosen, self._dimension = terms, chosen, terms.built().dimension
-        self._targets = np.eye(len(terms.classes))[self._labels][:, int(len(terms.classes) == 2) :]
+        self._parameters, self._chosen, self._dimension = parameters, chosen, parameters.built().dimension
+        self._targets = np.eye(len(parameters.classes))[self._labels][:, int(len(parameters.classes) == 2) :]
 
     def is_useful(self, peers: int, settings: Updates) -> bool:
         """Returns whether runs with so many peers and these settings give a useful model on average."""
@@ -84,21 +88,21 @@ class _Trial:
 
     def _noise(self, peers: int, settings: Updates) -> float:
         """Returns the standard deviation of all noise on one coordinate of a round's average."""
-        terms = self._terms
+        parameters = self._parameters
         mechanism = Separated.calibrated(
             dimension=self._dimension,
             epsilon_direction=settings.epsilon_direction,
             epsilon_magnitude=settings.epsilon_magnitude,
-            max_radius=terms.max_radius,
-            magnitude=terms.magnitude,
+            max_radius=parameters.max_radius,
+            magnitude=parameters.magnitude,
         )
-        rate, projection = terms.sampling_rate, safe_projection(mechanism)
-        planned = Rounds(population=peers, sampling_rate=rate, rounds=terms.rounds, projection=projection)
+        rate, projection = parameters.sampling_rate, safe_projection(mechanism)
+        planned = Rounds(population=peers, sampling_rate=rate, rounds=parameters.rounds, projection=projection)
         if settings.central_epsilon == self._chosen.central_epsilon:
-            sigma = planned.sigma(terms.sigma * rate * terms.population / terms.projection)
+            sigma = planned.sigma(parameters.sigma * rate * parameters.population / parameters.projection)
         else:  # the tighter accountant takes seconds for each epsilon
             sigma = planned.sigma_for(epsilon=settings.central_epsilon, delta=settings.delta, accountant="rdp")
-        return math.sqrt(sigma**2 + mechanism.second_moment(terms.max_radius) / self._dimension / (rate * peers))
+        return math.sqrt(sigma**2 + mechanism.second_moment(parameters.max_radius) / self._dimension / (rate * peers))
 
     def _cross_validated(self, noise: float, rate: float) -> Floats:
         """Returns the scores of each row, from a model that was trained on the other folds."""
@@ -106,10 +110,10 @@ class _Trial:
         for fold in range(_FOLDS):
             rows, targets = self._rows[folds != fold], self._targets[folds != fold]
             weights, lengths = np.zeros((rows.shape[1], targets.shape[1])), np.linalg.norm(rows, axis=1)
-            for _ in range(self._terms.rounds):
+            for _ in range(self._parameters.rounds):
                 logits = rows @ weights
                 residuals = (expit(logits) if targets.shape[1] == 1 else softmax(logits, axis=1)) - targets
-                excess = np.maximum(1.0, np.linalg.norm(residuals, axis=1) * lengths / self._terms.max_radius)
+                excess = np.maximum(1.0, np.linalg.norm(residuals, axis=1) * lengths / self._parameters.max_radius)
                 gradient = rows.T @ (residuals / excess[:, None]) / max(1, len(rows))
                 weights -= rate * (gradient + noise * self._rng.standard_normal(weights.shape))
             if targets.shape[1] == 1:

@@ -58,18 +58,20 @@ async def lead(
         OSError: The state file or ``out`` can't be written.
     """
     log = [] if setup.store is None else setup.store.facts()
-    terms = _as_signed(await asyncio.to_thread(run.terms), setup, log)
-    status = _Status(terms, say, finished=sum(len(event.cohorts) for event in log if isinstance(event, Checkpoint)))
+    parameters = _as_signed(await asyncio.to_thread(run.parameters), setup, log)
+    status = _Status(
+        parameters, say, finished=sum(len(event.cohorts) for event in log if isinstance(event, Checkpoint))
+    )
 
     def announce(address: Address) -> None:
-        what = f"it resumes its run after round {status.finished}" if log else _invitation(terms, run.join_seconds)
+        what = f"it resumes its run after round {status.finished}" if log else _invitation(parameters, run.join_seconds)
         say(f"the learner is {address!s}; {what}")
-        say(f"classes: {','.join(terms.classes)}")
-        report, total = terms.epsilon_direction + terms.epsilon_magnitude, terms.budget or math.inf
-        limits = f"--max-epsilon {report:.12g} --max-local-epsilon {min(total, terms.rounds * report):.12g}"
+        say(f"classes: {','.join(parameters.classes)}")
+        report, total = parameters.epsilon_direction + parameters.epsilon_magnitude, parameters.budget or math.inf
+        limits = f"--max-epsilon {report:.12g} --max-local-epsilon {min(total, parameters.rounds * report):.12g}"
         say(f"private updates; these options of a peer fit the run: --updates {limits}")
-        if terms.enrolment_key is None:
-            say(f"the first {terms.population:,} keys get the places, whoever has them; enrolments prevent that")
+        if parameters.enrolment_key is None:
+            say(f"the first {parameters.population:,} keys get the places, whoever has them; enrolments prevent that")
         if setup.announce is not None:
             setup.announce(address)
 
@@ -82,7 +84,7 @@ async def lead(
         following = asyncio.create_task(status.follow(host))
         try:
             aggregator = await learner.served(
-                terms,
+                parameters,
                 keys=setup.keys,
                 coins=randomness.secure(),  # no saved secret, so that a stolen state file does not give past noise
                 host=host,
@@ -93,13 +95,13 @@ async def lead(
         finally:
             following.cancel()
     peers = aggregator.records
-    say(f"the run is over after {aggregator.number:,} of {terms.rounds:,} rounds; {status.admitted(peers)}")
-    if peers < terms.population:
+    say(f"the run is over after {aggregator.number:,} of {parameters.rounds:,} rounds; {status.admitted(peers)}")
+    if peers < parameters.population:
         say("warning: the noise was chosen for all peers, so the missing ones cost accuracy; the guarantees still hold")
 
     def conclude() -> Finished:
         model = trained(aggregator)
-        done = shared_result.finished(run.config, run.public, terms, model, engine=Engine.DEPLOYMENT, seed=None)
+        done = shared_result.finished(run.config, run.public, parameters, model, engine=Engine.DEPLOYMENT, seed=None)
         if out is not None:
             saved_run.save(done, out, keys=setup.keys, manifest=aggregator.envelope)
         return done
@@ -107,27 +109,28 @@ async def lead(
     return Led(await asyncio.to_thread(conclude), aggregator.envelope, peers)
 
 
-def _invitation(terms: FederationTerms, join_seconds: float) -> str:
-    return f"the first round waits up to {max(join_seconds, terms.round_seconds):.0f} s for {terms.population:,} peers"
+def _invitation(parameters: FederationTerms, join_seconds: float) -> str:
+    seconds = max(join_seconds, parameters.round_seconds)
+    return f"the first round waits up to {seconds:.0f} s for {parameters.population:,} peers"
 
 
-def _as_signed(terms: FederationTerms, setup: LearnerSetup, log: list[Event]) -> FederationTerms:
+def _as_signed(parameters: FederationTerms, setup: LearnerSetup, log: list[Event]) -> FederationTerms:
     """Takes the computed numbers from an interrupted run's manifest, because another computer can round differently."""
     saved = learner.saved_run(log)
     with suppress(ProtocolError):  # ``served`` says that the state is damaged
         if saved is not None:
             signed = open_federation(saved.manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
-            if math.isclose(signed.sigma, terms.sigma) and math.isclose(signed.projection, terms.projection):
-                return msgspec.structs.replace(terms, sigma=signed.sigma, projection=signed.projection)
-    return terms
+            if math.isclose(signed.sigma, parameters.sigma) and math.isclose(signed.projection, parameters.projection):
+                return msgspec.structs.replace(parameters, sigma=signed.sigma, projection=signed.projection)
+    return parameters
 
 
 class _Status:
     """Says how far the run is whenever that has changed, and at least every 15 seconds."""
 
-    def __init__(self, terms: FederationTerms, say: Callable[[str], None], *, finished: int) -> None:
+    def __init__(self, parameters: FederationTerms, say: Callable[[str], None], *, finished: int) -> None:
         self.finished = finished
-        self._terms, self._say = terms, say
+        self._parameters, self._say = parameters, say
         self._answers = ""
 
     def hear(self, event: Event) -> None:
@@ -135,13 +138,15 @@ class _Status:
             self.finished, self._answers = event.round + 1, f", {event.answers:,} answered the last round"
 
     def admitted(self, peers: int) -> str:
-        return f"{peers:,} of {self._terms.population:,} peers joined"
+        return f"{peers:,} of {self._parameters.population:,} peers joined"
 
     async def follow(self, host: Host) -> None:
         said, said_at = "", -math.inf
         while True:
             await asyncio.sleep(_SECONDS_BETWEEN_LOOKS)
-            state = f"{self.finished:,} of {self._terms.rounds:,} rounds; {self.admitted(host.records)}{self._answers}"
+            state = (
+                f"{self.finished:,} of {self._parameters.rounds:,} rounds; {self.admitted(host.records)}{self._answers}"
+            )
             if state != said or host.now + _SECONDS_BETWEEN_LOOKS >= said_at + _MOST_SILENT_SECONDS:
                 said, said_at = state, host.now
                 self._say(f"{host.now:4.0f} s  {state}")

@@ -88,11 +88,11 @@ class Prepared:
         """The unprotected rows, and the encoding that was taken from them."""
         if self.own is not None:
             return self.own.public
-        split, terms = self.split, self.study.terms
+        split, parameters = self.split, self.study.terms
         rows = PublicRows.of_arrays(
-            split.test_features, split.test_labels, classes=terms.classes, source="held-out rows"
+            split.test_features, split.test_labels, classes=parameters.classes, source="held-out rows"
         )
-        return msgspec.structs.replace(rows, shift=terms.shift, scale=terms.scale)
+        return msgspec.structs.replace(rows, shift=parameters.shift, scale=parameters.scale)
 
     def check_processes(self) -> None:
         """Refuses to run a large table with a process for each row. A deployment has its own limits."""
@@ -189,7 +189,7 @@ def prepare(
         masked=masked,
         own=own,
         study=UpdateStudy(
-            terms=plan.terms,
+            terms=plan.parameters,
             features=split.train_features,
             labels=split.train_labels.astype(np.int64),
             seed=seed,
@@ -208,14 +208,14 @@ def refuse_masks(config: Config) -> None:
         )
 
 
-def terms_for(config: Config, public: PublicRows, *, peers: int, engine: str = "processes") -> FederationTerms:
+def parameters_for(config: Config, public: PublicRows, *, peers: int, engine: str = "processes") -> FederationTerms:
     """Returns the public parameters of a run for a learner that has no protected row. The same input gives the same."""
     refuse_masks(config)
-    return _plan(config, public.reading.classes, public.shift, public.scale, peers=peers, engine=engine).terms
+    return _plan(config, public.reading.classes, public.shift, public.scale, peers=peers, engine=engine).parameters
 
 
 class _Plan(NamedTuple):
-    terms: FederationTerms
+    parameters: FederationTerms
     model: Model
     mechanism: Separated
     rounds: Rounds
@@ -402,6 +402,6 @@ def non_private(prepared: Prepared) -> Vector:
 
 def finish(prepared: Prepared, played: Trained) -> Finished:
     """Returns the model and the result of a finished run, in the form that may be shared."""
-    study, engine = prepared.study, Engine(prepared.engine)
+    run, engine = prepared.study, Engine(prepared.engine)
     refuse_masks(prepared.config)
-    return finished(prepared.config, prepared.public, study.terms, played.model, engine=engine, seed=study.seed)
+    return finished(prepared.config, prepared.public, run.terms, played.model, engine=engine, seed=run.seed)

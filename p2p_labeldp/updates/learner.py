@@ -26,7 +26,7 @@ LINGER_SECONDS = 0.5  # so that the last replies are sent
 
 
 async def served(
-    terms: FederationTerms,
+    parameters: FederationTerms,
     *,
     keys: Keys,
     coins: RoundRandomness,
@@ -48,7 +48,9 @@ async def served(
         ConfigurationError: The saved run has other parameters, or its state is damaged.
     """
     log = [] if store is None else store.facts()
-    aggregator, elapsed = _aggregator(terms, keys=keys, choices=coins, log=log, store=store, join_seconds=join_seconds)
+    aggregator, elapsed = _aggregator(
+        parameters, keys=keys, choices=coins, log=log, store=store, join_seconds=join_seconds
+    )
     host.start(aggregator, elapsed=elapsed)
     await first_of(host.finished(), stopped.wait())
     if host.broken is not None:  # it broke while it was being stopped

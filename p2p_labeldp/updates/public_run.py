@@ -49,7 +49,7 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
         """How long the first round waits for missing peers."""
         return self.config.exchange.deadlines.join or _JOIN_SECONDS
 
-    def terms(self) -> FederationTerms:
+    def parameters(self) -> FederationTerms:
         """Returns the parameters of the manifest. The search for the noise can take seconds.
 
         Raises:
@@ -57,7 +57,7 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
         """
         config = self.config
         check_deployable(config)
-        local = experiment.terms_for(config, self.public, peers=_peers_of(config), engine=_ENGINE)
+        local = experiment.parameters_for(config, self.public, peers=_peers_of(config), engine=_ENGINE)
         key = None if config.policy.enrolment_key is None else bytes.fromhex(config.policy.enrolment_key)
         return replace(local, study=False, budget=config.updates.budget, enrolment_key=key)
 

@@ -102,43 +102,52 @@ class Finished:
     result: SharedResult
     model: SavedModel
     config: Config
-    terms: FederationTerms
+    parameters: FederationTerms
 
 
 def finished(
-    config: Config, public: PublicRows, terms: FederationTerms, model: TrainedModel, *, engine: Engine, seed: int | None
+    config: Config,
+    public: PublicRows,
+    parameters: FederationTerms,
+    model: TrainedModel,
+    *,
+    engine: Engine,
+    seed: int | None,
 ) -> Finished:
     """Tests a trained model on the public rows, and computes its guarantees. It takes no protected row."""
-    chosen, parameters = config.updates, np.array(model.parameters)
+    chosen, model_parameters = config.updates, np.array(model.parameters)
     planned = Rounds(
-        population=terms.population, sampling_rate=terms.sampling_rate, rounds=terms.rounds, projection=terms.projection
+        population=parameters.population,
+        sampling_rate=parameters.sampling_rate,
+        rounds=parameters.rounds,
+        projection=parameters.projection,
     )
-    noise = side_by_side(planned, epsilon=chosen.central_epsilon, delta=chosen.delta, sigma=terms.sigma)
-    saved = _saved(parameters, public, terms)
-    verdict = _verdict(saved, public, terms, chosen) if public.labels else None
+    noise = side_by_side(planned, epsilon=chosen.central_epsilon, delta=chosen.delta, sigma=parameters.sigma)
+    saved = _saved(model_parameters, public, parameters)
+    verdict = _verdict(saved, public, parameters, chosen) if public.labels else None
     result = SharedResult(
         pipeline="updates",
         engine=engine,
-        peers=terms.population,
-        model=terms.model,
-        dimension=len(parameters),
+        peers=parameters.population,
+        model=parameters.model,
+        dimension=len(model_parameters),
         rounds=len(model.cohorts),
         complete=model.complete,
         central=guarantees.central(planned, noise, chosen=chosen),
         local=LocalLimit.of(
-            terms.epsilon_direction + terms.epsilon_magnitude, rounds=terms.rounds, budget=chosen.budget
+            parameters.epsilon_direction + parameters.epsilon_magnitude, rounds=parameters.rounds, budget=chosen.budget
         ),
         source=public.source,
         unprotected=len(public.features),
         accuracy=None if verdict is None else sum(one.found for one in verdict.classes) / len(public.labels),
         verdict=verdict,
         notes=list(public.notes),
-        parameters_digest=hashlib.sha256(parameters.astype("<f8").tobytes()).hexdigest(),
+        parameters_digest=hashlib.sha256(model_parameters.astype("<f8").tobytes()).hexdigest(),
         config_hash=config_hash(config),
         seed=seed,
         versions=versions(),
     )
-    return Finished(result=result, model=saved, config=config, terms=terms)
+    return Finished(result=result, model=saved, config=config, parameters=parameters)
 
 
 def to_json(result: SharedResult, *, indent: int | None = None) -> str:
@@ -146,12 +155,12 @@ def to_json(result: SharedResult, *, indent: int | None = None) -> str:
     return json_text.dumps(msgspec.to_builtins(result), indent=indent)
 
 
-def _saved(parameters: Vector, public: PublicRows, terms: FederationTerms) -> SavedModel:
+def _saved(model_parameters: Vector, public: PublicRows, parameters: FederationTerms) -> SavedModel:
     """Returns the model as arrays. With two classes, its scores are turned into risks by the public rows.
 
     That is needed because clipped gradients and few steps give scores that rank well but are no probabilities.
     """
-    weights, classes = parameters.reshape(-1, len(terms.shift) + 1), len(terms.classes)
+    weights, classes = model_parameters.reshape(-1, len(parameters.shift) + 1), len(parameters.classes)
     if classes == 2:
         weights = np.vstack([0 * weights, weights])
     arrays = {
@@ -160,21 +169,21 @@ def _saved(parameters: Vector, public: PublicRows, terms: FederationTerms) -> Sa
         "present": np.arange(classes),
         "weights": weights[:, :-1],
         "intercept": weights[:, -1],
-        "mean": terms.shift,
-        "scale": terms.scale,
-        "longest": np.sqrt(len(terms.shift)),
+        "mean": parameters.shift,
+        "scale": parameters.scale,
+        "longest": np.sqrt(len(parameters.shift)),
     }
     if classes == 2 and len(set(public.labels)) == 2:
-        scores = standardised(public.features, terms) @ weights[1, :-1] + weights[1, -1]
+        scores = standardised(public.features, parameters) @ weights[1, :-1] + weights[1, -1]
         sums = LabelSums.of_reports(np.arange(len(scores)), np.array(public.labels), 0.0)
         arrays |= {f"risk_{name}": value for name, value in asdict(Calibration.of(scores, sums)).items()}
     return SavedModel(reading=public.reading, arrays={name: np.asarray(value) for name, value in arrays.items()})
 
 
-def _verdict(model: SavedModel, public: PublicRows, terms: FederationTerms, chosen: Updates) -> Verdict:
+def _verdict(model: SavedModel, public: PublicRows, parameters: FederationTerms, chosen: Updates) -> Verdict:
     labels, scores, risk = np.array(public.labels), model.scores(np.array(public.features)), None
     if (found := model.calibration) is not None:  # it was fitted to these rows, so they cannot test it
-        case = terms.classes[found.case]
+        case = parameters.classes[found.case]
         risk = figures_of(
             scores[:, found.case], labels == found.case, case=case, threshold=found.threshold, calibrated=False
         )
@@ -187,6 +196,6 @@ def _verdict(model: SavedModel, public: PublicRows, terms: FederationTerms, chos
     elif (rows := rows_to_be_sure(verdict)) is not None:
         remedies = [f"the AUC may be good enough already; about {rows:,} unprotected rows would show whether it is"]
     else:
-        remedies = advice.for_a_useful_model(public, terms, chosen)
+        remedies = advice.for_a_useful_model(public, parameters, chosen)
     sentence = verdict.sentence.replace("held-out rows", public.source)
     return msgspec.structs.replace(verdict, sentence=sentence, advice=remedies)

@@ -103,7 +103,7 @@ def files(done: Finished, covered: Mapping[str, bytes], *, keys: Keys | None, ma
         central=StatedEpsilon(adversary=CENTRAL_ADVERSARY, epsilon=result.central.epsilon, delta=result.central.delta),
         local=StatedEpsilon(adversary=LOCAL_ADVERSARY, epsilon=result.local.epsilon, delta=0.0),
         files={name: hashlib.sha256(covered[name]).hexdigest() for name in _COVERED},
-        **{name: getattr(done.terms, name) for name in _PARAMETERS},
+        **{name: getattr(done.parameters, name) for name in _PARAMETERS},
     )
     # Converted once more, so that 1 becomes 1.0 in float fields, as when the file is read.
     statement = msgspec.convert(_plain(statement), UpdateStatement, strict=False)

@@ -33,7 +33,7 @@ def test_own_rows_have_no_seed_and_a_built_in_data_set_keeps_seed_0():
 def test_with_public_rows_every_row_is_protected():
     model = federate(X=X[50:], y=Y[50:], public=(X[:50], Y[:50]), classes=[7, 3], settings=QUICK)
     assert (model.result.peers, model.result.unprotected, model.classes_.tolist()) == (550, 50, [7, 3])
-    assert model.run.terms.shift == pytest.approx(X[:50].mean(axis=0))
+    assert model.run.parameters.shift == pytest.approx(X[:50].mean(axis=0))
 
 
 def test_a_frame_is_read_by_name_and_the_commands_read_the_saved_model(tmp_path, capsys):

@@ -6,7 +6,7 @@ import hashlib
 import pytest
 
 from p2p_labeldp.auditing import pool_invariants
-from p2p_labeldp.auditing.witnessed import Conduct, RosterSeen, Rules, Vote, Witnessed
+from p2p_labeldp.auditing.witnessed import Conduct, RosterSeen, Rules, SeenEndorsement, Witnessed
 from p2p_labeldp.events import Asked, Flipped, Took
 
 MEMBERS = 0, 1, 2, 3
@@ -15,7 +15,7 @@ ALL, WITHOUT_0, WITHOUT_1, WITHOUT_3, TWO = (bytes([bits]) for bits in (0b1111, 
 
 
 def votes(signers, pool=ALL, roster=ROSTER.digest):
-    return frozenset(Vote(signer, roster, hashlib.sha256(pool).digest()) for signer in signers)
+    return frozenset(SeenEndorsement(signer, roster, hashlib.sha256(pool).digest()) for signer in signers)
 
 
 def round_with(*facts, pool=ALL, selected=1, adversary="malicious", **changes):

@@ -46,7 +46,7 @@ def test_a_learner_runs_updates_even_if_the_settings_have_their_defaults(monkeyp
     runs = []
     monkeypatch.setattr("p2p_labeldp.cli.update_learner.lead", lambda run, *_, **__: runs.append(run))
     assert main(f"{COMMANDS[0]} {source} --set data.peers=20".split()) == 0
-    assert [run.terms().population for run in runs] == [20]
+    assert [run.parameters().population for run in runs] == [20]
 
 
 def test_a_learner_refuses_the_file_of_an_earlier_deployment_until_the_setting_is_removed(capsys):

@@ -99,7 +99,7 @@ class Capture:
         whose label is ``wanted``, or for each other one."""
         round_id = next(self.reports())[1].round_id
         for asker, mate, call, reply in self.calls():
-            is_wanted, box = True, reply.box
+            is_wanted, box = True, as_sent(reply)
             if isinstance(call, Call):
                 roster = SimpleNamespace(digest=call.roster, roster=SimpleNamespace(round_id=round_id))
                 is_wanted = self._channel(mate, asker, roster).open_call(call)
@@ -125,6 +125,11 @@ def halves(data):
         length = len(data) + 1 if found is None else int(found[1])
         yield head, data[:length] if length <= len(data) else b""
         data = data[length:]
+
+
+def as_sent(reply):
+    """Returns the bytes of the sealed label in a reply under either rule, as they cross the network."""
+    return reply.sealed_label if isinstance(reply, CallReply) else reply.box
 
 
 def decoded(body):
@@ -308,7 +313,7 @@ def test_the_learner_can_open_no_call_of_the_agreed_pool_and_unwanted_boxes_hold
     capture = captures["nothing"]
     infos = {asker: info for wanted in (True, False) for asker, _, info, _ in capture.answers(wanted=wanted)}
     readable = {
-        label_in(reply.box, capture.round_key, infos[asker]) is not None for asker, *_, reply in capture.calls()
+        label_in(as_sent(reply), capture.round_key, infos[asker]) is not None for asker, *_, reply in capture.calls()
     }
     assert readable == {capture.study.terms.adversary is None}
     unwanted = [label_in(box, capture.round_key, info) for *_, info, box in capture.answers(wanted=False)]
@@ -323,7 +328,7 @@ def test_events_for_the_launcher_contain_no_label(captures):
 
 def test_all_sealed_labels_and_all_reports_have_the_same_length(captures):
     for capture in captures.values():
-        assert len({len(reply.box) for *_, reply in capture.calls()}) == 1
+        assert len({len(as_sent(reply)) for *_, reply in capture.calls()}) == 1
         assert len({len(sent.sealed) for _, sent in capture.reports()}) == 1
 
 

@@ -134,9 +134,9 @@ def test_the_page_is_enough_to_open_a_call_and_its_reply():
         info = b"p2p-labeldp box" + b"".join(len(part).to_bytes(4, "big") + part for part in parts)
         return ChaCha20Poly1305(hashlib.shake_256(secret + info).digest(32)).decrypt(bytes(12), data, None)
 
-    assert (len(call.wanted), len(reply.box)) == (17, 65)
+    assert (len(call.wanted), len(reply.sealed_label)) == (17, 65)
     assert opened(b"call", IDS[0], IDS[1], call.nonce, call.wanted) == b"\1"
-    box = opened(b"answer", IDS[1], IDS[0], reply.nonce, reply.box)
+    box = opened(b"answer", IDS[1], IDS[0], reply.nonce, reply.sealed_label)
     assert ROUND.open(box, info=report.answer_info(cluster.opened.round_id, call.roster, IDS[0])) == b"\1"
 
 

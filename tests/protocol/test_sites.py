@@ -137,7 +137,7 @@ def test_a_call_gets_a_label_only_for_a_row_of_the_same_cluster(monkeypatch, req
 
     def first_label(wanted):
         reply = called([wanted, 255])
-        boxes = channel.decrypt("answer", reply.nonce, reply.boxes)
+        boxes = channel.decrypt("answer", reply.nonce, reply.sealed_labels)
         info = answer_info(one.opened.round_id, rosters.roster_of[own[0]].digest, own[0])
         return one.keys.open(boxes[: len(boxes) // 2], info=info)[0]
 

@@ -10,7 +10,9 @@ from p2p_labeldp.protocol.stored_events import Certified, Introduced, TookPool
 POOLED = events.Pooled(peer="learner", at=2.0, cluster=0, pool=b"\x1f")
 SETTLED = events.Settled(peer="learner", at=3.0, cluster=0, present=b"\x1f", finished=b"\7", agreed=True, best_pool=5)
 PUBLIC_FORMS = {
-    TookPool(peer=1, at=2.0, pool=b"\x1f", reach=b"\x0f", box=b"box"): events.Took(peer=1, at=2.0, pool=b"\x1f"),
+    TookPool(peer=1, at=2.0, pool=b"\x1f", reach=b"\x0f", sealed_label=b"box"): events.Took(
+        peer=1, at=2.0, pool=b"\x1f"
+    ),
     Introduced(peer="learner", at=1.0, peer_id=bytes(32), state=b"state id", insist=True): None,
     Certified(peer="learner", at=2.5, cluster=0, endorsements=(b"one", b"another")): None,
     POOLED: POOLED,

@@ -12,7 +12,7 @@ from support.rounds.five_sites import NAMES, OF_THREE, PHASE, THREE, Small, full
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.stored_events import GotBoxes, GotReceipts, LeftRound, Proposed, SentReports, Voted
+from p2p_labeldp.protocol.stored_events import GotReceipts, GotSealedLabels, LeftRound, Proposed, SentReports, Voted
 from p2p_labeldp.sites import codes, guarantee
 from p2p_labeldp.sites.endings import Ending, Exit
 from p2p_labeldp.sites.learner import Learner
@@ -144,14 +144,14 @@ async def test_a_site_that_was_away_learns_from_a_later_round_that_its_own_is_vo
 
 
 @on_own_clock
-@pytest.mark.parametrize("kind", [GotBoxes, Voted, GotReceipts, LeftRound], ids=lambda kind: kind.__name__)
+@pytest.mark.parametrize("kind", [GotSealedLabels, Voted, GotReceipts, LeftRound], ids=lambda kind: kind.__name__)
 async def test_a_site_with_a_full_disk_stops_and_reports_when_it_returns(kind, caplog):
     study = Small(start=OF_THREE)
     with failing_to_store(kind, "Lyon"):
         await study.assemble(THREE)
         ending = await study.tasks["Lyon"]
     assert (ending.status, ending.line.count("No space left")) == (1, 1)
-    await asyncio.sleep(PHASE / 3 if kind is GotBoxes else 2 * PHASE)  # calls need the other sites
+    await asyncio.sleep(PHASE / 3 if kind is GotSealedLabels else 2 * PHASE)  # calls need the other sites
     study.start("Lyon")
     assert await study.statuses(THREE) == [0] * 3
     assert await study.tasks["learner"] == 3

@@ -187,7 +187,7 @@ def test_a_cell_of_rows_that_a_program_gives(as_frame):
         features = [one[:2] for one in table]
         X = pandas.DataFrame(features, columns=["age", "weight"]) if as_frame else features
         model = federate(X=X, y=[one[2] for one in table], settings=quick)
-        return model.run.terms, model.run.model.reading, model.notes, model.warnings, model.classes_.tolist()
+        return model.run.parameters, model.run.model.reading, model.notes, model.warnings, model.classes_.tolist()
 
     before = public_part()
     for change in [

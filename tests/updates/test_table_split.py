@@ -157,4 +157,4 @@ def test_a_learner_without_the_table_plans_the_same_run():
     quick = [option.removeprefix("--set=") for option in patient_table.QUICK]
     loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, quick)
     prepared = experiment.prepare(loaded, engine="processes", seed=None)
-    assert experiment.terms_for(prepared.config, prepared.public, peers=160) == prepared.study.terms
+    assert experiment.parameters_for(prepared.config, prepared.public, peers=160) == prepared.study.terms

@@ -16,7 +16,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.feature_columns import Features
 from p2p_labeldp.data.user_tables.identifier_columns import FEW, is_numbered, words
-from p2p_labeldp.data.user_tables.revealing_columns import revealed_by, revealing_boxes
+from p2p_labeldp.data.user_tables.revealing_columns import revealed_by, revealing_checkboxes
 from p2p_labeldp.data.user_tables.rows import Rows
 
 TELLS = 0.98
@@ -136,10 +136,10 @@ def diagnostics(
         elif revealed := revealed_by(name, column, labels):
             partly.setdefault(name.partition("=")[0], f"{name!r} alone reveals {revealed}")
     named = {name.partition("=")[0] for name in found}
-    for boxes, revealed in revealing_boxes(features, names, labels):
-        if not named.intersection(boxes):
-            partly = {name: text for name, text in partly.items() if name not in boxes}
-            found[", ".join(boxes)] = f"{', '.join(map(repr, boxes))} together reveal {revealed}"
+    for checkboxes, revealed in revealing_checkboxes(features, names, labels):
+        if not named.intersection(checkboxes):
+            partly = {name: text for name, text in partly.items() if name not in checkboxes}
+            found[", ".join(checkboxes)] = f"{', '.join(map(repr, checkboxes))} together reveal {revealed}"
     further = [name for name in partly if name not in named]
     starts = [*found.values(), *(partly[name] for name in further[:_MOST_LINES])]
     if further[_MOST_LINES:]:

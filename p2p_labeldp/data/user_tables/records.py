@@ -17,6 +17,7 @@ MAX_CELLS = 60_000_000
 MAX_COLUMNS = 50_000
 """Maximum number of columns, with those that are left out. Each takes time, however few rows it has."""
 MAX_FEATURES = 10_000
+"""Maximum number of features that are made from a table's columns. ``protocol.report`` has the limit of one report."""
 MAX_ROWS = 2_000_000
 """Maximum number of rows. The time for clustering grows with its square, to about two minutes at this limit."""
 

@@ -28,7 +28,7 @@ _Floats = npt.NDArray[np.float64]
 _Labels = npt.NDArray[np.integer]
 
 _FEW_VALUES = 10
-_MOST_BOXES = 30
+_MOST_CHECKBOXES = 30
 _CUTS = np.arange(1, 50) / 50  # quantiles at which a number is cut into low and high values
 _CHANCE = 1e-6  # a group counts only if random labels would give one like it less often than this
 _CERTAIN = 0.03  # rows of other classes in a group, as a share of the number that random labels would put there
@@ -42,7 +42,7 @@ _FOLLOW_UP = re.compile(
     r"|(time|days|weeks|months|years)_?(to|until|observed|alive|at_risk|[io]n_study)(_|$)"
     r"|(^|_)(fu|fup|futime|lenfol|tte|os|pfs|dfs|rfs|efs|(surv|obs|os|pfs|dfs|rfs|[rdst])_?time)(_|$)"
 )
-_BOX = re.compile(r"(.+?)(?:___.+|\s*[\[(].+|[_./:][^_./:]+)")  # the question of cause___2, cause [fall] or q5_2
+_CHECKBOX = re.compile(r"(.+?)(?:___.+|\s*[\[(].+|[_./:][^_./:]+)")  # the question of cause___2, cause [fall] or q5_2
 
 
 def revealed_by(name: str, column: _Floats, labels: _Labels) -> str:
@@ -58,7 +58,7 @@ def revealed_by(name: str, column: _Floats, labels: _Labels) -> str:
     return _by_time(words(name), low, totals) or usual or _by_limit(np.vstack([low, totals - low]), totals)
 
 
-def revealing_boxes(features: _Floats, names: tuple[str, ...], labels: _Labels) -> Iterator[tuple[list[str], str]]:
+def revealing_checkboxes(features: _Floats, names: tuple[str, ...], labels: _Labels) -> Iterator[tuple[list[str], str]]:
     """Yields the boxes of each question that together give labels away, and which labels these are.
 
     If the label is one more box of that question, a person who ticked no other box has usually ticked this one.
@@ -66,12 +66,12 @@ def revealing_boxes(features: _Floats, names: tuple[str, ...], labels: _Labels) 
     questions: dict[str, dict[str, int]] = {}
     columns = [name.partition("=")[0] for name in names]
     for place, column in enumerate(columns):
-        if box := _BOX.fullmatch(column):
-            questions.setdefault(box[1], {}).setdefault(column, place)
-    for boxes in questions.values():
-        if len(boxes) > _MOST_BOXES:
+        if checkbox := _CHECKBOX.fullmatch(column):
+            questions.setdefault(checkbox[1], {}).setdefault(column, place)
+    for checkboxes in questions.values():
+        if len(checkboxes) > _MOST_CHECKBOXES:
             continue
-        ticks = {name: place for name, place in boxes.items() if len(np.unique(features[:, place])) == 2}
+        ticks = {name: place for name, place in checkboxes.items() if len(np.unique(features[:, place])) == 2}
         if len(ticks) > 1:
             chosen = features[:, list(ticks.values())]
             patterns = np.unique((chosen == chosen[0]) @ 2 ** np.arange(len(ticks)), return_inverse=True)[1]

@@ -79,7 +79,7 @@ OF_THE_LEARNER = ("false_receipts", "weak_roster", "short_roster")
 FLOOD = 200
 
 
-class Run(Protocol):
+class VisibleRound(Protocol):
     """The parts of a simulated round that a malicious party can see and use."""
 
     study: LocalRound
@@ -98,7 +98,7 @@ class Run(Protocol):
         """Crashes a running peer, and starts it again after ``away`` seconds. With ``erase`` it loses its state."""
 
 
-def arrange(play: Run, lie: Lie, rng: random.Random) -> None:
+def arrange(play: VisibleRound, lie: Lie, rng: random.Random) -> None:
     """Prepares the misbehaviour of one party before the round starts."""
     if lie.party == LEARNER:
         change_replies(play, play.cast.learner.peer_id, partial(_LEARNER[lie.how], play))
@@ -107,7 +107,7 @@ def arrange(play: Run, lie: Lie, rng: random.Random) -> None:
     getattr(malicious, lie.how)()
 
 
-def change_replies(run: Run, party: bytes, tamper: Tamper) -> None:
+def change_replies(run: VisibleRound, party: bytes, tamper: Tamper) -> None:
     """Lets ``tamper`` change the replies of a party, after any earlier changes."""
     before = run.network.tampers.get(party)
 
@@ -118,7 +118,7 @@ def change_replies(run: Run, party: bytes, tamper: Tamper) -> None:
 
 
 class _MaliciousPeer:
-    def __init__(self, run: Run, party: int, rng: random.Random) -> None:
+    def __init__(self, run: VisibleRound, party: int, rng: random.Random) -> None:
         self.run, self.rng = run, rng
         self.keys = run.cast.stranger if party == STRANGER else run.cast.rings[party]
         self.party = party
@@ -166,7 +166,7 @@ class _MaliciousPeer:
         if roster is None or not isinstance(true, CallReply):
             return true
         channel = self._channel(roster, caller)
-        length = len(true.box) - len(channel.reply(b"").box)
+        length = len(true.sealed_label) - len(channel.reply(b"").sealed_label)
         return channel.reply(self.rng.randbytes(self.rng.choice((length, length, length - 1))))
 
     def _channel(self, roster: OpenedRoster, peer: bytes) -> Channel:
@@ -297,7 +297,7 @@ class _MaliciousPeer:
         self._schedule(4, self.ends.closing, self.ends.report, self._report)
 
 
-def _false_receipts(run: Run, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
+def _false_receipts(run: VisibleRound, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
     """Replies to a report with a valid receipt for another report."""
     if not isinstance(message, Report):
         return reply
@@ -305,7 +305,7 @@ def _false_receipts(run: Run, message: AnyMessage, sender: bytes, reply: Message
     return Receipt(report.sign_receipt(other, sender, keys=run.cast.learner_keys))
 
 
-def _altered(run: Run, reply: Message | None, **changes: object) -> Message | None:
+def _altered(run: VisibleRound, reply: Message | None, **changes: object) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     roster = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster
@@ -313,14 +313,14 @@ def _altered(run: Run, reply: Message | None, **changes: object) -> Message | No
     return RosterReply(run.cast.learner_keys.sign(rosters.KIND, msgspec.msgpack.encode(changed)), reply.proofs)
 
 
-def _weak_roster(run: Run, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _weak_roster(run: VisibleRound, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     fixed = run.study.terms.flip_probability
     if fixed is None:  # masked counts
         return _altered(run, reply, holding_minimum=1)
     return _altered(run, reply, flip_probability=fixed / 2)
 
 
-def _short_roster(run: Run, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _short_roster(run: VisibleRound, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     members = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster.members[DIGEST_BYTES:]

@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import msgspec
 
-from p2p_labeldp.auditing.witnessed import Conduct, Vote
+from p2p_labeldp.auditing.witnessed import Conduct, SeenEndorsement
 from p2p_labeldp.engines.virtual import Cast
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Name
@@ -59,9 +59,9 @@ class PoolWitness:
             self._of(to).certificates.add(frozenset(map(self._vote, message.endorsements)))
         return message
 
-    def _vote(self, envelope: bytes) -> Vote:
+    def _vote(self, envelope: bytes) -> SeenEndorsement:
         signed = self._cast.learner_keys.verify(pool.KIND, envelope)
-        return Vote(self._name_of(signed.peer_id), *msgspec.msgpack.decode(signed.payload))
+        return SeenEndorsement(self._name_of(signed.peer_id), *msgspec.msgpack.decode(signed.payload))
 
     def _label(self, message: Report, reporter: bytes) -> int | None:
         keys, opened = self._cast.round_keys, self._cast.opened

@@ -46,9 +46,9 @@ FACTS_OF_PEERS = (
 )
 FACTS_OF_THE_LEARNER = ("Heard", "Rostered", "AcceptedFrom", "Closed")
 # Under the rule of the agreed pool, crashes happen at these stored events instead.
-_POOL_FACTS_OF_PEERS = (*FACTS_OF_PEERS[:6], "TookPool", "TookPool", "TookPool", "ReportedAs", "EndedIn")
-_POOL_FACTS_OF_THE_LEARNER = (*FACTS_OF_THE_LEARNER, "Introduced", "TimedBy", "Pooled", "Certified", "Settled")
-_REPEATED_FACTS = ("Heard", "Introduced", "AcceptedFrom")  # a party stores each of the others once
+_POOL_EVENTS_OF_PEERS = (*FACTS_OF_PEERS[:6], "TookPool", "TookPool", "TookPool", "ReportedAs", "EndedIn")
+_POOL_EVENTS_OF_THE_LEARNER = (*FACTS_OF_THE_LEARNER, "Introduced", "TimedBy", "Pooled", "Certified", "Settled")
+_REPEATED_EVENTS = ("Heard", "Introduced", "AcceptedFrom")  # a party stores each of the others once
 EFFECTS = 60  # about the number of effects of a peer in a round
 NEVER = 0.15  # share of crashes without a restart
 
@@ -143,11 +143,11 @@ def _malicious_learner(rng: random.Random, _peers: int, _d: Deadlines) -> list[A
     return [Lie(party=LEARNER, how=rng.choice(misbehaviour.OF_THE_LEARNER))]
 
 
-def _at_a_pool_fact(fault: AnyFault, rng: random.Random) -> AnyFault:
+def _at_a_pool_event(fault: AnyFault, rng: random.Random) -> AnyFault:
     if not isinstance(fault, Crash) or not fault.about:
         return fault
-    about = rng.choice(_POOL_FACTS_OF_THE_LEARNER if fault.party == LEARNER else _POOL_FACTS_OF_PEERS)
-    return msgspec.structs.replace(fault, about=about, effect=fault.effect if about in _REPEATED_FACTS else 0)
+    about = rng.choice(_POOL_EVENTS_OF_THE_LEARNER if fault.party == LEARNER else _POOL_EVENTS_OF_PEERS)
+    return msgspec.structs.replace(fault, about=about, effect=fault.effect if about in _REPEATED_EVENTS else 0)
 
 
 def _splitting_learner(rng: random.Random, adversary: Adversary | None) -> list[AnyFault]:
@@ -217,7 +217,7 @@ def draw(
         kinds = PRESETS[preset]
     faults = [fault for kind in kinds for fault in kind(rng, peers, deadlines)]
     if adversary is not None:
-        faults = [_at_a_pool_fact(fault, rng) for fault in faults]
+        faults = [_at_a_pool_event(fault, rng) for fault in faults]
     if preset == ANY and adversary != "curious" and rng.random() < SPLITTING_SHARE:
         faults += _splitting_learner(rng, adversary)
     return tuple(faults)

@@ -24,7 +24,7 @@ import msgspec
 
 from p2p_labeldp.engines.fault_simulation import false_pools
 from p2p_labeldp.engines.fault_simulation.false_pools import FalsePools
-from p2p_labeldp.engines.fault_simulation.misbehaviour import Run, change_replies
+from p2p_labeldp.engines.fault_simulation.misbehaviour import VisibleRound, change_replies
 from p2p_labeldp.engines.faults import LEARNER, AnyFault, Lie
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.protocol import roster as rosters
@@ -75,14 +75,14 @@ def as_opened(local: LocalRound, lies: Sequence[str]) -> LocalRound:
     return replace(local, terms=msgspec.structs.replace(local.terms, deadlines=chosen))
 
 
-def arrange(run: Run, lies: Sequence[str], seed: int) -> None:
+def arrange(run: VisibleRound, lies: Sequence[str], seed: int) -> None:
     """Prepares the learner's lies before the round starts."""
     if lies:
         _SplittingLearner(run, lies, seed).arrange()
 
 
 class _SplittingLearner:
-    def __init__(self, run: Run, lies: Sequence[str], seed: int) -> None:
+    def __init__(self, run: VisibleRound, lies: Sequence[str], seed: int) -> None:
         self._run, self._lies, self._seed = run, lies, seed
         self._network, self._keys = run.network, run.cast.learner_keys
         self._peers = [ring.peer_id for ring in run.cast.rings]

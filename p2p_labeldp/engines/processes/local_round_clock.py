@@ -31,7 +31,8 @@ from pathlib import Path
 import numpy as np
 
 from p2p_labeldp.engines.processes.process_table import COLUMNS, ENDED, FIRST_PEER, LEARNER, PID, ZYGOTE, ProcessTable
-from p2p_labeldp.network.shared_clock import BUSY, CHANGES, DUE, NOW, PEERS, WAKINGS, Timer
+from p2p_labeldp.network import shared_clock
+from p2p_labeldp.network.shared_clock import BUSY, CHANGES, DUE, NOW, PEERS, WAKINGS
 
 if sys.platform == "win32":
     raise ImportError("the engine 'processes' needs Linux or macOS")
@@ -60,7 +61,7 @@ class Timekeeper:
         self._table = table
         self._rows = np.asarray(table.body).reshape(-1, COLUMNS)
         self._step = min(period / _STEPS_A_PERIOD, _MAX_STEP_SECONDS)
-        self._timers: list[Timer] = []
+        self._timers: list[shared_clock.Timer] = []
         self._awake = 0.0  # real seconds in which the launcher ran
         self._changes, self._changed_at = 0.0, 0.0
         self._wakings: np.ndarray | None = None  # from before the launcher woke all processes
@@ -68,9 +69,9 @@ class Timekeeper:
         self._all_respond_at = 0.0
         self._warned = False
 
-    def later(self, seconds: float, call: Callable[[], None]) -> Timer:
+    def later(self, seconds: float, call: Callable[[], None]) -> shared_clock.Timer:
         """Calls ``call`` after simulated seconds or, on the real clock, after seconds in which the launcher ran."""
-        self._timers.append(Timer(self._now() + seconds, call))
+        self._timers.append(shared_clock.Timer(self._now() + seconds, call))
         return self._timers[-1]
 
     def lines(self, fd: int, *, check: Callable[[], None]) -> Iterator[bytes]:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import IO
 
 from p2p_labeldp.events import Event, Listening, Opened
-from p2p_labeldp.network.shared_clock import Timer
+from p2p_labeldp.network import shared_clock
 
 START_SECONDS, START_SECONDS_A_PEER = 60.0, 0.2  # then the round opens without the peers that do not listen yet
 END_SECONDS = 30.0  # for the learner to send its data
@@ -34,7 +34,7 @@ class Opening:
         order: Order,
         give_up: Callable[[], None],
         opened: IO[bytes] | None = None,
-        later: Callable[[float, Callable[[], None]], Timer] | None = None,
+        later: Callable[[float, Callable[[], None]], shared_clock.Timer] | None = None,
     ) -> None:
         self._later = later or _later
         self.at = self._began = time.monotonic()

@@ -27,7 +27,7 @@ class Unreadable(RemoteProtocolError):
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """A response as received. Nothing in it is verified."""
+    """An HTTP response as received, not the message ``Answer`` of the protocol. Nothing in it is verified."""
 
     status: int
     fields: Mapping[str, str]  # names in lower case

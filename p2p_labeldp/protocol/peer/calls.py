@@ -60,7 +60,8 @@ class Calls:
         self._peer, self._roster, self._exchange = peer, peer.my.roster, peer.my.exchange
         self._on_complete = on_complete
         self._channels: dict[bytes, Channel] = {}
-        self._boxes: dict[bytes, bytes] = {}  # of every member that has answered, so that the wanted one is no slower
+        # Those of all members that have answered are kept, so that handling the wanted one is no slower.
+        self._sealed_labels: dict[bytes, bytes] = {}
         self._unanswered = 0
         self._hurry: dict[bytes, Callable[[], None]] = {}
         self._retries: Retries | None = None
@@ -76,25 +77,25 @@ class Calls:
         return pool.everyone(len(self._roster.members)) & ~self._unanswered if self.begun else 0
 
     @property
-    def box(self) -> bytes:
+    def sealed_label(self) -> bytes:
         """The box of the selected member, or as many zeros if it has not answered."""
         assert self._exchange.mate is not None
-        return self._boxes.get(self._exchange.mate, bytes(self._box_length))
+        return self._sealed_labels.get(self._exchange.mate, bytes(self._sealed_label_length))
 
     @property
     def holding(self) -> bool:
         """Whether the selected member has answered."""
-        return self._exchange.mate in self._boxes
+        return self._exchange.mate in self._sealed_labels
 
     @property
-    def _box_length(self) -> int:
-        return len(self._boxes.get(self._peer.keys.peer_id, b""))
+    def _sealed_label_length(self) -> int:
+        return len(self._sealed_labels.get(self._peer.keys.peer_id, b""))
 
     def begin(self, now: float) -> None:
         """Sends the first calls. They are repeated until they have a reply, or until ``stop``."""
         peer, me = self._peer, self._peer.keys.peer_id
         # Every peer seals its own box now. If it waited until it needs the box, a report of its own label came later.
-        self._boxes[me] = self._exchange.seal(me, wanted=True)
+        self._sealed_labels[me] = self._exchange.seal(me, wanted=True)
         self._note_answer(me, now)
         called = self._whom_to_call()
         self._unanswered = sum(1 << self._roster.places[member] for member in called)
@@ -131,7 +132,7 @@ class Calls:
     def erase(self) -> None:
         """Forgets the boxes, the keys of the channels, and who was called."""
         self.stop()
-        self._boxes.clear()
+        self._sealed_labels.clear()
         self._channels.clear()
         self._unanswered = 0
 
@@ -156,25 +157,26 @@ class Calls:
         if reply is None or (isinstance(reply, Refusal) and (reply.retry or reply.reason == "too_late")):
             return
         try:
-            box = self._box_in(reply, member)
+            sealed_label = self._sealed_label_in(reply, member)
         except ProtocolError as exc:
             if self._roster.roster.adversary == "malicious":  # otherwise the call itself shows the selection
                 self._peer.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(exc)}", now)
             return
-        self._boxes[member] = box
+        self._sealed_labels[member] = sealed_label
         self._unanswered &= ~(1 << self._roster.places[member])
         self._note_answer(member, now)
         if not self._unanswered:
             self._on_complete(now)
 
-    def _box_in(self, reply: AnyMessage, member: bytes) -> bytes:
+    def _sealed_label_in(self, reply: AnyMessage, member: bytes) -> bytes:
         """Returns the box in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""
         if not isinstance(reply, CallReply):
             raise MalformedMessage(reply.reason if isinstance(reply, Refusal) else f"it is a {type(reply).__name__}")
-        box = self._channel(member).open_reply(reply)
-        if len(box) != self._box_length:  # checked for every reply, because the reach must not show the wanted one
-            raise MalformedMessage(f"its box has {len(box)} bytes instead of {self._box_length}")
-        return box
+        sealed_label = self._channel(member).open_reply(reply)
+        # Every reply is checked, because the reach must not show which one was wanted.
+        if len(sealed_label) != self._sealed_label_length:
+            raise MalformedMessage(f"its box has {len(sealed_label)} bytes instead of {self._sealed_label_length}")
+        return sealed_label
 
     def _note_answer(self, member: bytes, now: float) -> None:
         peer = self._peer

@@ -71,10 +71,10 @@ class Channel(PrivateChannel):
             raise MalformedMessage("a call must say 0 or 1")
         return bool(wanted)
 
-    def reply(self, box: bytes) -> CallReply:
+    def reply(self, sealed_label: bytes) -> CallReply:
         """Returns the reply with a box that is sealed for the learner."""
-        return CallReply(*self.encrypt("answer", box))
+        return CallReply(*self.encrypt("answer", sealed_label))
 
     def open_reply(self, reply: CallReply) -> bytes:
         """Returns the box of the other member."""
-        return self.decrypt("answer", reply.nonce, reply.box)
+        return self.decrypt("answer", reply.nonce, reply.sealed_label)

@@ -189,7 +189,7 @@ class PoolRule:
             peer.mistrust(exc, now)
             return
         reach = pool.bitmap(calls.reach if self._malicious or self._ready else 0, self._size)
-        took = TookPool(peer=peer.name, at=now, pool=bits, reach=reach, box=calls.box)
+        took = TookPool(peer=peer.name, at=now, pool=bits, reach=reach, sealed_label=calls.sealed_label)
         peer.persist(took)
         if peer.seeded:
             for event in earlier_events.at_the_pool(peer.name, now, pool=bits, holding=calls.holding):
@@ -219,7 +219,7 @@ class PoolRule:
             selected=roster.places[exchange.mate],
             minimum=minimum,
         ):
-            exchange.box = took.box
+            exchange.box = took.sealed_label
             self._delivery.on_report(now)
             return
         self._decided = Reason.NOT_IN_POOL if members.bit_count() >= minimum else Reason.NO_POOL

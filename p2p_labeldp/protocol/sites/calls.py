@@ -23,8 +23,8 @@ from p2p_labeldp.protocol.peer.channel import PrivateChannel
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.sites.rosters import SiteRosters
-from p2p_labeldp.protocol.sites.rows import Member
-from p2p_labeldp.protocol.stored_events import GotBoxes
+from p2p_labeldp.protocol.sites.rows import RowMember
+from p2p_labeldp.protocol.stored_events import GotSealedLabels
 
 ALARM = "calls"
 NOBODY = 255  # a site has fewer rows
@@ -51,7 +51,7 @@ class SiteCalls:
         rosters: SiteRosters,
         *,
         keys: MemberKeys,
-        members: Sequence[Member],
+        members: Sequence[RowMember],
         selected: Sequence[tuple[int, int]],
         on_complete: Callable[[float], None],
     ) -> None:
@@ -62,7 +62,8 @@ class SiteCalls:
         for place, member in enumerate(members):
             self._labels[member.roster.roster.cluster][place] = member.exchange.flip()
         self._me = rosters.places[keys.peer_id]
-        self._boxes = {self._me: self._seal(self._me, self._wanted(self._me))}  # by the place of the answering site
+        # The key is the place of the answering site.
+        self._sealed_labels = {self._me: self._seal(self._me, self._wanted(self._me))}
         self._channels: dict[int, PrivateChannel] = {}
         self._retries = Retries(machine, ALARM, beat=BEAT_SECONDS, at_once=AT_ONCE, slowest=SLOWEST_SECONDS)
         self._hurry: dict[int, Callable[[], None]] = {}
@@ -70,22 +71,22 @@ class SiteCalls:
     @property
     def reach(self) -> int:
         """This site and the sites that have answered it."""
-        return sum(1 << place for place in self._boxes)
+        return sum(1 << place for place in self._sealed_labels)
 
-    def box(self, row: int) -> bytes:
+    def sealed_label(self, row: int) -> bytes:
         """Returns the box of the member that a row selected. The site of this member must be in the reach."""
-        length = len(self._boxes[self._me]) // len(self._selected)
-        return self._boxes[self._selected[row][0]][row * length : (row + 1) * length]
+        length = len(self._sealed_labels[self._me]) // len(self._selected)
+        return self._sealed_labels[self._selected[row][0]][row * length : (row + 1) * length]
 
-    def recall(self, answer: GotBoxes) -> None:
+    def recall(self, answer: GotSealedLabels) -> None:
         """Takes a stored answer, now or after a restart."""
-        self._boxes[answer.site] = answer.boxes
+        self._sealed_labels[answer.site] = answer.sealed_labels
 
     def begin(self, now: float) -> None:
         """Calls the sites that have not answered. Each site begins with the next one, which spreads the load."""
         size = len(self._rosters.sites)
         for place in (*range(self._me, size), *range(self._me)):
-            if place not in self._boxes:
+            if place not in self._sealed_labels:
                 self._call(place, now)
 
     def _call(self, place: int, now: float) -> None:
@@ -101,12 +102,12 @@ class SiteCalls:
         return bytes((NOBODY, row)[place == site] for place, row in self._selected)
 
     def _seal(self, caller: int, wanted: bytes) -> bytes:
-        opened, boxes = self._rosters.opened, []
+        opened, sealed_labels = self._rosters.opened, []
         for row, place in zip(self._rosters.rows[caller], wanted, strict=True):
             roster = self._rosters.roster_of[row]
             label, info = self._labels[roster.roster.cluster][place], answer_info(opened.round_id, roster.digest, row)
-            boxes.append(self._keys.seal(opened.manifest.round_key, bytes([label]), info=info))
-        return b"".join(boxes)
+            sealed_labels.append(self._keys.seal(opened.manifest.round_key, bytes([label]), info=info))
+        return b"".join(sealed_labels)
 
     def _channel(self, place: int) -> PrivateChannel:
         if place not in self._channels:
@@ -121,16 +122,18 @@ class SiteCalls:
         return address_of(self._rosters.sites[place]), call, partial(self._take, place)
 
     def _take(self, place: int, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        boxes = b""
+        sealed_labels = b""
         if isinstance(reply, SiteCallReply):
             with suppress(ProtocolError):
-                boxes = self._channel(place).decrypt("answer", reply.nonce, reply.boxes)
-        if len(boxes) != len(self._boxes[self._me]):
+                sealed_labels = self._channel(place).decrypt("answer", reply.nonce, reply.sealed_labels)
+        if len(sealed_labels) != len(self._sealed_labels[self._me]):
             if is_final(reply):  # the call or its reply may have been changed on the way, so the site tries again
                 self._machine.set_alarm(f"call {place}", now + AGAIN_SECONDS, partial(self._call, place))
             return
         # All boxes are stored, and not only the wanted ones, so that the write does not show how many were wanted.
-        self._machine.persist(answer := GotBoxes(peer=self._machine.name, at=now, site=place, boxes=boxes))
+        self._machine.persist(
+            answer := GotSealedLabels(peer=self._machine.name, at=now, site=place, sealed_labels=sealed_labels)
+        )
         self.recall(answer)
         if self.reach == pool.everyone(len(self._rosters.sites)):
             self._on_complete(now)

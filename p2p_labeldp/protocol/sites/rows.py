@@ -27,7 +27,7 @@ class RowSetup:
     ledger: Ledger
 
 
-class Member:
+class RowMember:
     """A row that has its roster. Events with its ``name`` belong into the row's own state file."""
 
     def __init__(self, row: RowSetup, roster: OpenedRoster, opened: OpenedManifest) -> None:
@@ -81,10 +81,10 @@ class Member:
         )
         yield self.exchange.release(peer=self.name, now=now, label_space=self._opened.label_space.digest)
 
-    def report(self, box: bytes) -> bytes:
+    def report(self, sealed_label: bytes) -> bytes:
         """Returns the row's sealed report with the box of its selected member."""
         features, key = self._row.example.features, self._opened.manifest.round_key
-        return report.make(features, box, roster=self.roster, keys=self._row.keys, round_key=key).sealed
+        return report.make(features, sealed_label, roster=self.roster, keys=self._row.keys, round_key=key).sealed
 
     def ending(self, *, sealed: bytes, receipt: bytes, reason: Reason, now: float) -> EndedIn:
         """Returns the row's outcome. ``sealed`` is its report, if it has sent one; ``reason`` says why it has not."""

@@ -41,9 +41,9 @@ from p2p_labeldp.protocol.retries import Retries, is_final
 from p2p_labeldp.protocol.sites import votes
 from p2p_labeldp.protocol.sites.calls import BEAT_SECONDS, SLOWEST_SECONDS, SiteCalls, address_of
 from p2p_labeldp.protocol.sites.rosters import SiteRosters
-from p2p_labeldp.protocol.sites.rows import Member, RowSetup
+from p2p_labeldp.protocol.sites.rows import RowMember, RowSetup
 from p2p_labeldp.protocol.sites.votes import Votes
-from p2p_labeldp.protocol.stored_events import EnteredRound, GotBoxes, GotReceipts, LeftRound, SentReports, Voted
+from p2p_labeldp.protocol.stored_events import EnteredRound, GotReceipts, GotSealedLabels, LeftRound, SentReports, Voted
 
 
 class Stage(Enum):
@@ -97,7 +97,7 @@ class SiteMachine(StateMachine):
         self._keys, self._state_id, self._log = keys, state_id, list(log)
         self._me, self._size = rosters.places[keys.peer_id], len(rosters.sites)
         own = {row.keys.peer_id: row for row in rows}
-        self._members = [Member(own[row], rosters.roster_of[row], self.opened) for row in rosters.rows[self._me]]
+        self._members = [RowMember(own[row], rosters.roster_of[row], self.opened) for row in rosters.rows[self._me]]
         self._polls = Polls(self, request=self._poll, on_reply=self._on_pool_reply)
         self._sealed: Sequence[bytes] = [b""] * len(self._members)
 
@@ -162,7 +162,7 @@ class SiteMachine(StateMachine):
     def _recall(self, event: Event, now: float) -> None:
         """Applies a stored event, now or after a restart."""
         match event:
-            case GotBoxes():
+            case GotSealedLabels():
                 self.calls.recall(event)
             case Voted():
                 self._go("vote")
@@ -231,7 +231,7 @@ class SiteMachine(StateMachine):
         """Lets each row report or abstain. If the site has voted against the round, all its rows abstain."""
         able, kept = self._can_use(taken), self.rosters.kept(taken)
         sealed = tuple(
-            member.report(self.calls.box(row))
+            member.report(self.calls.sealed_label(row))
             if able and member.roster.roster.cluster in kept and taken >> self._selected[row][0] & 1
             else b""
             for row, member in enumerate(self._members)

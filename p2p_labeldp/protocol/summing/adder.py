@@ -74,8 +74,8 @@ class Adder:
             case Step.DEALING:
                 return GetDeal(self.terms.roster)
             case Step.MASKING:
-                boxes = (piece(deal.boxes, place, BOX_BYTES) for deal in self._deals.values())
-                return Dealers(self._dealers, b"".join(boxes))
+                encrypted_shares = (piece(deal.boxes, place, BOX_BYTES) for deal in self._deals.values())
+                return Dealers(self._dealers, b"".join(encrypted_shares))
             case Step.CONFIRMING:
                 return Summands(self._summed)
             case _:

@@ -21,8 +21,8 @@ from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.crypto.secret_sharing import SHARE_BYTES
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, RosterMismatch
 from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group
+from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.messages import MAX_GROUP_BYTES, Hash
-from p2p_labeldp.protocol.report import MAX_FEATURES
 from p2p_labeldp.protocol.wire import decode_payload
 
 DEALERS, SUMMED = "dealers", "summed"  # kinds of signed lists
@@ -94,7 +94,7 @@ class MemberList(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fi
 class MaskedVector(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
     """Sealed content of a member's report: its public features, and its masked numbers."""
 
-    features: Annotated[tuple[float, ...], Meta(max_length=MAX_FEATURES)]
+    features: Annotated[tuple[float, ...], Meta(max_length=report.MAX_FEATURES)]
     numbers: bytes
 
 

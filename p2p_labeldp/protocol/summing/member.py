@@ -79,11 +79,13 @@ class Member:
             )
             for which, secret in ((SEED, self._seed), (MASK_KEY, self._key_secret))
         )
-        boxes, info = [bytes(BOX_BYTES)] * parameters.group.size, parameters.info("shares")
+        encrypted_shares, info = [bytes(BOX_BYTES)] * parameters.group.size, parameters.info("shares")
         for holder, shared in self._channels.items():
             bound = box_binding(info, me, parameters.members[holder], public)
-            boxes[holder] = pair_masks.encrypt(shared, seeds[holder] + keys[holder], info=bound)
-        return Deal(public, lists.digest(self._seed), b"".join(boxes), b"".join(map(lists.digest, seeds + keys)))
+            encrypted_shares[holder] = pair_masks.encrypt(shared, seeds[holder] + keys[holder], info=bound)
+        return Deal(
+            public, lists.digest(self._seed), b"".join(encrypted_shares), b"".join(map(lists.digest, seeds + keys))
+        )
 
     def take_dealers(self, message: Dealers) -> bool:
         """Accepts the list of members that sent secret shares, and decrypts the shares. False for a repeated list."""
@@ -95,10 +97,10 @@ class Member:
         mask_keys = dict(zip(listed.places, listed.mask_keys, strict=True))
         held, info = {}, parameters.info("shares")
         for index, (dealer, public) in enumerate(mask_keys.items()):
-            box = piece(message.boxes, index, BOX_BYTES)
+            encrypted_shares = piece(message.boxes, index, BOX_BYTES)
             bound = box_binding(info, parameters.members[dealer], self._keys.peer_id, public)
             try:
-                held[dealer] = pair_masks.decrypt(self._channels[dealer], box, info=bound)
+                held[dealer] = pair_masks.decrypt(self._channels[dealer], encrypted_shares, info=bound)
             except AuthenticationFailed as exc:
                 name = parameters.members[dealer].hex()[:16]
                 raise AuthenticationFailed(f"the shares or the mask key of member {name} are not authentic") from exc

@@ -16,7 +16,7 @@ from rich.text import Text
 from p2p_labeldp.reports.measurements import audit_lines
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.summary import plain_method
-from p2p_labeldp.results.adversaries import Rule, name_of, rule_of
+from p2p_labeldp.results.adversaries import RuleClaims, name_of, rule_of
 
 _ALL_TAKE_PART = (
     "This epsilon is proved for a cluster in which all members take part and the learner follows the protocol. For a"
@@ -64,16 +64,16 @@ def planned(record: Mapping[str, Any], *, delta: float, colluders: int = 0) -> l
     return [paired(rows), Text(), _conditions(_rule(record))]
 
 
-def _rule(record: Mapping[str, Any]) -> Rule | None:
+def _rule(record: Mapping[str, Any]) -> RuleClaims | None:
     return rule_of(record["adversary"]) if "adversary" in record else None
 
 
-def _conditions(rule: Rule | None) -> Text:
+def _conditions(rule: RuleClaims | None) -> Text:
     """Says when the printed epsilon holds, and whether this is proved."""
     return Text(textwrap.fill(_ALL_TAKE_PART if rule is None else str(rule), 100, break_on_hyphens=False))
 
 
-def _against(view: str, mechanism: str, rule: Rule | None = None) -> str:
+def _against(view: str, mechanism: str, rule: RuleClaims | None = None) -> str:
     return f"against the {name_of(view, mechanism, rule)}"
 
 

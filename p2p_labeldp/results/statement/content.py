@@ -22,7 +22,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.results import json_text
-from p2p_labeldp.results.adversaries import Rule, has_rule, rule_of
+from p2p_labeldp.results.adversaries import RuleClaims, has_rule, rule_of
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import ViewResult
 
@@ -102,7 +102,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
         """Whether peers added up masked counts. If so, ``clusters`` lists the masking groups, one per roster."""
         return self.mechanism.kind == "masked_counts" and self.engine is not Engine.POPULATION
 
-    def rule_for(self, *clusters: StatedCluster) -> Rule | None:
+    def rule_for(self, *clusters: StatedCluster) -> RuleClaims | None:
         """Returns the rule that the guarantee of these clusters rests on; None unless peers exchanged their labels."""
         if not clusters or not has_rule(self.mechanism.kind, self.exchange):
             return None

@@ -144,7 +144,7 @@ class Contributor(StateMachine):
         self._learner = learner
         self._data_id = data_id
         self._ordinal = ordinal
-        self._study = study
+        self._in_local_run = study
         self._policy = policy or UpdatePolicy()
         self._heard_at = 0.0
         self._patience = max(PATIENCE_ROUNDS * opened.manifest.round_seconds, LEAST_PATIENCE_SECONDS)
@@ -163,7 +163,7 @@ class Contributor(StateMachine):
             raise LocalProtocolError("start() was called twice; create another Contributor for another run")
         self._started = True
         self._heard_at = now
-        about = self._policy.against(self.opened, study=self._study)
+        about = self._policy.against(self.opened, study=self._in_local_run)
         keys, required = self._keys, self.opened.manifest.enrolment_key
         excluded = admission.why_not(self._enrolment, peer_id=keys.peer_id, enrolment_key=required, keys=keys)
         if about or excluded:
@@ -235,7 +235,7 @@ class Contributor(StateMachine):
             return
         self._go("opening")
         send = partial(self._send, Contribute(current.round_id, sealed))
-        if self._study:  # whoever starts a local run has all rows anyway
+        if self._in_local_run:  # whoever starts a local run has all rows anyway
             send(now)
         else:
             self.set_alarm("contribute", now + answer_delay(self.opened.manifest), send)

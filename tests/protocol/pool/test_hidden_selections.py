@@ -46,7 +46,7 @@ def logs_its_answer(patch):
 
 
 def stores_only_a_real_box(patch):
-    patch.setattr(calls.Calls, "box", property(lambda self: self._boxes.get(self._exchange.mate, b"")))
+    patch.setattr(calls.Calls, "sealed_label", property(lambda self: self._sealed_labels.get(self._exchange.mate, b"")))
 
 
 def calls_the_selected_member_first(patch):

@@ -102,7 +102,7 @@ def test_nobody_reports_from_a_pool_below_the_minimum():
     assert small.reason(0) is Reason.NO_POOL
 
 
-@pytest.mark.parametrize("spoil", [lambda _reply: None, lambda reply: CallReply(reply.nonce, reply.box[::-1])])
+@pytest.mark.parametrize("spoil", [lambda _reply: None, lambda reply: CallReply(reply.nonce, reply.sealed_label[::-1])])
 def test_a_peer_that_missed_any_member_of_the_pool_abstains(spoil):
     def change(_message, sender, reply):
         return spoil(reply) if isinstance(reply, CallReply) and sender == 0 else reply

@@ -11,10 +11,10 @@ from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.peer.channel import PrivateChannel
 from p2p_labeldp.protocol.sites.calls import SiteCalls
 from p2p_labeldp.protocol.sites.rosters import SiteRosters
-from p2p_labeldp.protocol.sites.rows import Member
+from p2p_labeldp.protocol.sites.rows import RowMember
 from p2p_labeldp.protocol.sites.site import SiteMachine
 from p2p_labeldp.protocol.sites.votes import Votes
-from p2p_labeldp.protocol.stored_events import EnteredRound, GotBoxes, SentReports, Voted
+from p2p_labeldp.protocol.stored_events import EnteredRound, GotSealedLabels, SentReports, Voted
 
 
 class Bug(NamedTuple):
@@ -105,12 +105,12 @@ def the_selections_are_drawn_again_after_a_restart(patch):
 
 @bug("split", "voted twice")
 def the_state_id_is_not_checked(patch):
-    objection = Member.objection
+    objection = RowMember.objection
 
     def lenient(self, void, state_id):
         return objection(self, void=void, state_id=self.roster.state_of(bytes.fromhex(self.name)))
 
-    patch.setattr(Member, "objection", lenient)
+    patch.setattr(RowMember, "objection", lenient)
 
 
 @bug("split", "voted twice")
@@ -173,7 +173,7 @@ def only_the_selected_sites_must_be_reached(patch):
     cleared = SiteMachine._on_cleared
 
     def leniently(self, taken, now):
-        if all(site in self.calls._boxes for site, _ in self._selected):
+        if all(site in self.calls._sealed_labels for site, _ in self._selected):
             self._can_use = lambda _sites: True
         cleared(self, taken, now)
 
@@ -196,8 +196,8 @@ def only_wanted_boxes_are_stored(patch):
     persist = SiteMachine.persist
 
     def shorter(self, event):
-        if isinstance(event, GotBoxes) and event.site not in dict(self._selected):
-            event = msgspec.structs.replace(event, boxes=b"")
+        if isinstance(event, GotSealedLabels) and event.site not in dict(self._selected):
+            event = msgspec.structs.replace(event, sealed_labels=b"")
         persist(self, event)
 
     patch.setattr(SiteMachine, "persist", shorter)
@@ -224,10 +224,10 @@ def calls_are_not_encrypted(patch):
 
 @bug("none", "the certified pool")
 def a_row_reports_the_box_of_its_own_site(patch):
-    box = SiteCalls.box
+    box = SiteCalls.sealed_label
 
     def own(self, row):
         self._selected = [(self._me, place) for _, place in self._selected]
         return box(self, row)
 
-    patch.setattr(SiteCalls, "box", own)
+    patch.setattr(SiteCalls, "sealed_label", own)

@@ -371,7 +371,7 @@ DECODERS = {
         lambda wanted: CALLED.open_call(msgspec.structs.replace(CALL, wanted=wanted)), CALL.wanted, form="bytes"
     ),
     "encrypted box of a call's reply": Case(
-        lambda box: CALLER.open_reply(m.CallReply(CALL_REPLY.nonce, box)), CALL_REPLY.box, form="bytes"
+        lambda box: CALLER.open_reply(m.CallReply(CALL_REPLY.nonce, box)), CALL_REPLY.sealed_label, form="bytes"
     ),
     "masked vector": Case(
         open_vector, msgspec.msgpack.encode(lists.MaskedVector((0.0, 1.0), bytes(4))), covers=(lists.MaskedVector,)

@@ -52,7 +52,7 @@ _PATIENCE_SECONDS = 5.0  # for which it waits until a site has reached its pool
 _REPLAYED_SHARE, _ALTERED_SHARE = 0.3, 0.2
 
 
-class Study(Protocol):
+class RunningStudy(Protocol):
     """The running study, as far as the lies use it."""
 
     network: VirtualNetwork
@@ -72,7 +72,7 @@ class Study(Protocol):
 class Lies:
     """Arranges the lies with these ``names`` in a study of so many ``sites``."""
 
-    def __init__(self, study: Study, names: Collection[str], rng: random.Random, *, sites: int) -> None:
+    def __init__(self, study: RunningStudy, names: Collection[str], rng: random.Random, *, sites: int) -> None:
         self._study, self._names, self._rng, self._sites = study, names, rng, range(sites)
         self._numbers = {id_of(site): site for site in self._sites}
         self._order = rng.sample(self._sites, sites)
@@ -134,7 +134,7 @@ class Lies:
     def _alter(self, _sender: bytes, _to: bytes, message: AnyMessage) -> AnyMessage:
         if not isinstance(message, SiteCall | SiteCallReply) or self._rng.random() > _ALTERED_SHARE:
             return message
-        name = "wanted" if isinstance(message, SiteCall) else "boxes"
+        name = "wanted" if isinstance(message, SiteCall) else "sealed_labels"
         data = getattr(message, name)
         return msgspec.structs.replace(
             message, **{name: self._rng.choice((data[:-1], bytes([data[0] ^ 1]) + data[1:]))}

@@ -25,7 +25,7 @@ _WRITES_OF_A_SITE = (
     "EnteredRound",
     "JoinedAs",
     "Flipped",
-    "GotBoxes",
+    "GotSealedLabels",
     "Voted",
     "SentReports",
     "GotReceipts",

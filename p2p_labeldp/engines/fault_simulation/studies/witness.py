@@ -94,7 +94,8 @@ class StudyWitness:
             self._pools[pool.digest_of(reply.pool)] = reply.pool
         elif isinstance(reply, SiteCallReply) and isinstance(request, SiteCall):
             one = self._now_in[party][0]
-            self.readable |= one.keys.sealing_public in reply.boxes  # with simulated keys, each box begins with it
+            # With simulated keys, each sealed label begins with the public key.
+            self.readable |= one.keys.sealing_public in reply.sealed_labels
             if self._callers.get(request.nonce) == one.number:
                 self._conduct(party).answered.add(self._sites[to])
             else:  # no site has made this call in this round
