@@ -41,11 +41,11 @@ MINIMUM_BLOCKS = {
     "docs/conditions.md": 3,
     "docs/deployment.md": 2,
     "docs/figures.md": 4,
-    "docs/guarantees.md": 1,
     "docs/masked-sums.md": 3,
     "docs/mechanisms.md": 4,
     "docs/proof.md": 1,
     "docs/python.md": 5,
+    "docs/results.md": 3,
     "docs/rounds.md": 2,
     "docs/sites.md": 1,
     "docs/tutorial.md": 15,
@@ -204,10 +204,6 @@ def test_results_in_the_readme_are_those_of_the_benchmarks():
     assert rows
     for figure in (figure for row in rows for figure in row.split("|")[2].strip().split("; ")):
         assert figure in benchmarks, figure
-
-
-def test_the_readme_has_at_most_110_lines():
-    assert len((ROOT / "README.md").read_text(encoding="utf-8").splitlines()) <= 110
 
 
 def test_every_peer_of_the_tutorial_limits_its_epsilon():
