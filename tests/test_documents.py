@@ -41,6 +41,7 @@ MINIMUM_BLOCKS = {
     "docs/conditions.md": 3,
     "docs/deployment.md": 2,
     "docs/figures.md": 4,
+    "docs/local-runs.md": 2,
     "docs/masked-sums.md": 3,
     "docs/mechanisms.md": 4,
     "docs/proof.md": 1,
