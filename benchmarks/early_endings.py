@@ -2,8 +2,9 @@
 
     python benchmarks/early_endings.py [--peers 455] [--packed 1] [--fixed]
 
-Targets on two idle cores, default settings: 64 peers in 15 s; 455 in 40 s with 50 s of CPU; 1,000 in 70 s. A busy
-machine needs longer, so compare CPU times, or two times of one machine: ``--fixed`` keeps the deadlines.
+With default settings on two idle cores, the targets are 15 s for 64 peers, 40 s and 50 s of CPU time for 455 peers, and
+70 s for 1,000 peers. A busy computer needs longer, so compare CPU times, or compare two runs on the same computer. With
+``--fixed``, every phase lasts until its deadline.
 """
 
 from __future__ import annotations

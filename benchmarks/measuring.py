@@ -4,12 +4,14 @@
     python benchmarks/measuring.py coverage [--seeds 100] [--steps 40000] [--cases 64:0.1 256:0.1 64:0.02]
     python benchmarks/measuring.py faults
 
-Claims; the exit status is 1 if one fails:
+Each argument checks one claim, and the exit status is 1 if the claim fails. s is the cluster size, and f the flip
+probability.
 
-- ``sizes``: at f = .1 and s = 8, 64, 512 and 4,096 the estimate is within 5 % of the exact epsilon. Its 99 % interval
+- ``sizes``: at f = 0.1 and s = 8, 64, 512 and 4,096 the estimate is within 5 % of the exact epsilon. Its 99 % interval
   holds the exact value and is narrower than 20 % of it. All four take at most 90 s of CPU time, in under 1 GB.
-- ``coverage``: the 90 % and 99 % intervals miss as seldom as they state (binomial test, level .001 each).
-- ``faults``: each planted fault's interval lies above the stated epsilon, or holds its true one; none is above that.
+- ``coverage``: the 90 % and 99 % intervals miss as seldom as they state (binomial test, level 0.001 each).
+- ``faults``: for each planted fault, the interval either lies above the stated epsilon or contains the true one. No
+  interval lies above the true epsilon.
 """
 
 from __future__ import annotations

@@ -2,10 +2,10 @@
 
 Claims, at epsilon 1 and as means of 8 seeds:
 
-- The AUC of masked feature sums is within .015 of logistic regression without privacy, that of resampling within .03.
-- The mean risk is .8 to 1.25 times the share of cases, and the calibration slope is .7 to 1.4.
+- The AUC of masked feature sums is within 0.015 of logistic regression without privacy, that of resampling within 0.03.
+- The mean risk is 0.8 to 1.25 times the share of cases, and the calibration slope is 0.7 to 1.4.
 - On flchain at least 40 % of the cases are flagged, and at most 13 % of the others.
-- A model with an AUC above .75 is never called of no use. With --shuffle, no model is called useful.
+- A model with an AUC above 0.75 is never called of no use. With --shuffle, no model is called useful.
 
     python benchmarks/risk_models.py [FOLDER] [--tables NAME ...] [--mechanisms KEY ...] [--seeds 8] [--shuffle]
         [--rows 20000]

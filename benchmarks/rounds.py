@@ -3,10 +3,18 @@
     python benchmarks/rounds.py [demo] [packed] [learner] [learner-packed] [virtual] [learner-virtual] [real] [masked]
                                 [64] [1000] [loaded] [by-hand] [--beside PYTHON]
 
+Each name chooses a round, and without a name all of them run:
+
+- ``demo`` has one process for each of the demo's 455 peers, and ``packed`` has them in two processes.
+- ``virtual`` has 10,000 peers in 100 clusters on the virtual engine.
+- Names with ``learner`` are these rounds without gossip: they set ``network.discovery=learner``.
+- ``real`` is the demo on the real clock, and ``masked`` is the demo with masked counts.
+- ``64`` and ``1000`` have that many peer processes.
+- ``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
+- ``by-hand`` starts a learner and three peers as separate commands.
+
 ``--beside`` also runs each round with the Python of another environment, such as an earlier release, and prints ratios.
-Names with ``learner`` set ``network.discovery=learner``. Version 0.2.0 has only that way, so it runs without the key.
-``virtual`` has 10,000 peers in 100 clusters on the virtual engine.
-``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
+Version 0.2.0 always lets the learner hand out the records, so it runs without the key ``network.discovery``.
 
 Targets on idle cores: wall time is at most 1.2 times the CPU time over the cores. Masked counts take at most twice the
 demo's CPU time. Three peers by hand need at most 2 s from joining to reporting. Beside 0.2.0, the ratios are at most

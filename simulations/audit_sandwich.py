@@ -1,28 +1,37 @@
-"""The measured lower bound is below the exact epsilon, and this is below the local epsilon.
+"""Checks the accountant from below: an attack on simulated rounds must never prove more than the exact epsilon.
 
-Claim: lower <= exact <= local for cluster sizes 10 to 1,000 and flip probabilities .25, .1 and .01. The reports are
-those of the population engine (Algorithm 2 of arXiv 2110.02159v1). The lower bound comes from the best test that the
-learner can make, in a million rounds of each of two neighbouring data sets: no member or one member has label 1. The
-exact epsilon is the accountant's, over all data sets. The local epsilon is ln((1 - f)/f). The audit does not use the
-accountant.
+The script compares three values for a cluster of s members with flip probability f. The *lower bound* is what the best
+test of the learner proves from a million rounds of resampling (Algorithm 2 of arXiv 2110.02159v1) on the population
+engine. The test tells apart two neighbouring data sets, in which no member or one member has label 1. The *exact
+epsilon* is that of the accountant, over all data sets. The *local epsilon* is ln((1 - f)/f), the guarantee of a flip
+alone. The audit does not use the accountant, so it is an independent check.
 
-Config: seed 20, 10^6 rounds of each data set (--quick: 20,000 rounds; sizes 10, 50, 200), confidence .99 per cell. The
-direction and the tail event are chosen from the distributions before the rounds. There are two deltas. 1/s^2 is the
-delta of the guarantee; in large clusters the gap is then unavoidable, because events as rare as delta prove nothing. At
-1/(10 s), a million rounds should reach half of the exact epsilon in every cell. The figure shows intervals, not ratios
-of estimates.
+Claim: lower <= exact <= local for cluster sizes 10 to 1,000 and flip probabilities 0.25, 0.1 and 0.01. Each pair of a
+size and a flip probability is called a cell.
 
-Expected: all cells are in this order, and all 21 pass the distribution tests. At 1/(10 s) at least 20 of 21 cells reach
-half of the exact epsilon, at 1/s^2 at least 16 (the distributions predict 21, the smallest with .50, and 18). Expected
-and measured bound differ by less than 0.1 in every cell. Exact epsilon and expected bound at 1/s^2: .7299 and .58 for s
-= 100, f = .1; .9801 and .81 for s = 1000, f = .01; .0965 and .03 for s = 1000, f = .25.
+Settings: the seed is 20, each data set gets 10^6 rounds, and each cell has confidence 0.99. With --quick there are
+20,000 rounds and the sizes 10, 50 and 200. The direction of the test and its event are chosen from the distributions,
+before the rounds. The script uses two deltas. The first is 1/s^2, the delta of the guarantee. In large clusters the
+lower bound must then stay far below the exact epsilon, because events as rare as delta hardly occur. The second is
+1/(10 s), at which a million rounds should reach half of the exact epsilon in every cell. The figure shows intervals,
+not ratios of estimates.
+
+Expected: all cells are in this order, and all 21 pass the distribution tests. At least 20 cells reach half of the exact
+epsilon at delta 1/(10 s), and at least 16 do at 1/s^2. The distributions predict 21 such cells at the first delta, of
+which the lowest reaches a share of 0.50, and 18 at the second. Expected and measured bound differ by less than 0.1 in
+every cell. Three examples at 1/s^2:
+
+    s       f      exact epsilon   expected bound
+    100     0.1    0.7299          0.58
+    1,000   0.01   0.9801          0.81
+    1,000   0.25   0.0965          0.03
 
 Tolerance: in each cell, the bound exceeds the exact epsilon with probability below 10^-3, and a correct engine fails
 the distribution tests with probability 10^-9.
 
     python simulations/audit_sandwich.py [--quick] [--out simulations/results]
 
-writes audit_sandwich.csv and .svg (with --quick audit_sandwich_quick.*) and exits with 1 if a cell is not in
+The script writes audit_sandwich.csv and .svg (with --quick audit_sandwich_quick.*) and exits with 1 if a cell is not in
 order. It takes about five minutes on one core, with --quick a few seconds.
 """
 

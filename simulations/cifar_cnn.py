@@ -1,41 +1,45 @@
 """The paper's CIFAR-10 network learns from private reports, but not with the central noise that its guarantee needs.
 
+This is the experiment of ``mnist_cnn.py`` on CIFAR-10, and that file explains the terms. Each client spends eps1 on the
+direction of its gradient and 10 on its norm, and the learner adds noise with standard deviation sigma to the average.
+
 Claim: the network has exactly the 1,068,298 parameters that Bhowmick et al., arXiv 1812.00984, state, and the figure
 shows its accuracy.
 
 - With locally private reports alone (epsilon eps1 + 10 each, against the learner), it learns from 30 clients per round,
   and better with a larger eps1. At eps1 = 50 it is slow: 200 rounds reach what 40 rounds reach without privacy.
 - With the noise for the paper's central target (1.76, 1e-9), it learns nothing at any eps1. With so few clients, this
-  noise is 178 times as long as that of the reports. Both are equally long only with about z^2 d = .95 million clients
+  noise is 178 times as long as that of the reports. Both are equally long only with about z^2 d = 0.95 million clients
   per round at this sampling rate.
 - The table also has the central epsilon that the reduced noise guarantees. It is seven million, which is no protection.
 
 The network could do better: in 200 rounds it sees each of the 50,000 images only a little more than once, without
 momentum, crops or mirror images.
 
-Config: 5,000 clients with ten training images each, in published order; q = .006; 200 rounds; the middle 24 x 24 pixels
-of each image, scaled to [-2, 2] (with [0, 1], accuracy without privacy was .292 instead of .335 after 60 rounds).
-Accuracy is measured every 20 rounds. One curve of 20 rounds draws every report. Everything else is as in
-``mnist_cnn.py``. eta_0 = .3 and c = 2 were slightly better than the few other values tried in short runs, some of them
-on the held-out images: .1 and .6; 1.2, 3 and 4. If the data files are not the published ones, the table says
-``unverified``. The images of the committed table had been stored as JPEG in between.
+Settings: there are 5,000 clients with ten training images each, in the published order. Each client takes part in each
+of 200 rounds with probability q = 0.006. The network sees the middle 24 x 24 pixels of an image, scaled to [-2, 2].
+With [0, 1], the accuracy without privacy was 0.292 instead of 0.335 after 60 rounds. Accuracy is measured every 20
+rounds. One curve of 20 rounds draws every report. Everything else is as in ``mnist_cnn.py``. The constants of the
+learning rate are eta_0 = 0.3 and c = 2. In short runs, some of them on the held-out images, they were slightly better
+than the other values tried: 0.1 and 0.6 for eta_0, and 1.2, 3 and 4 for c. If the data files are not the published
+ones, the table says ``unverified``. The images of the committed table had been stored as JPEG in between.
 
-Expected accuracy after 200 rounds: .4465 without privacy; .2975, .3245, .3715, .392 with the reduced sigma at eps1 =
-50, 100, 250, 500; .105, .105, .0995, .104 with the sigma for the target, and at most .111 in any round; .099 at the
-start.
+Expected accuracy after 200 rounds: 0.4465 without privacy; 0.2975, 0.3245, 0.3715, 0.392 with the reduced sigma at
+eps1 = 50, 100, 250, 500; 0.105, 0.105, 0.0995, 0.104 with the sigma for the target, and at most 0.111 in any round;
+0.099 at the start.
 
 Tolerances of the accuracy, set before the run:
 
-- It is at least .36 without privacy, .22 at eps1 = 50 and .32 at 500.
-- It falls by at most .04 from one eps1 to the next, because one seed is one draw.
-- It is at most .2 with the sigma for the target.
-- It differs by at most .1 between drawn reports and moments.
+- It is at least 0.36 without privacy, 0.22 at eps1 = 50 and 0.32 at 500.
+- It falls by at most 0.04 from one eps1 to the next, because one seed is one draw.
+- It is at most 0.2 with the sigma for the target.
+- It differs by at most 0.1 between drawn reports and moments.
 
     OPENBLAS_NUM_THREADS=1 python simulations/cifar_cnn.py [--quick] [--data-dir DIR] [--parts DIR] [--out DIR]
 
-writes cifar_cnn.csv and .svg (with --quick cifar_cnn_quick.*) and exits with 1 if a claim fails. It needs JAX
-(extra ``jax``). With --parts, an interrupted run continues with the curve that it was computing. It takes twenty
-minutes of CPU time, .65 s per round, with the environment variables that ``mnist_cnn.py`` names.
+The script writes cifar_cnn.csv and .svg (with --quick cifar_cnn_quick.*) and exits with 1 if a claim fails. It needs
+JAX (extra ``jax``). With --parts, an interrupted run continues with the curve that it was computing. It takes twenty
+minutes of CPU time, 0.65 s per round, with the environment variables that ``mnist_cnn.py`` names.
 """
 
 from __future__ import annotations

@@ -1,5 +1,9 @@
 """One colluding member is enough to void the guarantee at delta = 1/s^2, as rounds of the population engine show.
 
+The guarantee of resampling holds against the learner alone. This script shows what remains of it if t members of a
+cluster of s help the learner to find the label of one *victim*. f is the flip probability, and the local epsilon is the
+guarantee of the victim's own flip.
+
 Claim: colluding members follow the protocol, but tell the learner which members requested their label, and whose
 flipped label they got. Then epsilon at delta = 1/s^2 rises from its value against the learner alone to nearly the local
 epsilon. The reason: a member selects the victim with probability 1/s, which is far above 1/s^2, and then knows the
@@ -10,25 +14,26 @@ victim's label. At delta = p (1-f) + 1/s^2, one colluding member has no larger e
 and no coalition here has more than 1.3 times as much.
 
 At 1/s^2, knowing who requested their labels adds nothing to the members' own answers. At the larger delta it does, most
-in small clusters: .431 with and .276 without it for s = 20, f = .1, t = 10. A guarantee without it would therefore be
-wrong.
+in small clusters: 0.431 with and 0.276 without it for s = 20, f = 0.1, t = 10. A guarantee without it would therefore
+be wrong.
 
-Config: s = 20, 100, 1,000; f = .1, .01; t = 0, 1, 2, 5, 10. The accountant is exact if its sum is short enough and
-otherwise gives a proven bound (column ``method``). Measured with seed 40 in rounds of the population engine, 200,000 of
-each of two neighbouring data sets (no member or only the victim has label 1), 100,000 for s = 1,000 (--quick: 4,000).
-The victim is member 0 and the coalition are members 1 to t. The event is chosen before the rounds: a colluding member
-requested the victim's label, and the flipped label is 0. Confidence .99 per cell.
+Settings: s is 20, 100 or 1,000, f is 0.1 or 0.01, and t is 0, 1, 2, 5 or 10. The accountant is exact if its sum is
+short enough, and otherwise gives a proven bound; the column ``method`` says which. The measurement compares two
+neighbouring data sets, in which no member or only the victim has label 1. With seed 40, it runs 200,000 rounds of each
+on the population engine, or 100,000 for s = 1,000 and 4,000 with --quick. The victim is member 0 and the coalition are
+members 1 to t. The event is chosen before the rounds: a colluding member requested the victim's label, and the flipped
+label is 0. Each cell has confidence 0.99.
 
-Expected at delta = 1/s^2 for s = 1,000, f = .01: .980 for t = 0 and 4.594 for t = 1, within 10^-3 (local: 4.595). In
+Expected at delta = 1/s^2 for s = 1,000, f = 0.01: 0.980 for t = 0 and 4.594 for t = 1, within 10^-3 (local: 4.595). In
 every cell, measured <= epsilon with the requests <= local, and epsilon without the requests <= epsilon with them. For s
-= 1,000, f = .01, t = 1, the measured bound exceeds epsilon against the learner alone, so the effect is real and not
+= 1,000, f = 0.01, t = 1, the measured bound exceeds epsilon against the learner alone, so the effect is real and not
 caused by the accounting. A bound exceeds epsilon with probability below 10^-2 per cell, in fact far below, because the
 event is not the best one.
 
     python simulations/coalitions.py [--quick] [--out simulations/results]
 
-writes coalitions.csv and .svg (with --quick coalitions_quick.*) and exits with 1 if a claim fails. It takes about
-two minutes on one core, with --quick about ten seconds.
+The script writes coalitions.csv and .svg (with --quick coalitions_quick.*) and exits with 1 if a claim fails. It takes
+about two minutes on one core, with --quick about ten seconds.
 """
 
 from __future__ import annotations

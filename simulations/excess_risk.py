@@ -1,4 +1,8 @@
-"""Excess risk by n, phi and epsilon, for distributions whose true risk is known in closed form.
+"""Checks how the excess risk of a private model depends on the number of rows, on the clusters and on epsilon.
+
+The excess risk is a model's expected loss minus that of the best model. Here it is known in closed form. Below, n is
+the number of rows, d that of the weights, and s the cluster size. phi is the heterogeneity of the clusters (see
+``heterogeneity.py``), and Algorithm 2 is resampling.
 
 Claim, for ClusterRR (Algorithm 1) and Algorithm 2 of arXiv 2110.02159v1:
 
@@ -12,33 +16,33 @@ Claim, for ClusterRR (Algorithm 1) and Algorithm 2 of arXiv 2110.02159v1:
    and without logarithms, under its condition s >= 1/(phi eps^2).
 
 The paper's exponents are for the worst case, and two of them differ here. Logistic loss is curved, and its excess risk
-falls as n^(-1) with the same labels. Algorithm 2 does not show eps^(-1/2) in these large clusters, but about eps^(-.1),
-because its flip probability is .096 at eps .1 and at most .034 from .2 on.
+falls as n^(-1) with the same labels. Algorithm 2 does not show eps^(-1/2) in these large clusters, but about
+eps^(-0.1), because its flip probability is 0.096 at eps 0.1 and at most 0.034 from 0.2 on.
 
-Config: K = 2. There are C = 11 equal clusters of s members with 4 cells each. X is a cell, and the model has one weight
-per cell (d = 44). In cell j, P(Y = 1) = (1 + g_j)/2. The hinge loss is 1 - y w with y = +-1 and |w| <= 1. Its minimiser
-for soft targets t is the sign of t - 1/2, with excess risk 2 sum_j P(j) |g_j| [sign wrong]. The logistic loss with |w|
-<= 4 is computed in the same way. So no solver and no test sample are needed.
+Settings: there are two classes, and C = 11 equal clusters of s members with 4 cells each. X is a cell, and the model
+has one weight per cell (d = 44). In cell j, P(Y = 1) = (1 + g_j)/2. The hinge loss is 1 - y w with y = +-1 and
+|w| <= 1. Its minimiser for soft targets t is the sign of t - 1/2, with excess risk 2 sum_j P(j) |g_j| [sign wrong]. The
+logistic loss with |w| <= 4 is computed in the same way. So no solver and no test sample are needed.
 
-- "Every margin": |g| = .8/2^j in cluster j. At each n one of the margins is the hardest, so this single distribution
+- "Every margin": |g| = 0.8/2^j in cluster j. At each n one of the margins is the hardest, so this single distribution
   has the exponent of the worst case.
-- "Wide": |g| = .8. Estimation is easy, and only the bias remains.
+- "Wide": |g| = 0.8. Estimation is easy, and only the bias remains.
 - Heterogeneity: one cell of each cluster, of mass a, has -g. So phi = 4 a (1-a) mean |g|, as heterogeneity.py computes
   it.
 
-The floor tau is phi/4, or .01 for phi = 0. ClusterRR spends half of epsilon on the counts. Algorithm 2 uses the
-smallest flip probability for (eps, 1/s^2). Claim 1: every margin, s = 2^9 to 2^15, eps .5. Claim 2: the same with a =
-.05; and wide, s = 2^13, a = .0025 to .08. Claim 3: every margin, s = 2^13, eps .1 to 1. Seed 70, 160 runs per cell
+The floor tau is phi/4, or 0.01 for phi = 0. ClusterRR spends half of epsilon on the counts. Algorithm 2 uses the
+smallest flip probability for (eps, 1/s^2). Claim 1: every margin, s = 2^9 to 2^15, eps 0.5. Claim 2: the same with a =
+0.05; and wide, s = 2^13, a = 0.0025 to 0.08. Claim 3: every margin, s = 2^13, eps 0.1 to 1. Seed 70, 160 runs per cell
 (--quick: 12 runs, fewer cells).
 
-Expected exponents of the hinge loss: -.5 in n; 1 in phi; in eps -1 for UniformRR, 0 for ClusterRR and -.1 for Algorithm
-2; each within .1. Logistic loss: -1 in n, within .15 (--quick: .3 for all). The fits are weighted least squares on
-logarithms of means. Their 95 % intervals are in the header of the table.
+Expected exponents of the hinge loss: -0.5 in n; 1 in phi; in eps -1 for UniformRR, 0 for ClusterRR and -0.1 for
+Algorithm 2; each within 0.1. Logistic loss: -1 in n, within 0.15 (--quick: 0.3 for all). The fits are weighted least
+squares on logarithms of means. Their 95 % intervals are in the header of the table.
 
     OPENBLAS_NUM_THREADS=1 python simulations/excess_risk.py [--quick] [--out simulations/results]
 
-writes excess_risk.csv and .svg (with --quick excess_risk_quick.*) and exits with 1 if a claim fails. It takes
-about 75 seconds on one core, with --quick ten.
+The script writes excess_risk.csv and .svg (with --quick excess_risk_quick.*) and exits with 1 if a claim fails. It
+takes about 75 seconds on one core, with --quick ten.
 """
 
 from __future__ import annotations
@@ -305,9 +309,9 @@ def draw(table: Sequence[Row], simulation: Simulation) -> None:
     """Draws a panel for each setting."""
     styles = {TRUE: ("0.4", "x"), CLUSTER: ("tab:blue", "o"), PEERS: ("tab:green", "^"), UNIFORM: ("tab:orange", "s")}
     panels = (
-        ("n", "rows", "n", "Homogeneous clusters, ε = .5"),
+        ("n", "rows", "n", "Homogeneous clusters, ε = 0.5"),
         ("n, phi > 0", "rows", "n", ""),
-        ("phi", "phi", "φ", "Wide margins: only bias remains, ε = .5"),
+        ("phi", "phi", "φ", "Wide margins: only bias remains, ε = 0.5"),
         ("eps", "epsilon", "ε", "Homogeneous clusters"),
     )
     with simulation.figure(2, 2, size=(10.5, 8)) as (figure, axes):
@@ -333,7 +337,7 @@ def draw(table: Sequence[Row], simulation: Simulation) -> None:
                 [getattr(row, along) for row in rows], [row.bound for row in rows], "--", color="tab:red",
                 label="√(d/(εn)) + max(φ, 1/(sε²))",
             )  # fmt: skip
-            axis.set(xscale="log", yscale="log", xlabel=label, title=title or f"φ = {rows[0].phi:.3f}, ε = .5")
+            axis.set(xscale="log", yscale="log", xlabel=label, title=title or f"φ = {rows[0].phi:.3f}, ε = 0.5")
             axis.grid(alpha=0.25)
             axis.legend(fontsize=7.5, ncols=2 if name == "n" else 1)
             if name == "n":

@@ -4,29 +4,30 @@ Paper: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy vi
 figure shows test accuracy, divided by the accuracy without privacy, on MNIST, Fashion-MNIST and CIFAR-10, by epsilon
 and by the number of clusters.
 
-Claims, the paper's first. "Above" and "below" mean that the interval of the difference does not contain 0.
+Algorithm 2 is resampling. The first claims are those of the paper. "Above" and "below" mean that the interval of the
+difference does not contain 0.
 
-1. ClusterRR is above UniformRR at eps .1 to .5 on all three data sets, and at 1 on MNIST and CIFAR-10. On Fashion-MNIST
-   the difference at 1 is +.003 (-.010 to +.016). From eps 2 on, UniformRR is above (on MNIST from 4).
-2. ClusterRR is above DP-SGD as the paper accounted it, by iteration, at every epsilon on all three, by .04 to .19.
-3. ClusterRR is NOT above DP-SGD as accounted today over a wide range. It is above on MNIST at eps .1 to .5 (by .007 to
-   .027) and 8, on Fashion-MNIST only at 8, and nowhere on CIFAR-10 (below by .03 to .13). But DP-SGD needs a trainer
-   that sees all labels, and releases one model. ClusterRR needs a curator, and releases a data set.
-4. Very few clusters cost much accuracy. At eps .5, ClusterRR has .27, .25 and .41 with two clusters, and .95, .91 and
-   .79 with 100.
+1. ClusterRR is above UniformRR at eps 0.1 to 0.5 on all three data sets, and at 1 on MNIST and CIFAR-10. On
+   Fashion-MNIST the difference at 1 is +0.003 (-0.010 to +0.016). From eps 2 on, UniformRR is above (on MNIST from 4).
+2. ClusterRR is above DP-SGD as the paper accounted it, by iteration, at every epsilon on all three, by 0.04 to 0.19.
+3. ClusterRR is NOT above DP-SGD as accounted today over a wide range. It is above on MNIST at eps 0.1 to 0.5 (by 0.007
+   to 0.027) and 8, on Fashion-MNIST only at 8, and nowhere on CIFAR-10 (below by 0.03 to 0.13). But DP-SGD needs a
+   trainer that sees all labels, and releases one model. ClusterRR needs a curator, and releases a data set.
+4. Very few clusters cost much accuracy. At eps 0.5, ClusterRR has 0.27, 0.25 and 0.41 with two clusters, and 0.95, 0.91
+   and 0.79 with 100.
 5. RRWithPrior with priors of clusters (one stage, with the same curator) is below ClusterRR at one of 21 places and
    above it at 13, everywhere from eps 2 on.
-6. Algorithm 2 and UniformRR need no trusted party. Algorithm 2 is above UniformRR at eps .2 and .5 on all three data
-   sets, at .1 and 1 on MNIST, and at .1 on Fashion-MNIST. Its guarantee is weaker: (eps, 1/s^2) against the learner
-   alone, with a local epsilon of 2.1 to 2.3 at eps .5. From eps 2 on it is below, because its reports mix the labels of
-   a cluster.
+6. Algorithm 2 and UniformRR need no trusted party. Algorithm 2 is above UniformRR at eps 0.2 and 0.5 on all three data
+   sets, at 0.1 and 1 on MNIST, and at 0.1 on Fashion-MNIST. Its guarantee is weaker: (eps, 1/s^2) against the learner
+   alone, with a local epsilon of 2.1 to 2.3 at eps 0.5. From eps 2 on it is below, because its reports mix the labels
+   of a cluster.
 
-Tolerance: the signs in LEADS, except for 0; and ClusterRR with two clusters has less than .6 of its value with 100.
+Tolerance: the signs in LEADS, except for 0; and ClusterRR with two clusters has less than 0.6 of its value with 100.
 
-Config: seed 11. One half of the published training rows trains (30,000; CIFAR-10: 25,000), and the published test rows
-measure. The other half is for choosing hyper-parameters. Pixels are projected to the 100 principal directions of all
-training rows. There are 100 KMeans clusters (one start, at most 50 iterations) of the rows that train. The model is
-multinomial logistic regression with intercepts and L2 on all weights, fitted by L-BFGS from 0 until no entry of the
+Settings: the seed is 11. One half of the published training rows trains (30,000; CIFAR-10: 25,000), and the published
+test rows measure. The other half is for choosing hyper-parameters. Pixels are projected to the 100 principal directions
+of all training rows. There are 100 KMeans clusters (one start, at most 50 iterations) of the rows that train. The model
+is multinomial logistic regression with intercepts and L2 on all weights, fitted by L-BFGS from 0 until no entry of the
 gradient exceeds 1e-4, with at most 200 iterations. Five trials have different random choices and starts of KMeans, but
 the same rows. Intervals are 95 % intervals by Student's t over the trials.
 
@@ -49,14 +50,14 @@ weights can therefore have a value above 1.
 The paper trains on all training rows and raw pixels. Here, the choosing half is separate, so no label behind a curve
 influenced a choice. Eight points are many for one L2 weight, and few for the four parameters of DP-SGD.
 
-CPU time: .3 to .6 s per fit, .2 s for DP-SGD, .03 s by iteration. These are 2,178 in all. With 138 clusterings (1.9 s
-each) and 126 accounts (1.4 s each), the total is 20 minutes, shared by two cores.
+A fit takes 0.3 to 0.6 s of CPU time, DP-SGD 0.2 s, and DP-SGD by iteration 0.03 s. There are 2,178 of these, 138
+clusterings of 1.9 s each and 126 accounts of 1.4 s each. The total is 20 minutes, which two cores can share.
 
     OPENBLAS_NUM_THREADS=1 python simulations/figure1.py --jobs 2 --data-dir DIR [--quick] [--out simulations/results]
 
-writes figure1.csv and .svg and exits with 1 if a claim fails. Finished parts are saved in --work (runs/figure1),
-so an interrupted run continues. --quick (digits, about 20 s of CPU time) needs no files and checks no claim. --redraw
-draws the committed table again and checks the claims.
+The script writes figure1.csv and .svg and exits with 1 if a claim fails. Finished parts are saved in --work
+(runs/figure1), so an interrupted run continues. --quick (digits, about 20 s of CPU time) needs no files and checks no
+claim. --redraw draws the committed table again and checks the claims.
 """
 
 from __future__ import annotations

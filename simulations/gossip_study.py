@@ -1,5 +1,7 @@
-"""Measures how long gossip takes until every peer knows its whole cluster, and what it costs, by n, fan-out, loss and
-churn.
+"""Measures how long gossip takes until every peer knows its whole cluster, and how many bytes it needs.
+
+The script varies the number n of peers, the fan-out, the message loss and the churn, one at a time. A *round* here is a
+unit of eight simulated seconds, not a round of the protocol. A *cell* is one combination of the settings.
 
 Claim: the number of rounds grows as log n. In one cluster of n peers, with fan-out 2 and 5 % of all messages lost,
 every peer knows all others within log2(n) + 4 rounds after the last one has started (13.97 at n = 1,000), for every
@@ -10,9 +12,9 @@ in the end.
 This limit does not hold for many clusters. Peers then first have to find the members of their own cluster, which takes
 up to 18 rounds here with 16 clusters of 64. So rounds with many clusters need a longer join phase.
 
-Config: real peer state machines on the virtual network with faults, keys without encryption, no learner. A peer starts
-with four first contacts (random regular graph). There is one cluster, unless ``clusters`` says otherwise; then each has
-64 members. A round has eight seconds.
+Settings: the real state machines of the peers run on the virtual network, without encryption and without a learner. A
+peer starts with four first contacts, which form a random regular graph. There is one cluster, unless the column
+``clusters`` says otherwise; then each cluster has 64 members.
 
 - Fan-out f: a round has f gossip periods. In each of them, a peer with news starts one push-pull exchange. A peer
   without news waits for up to three periods.
@@ -23,16 +25,17 @@ with four first contacts (random regular graph). There is one cluster, unless ``
 
 Rounds are counted from the last start until every running peer has a record of every other one, checked four times per
 round. ``half`` and ``most`` are the rounds until half and 99 % of the peers have them. Bytes are those of message
-bodies until then, per peer, each counted once. ``floors`` divides them by the size of all records of the cluster. Base:
-n = 256, f = 2, loss .05, no churn. Seeds 50 to 53. Clusters above 1,000 were not tried: a run with 1,000 takes some
-twenty seconds of CPU time, and twice the peers take more than twice as long, because each exchange lists all records.
+bodies until then, per peer, each counted once. ``floors`` divides them by the size of all records of the cluster.
+Settings that are not varied are n = 256, f = 2, a loss of 0.05 and no churn. The seeds are 50 to 53. Clusters above
+1,000 were not tried: a run with 1,000 takes some twenty seconds of CPU time, and twice the peers take more than twice
+as long, because each exchange lists all records.
 
 Expected: as claimed, without tolerance: log2(n) + 4 is an upper bound for all seeds.
 
     OPENBLAS_NUM_THREADS=1 python simulations/gossip_study.py [--quick] [--out simulations/results]
 
-writes gossip_study.csv (one row per run) and .svg (with --quick gossip_study_quick.*) and exits with 1 if a claim
-fails. It takes about two minutes of CPU time on one core, with --quick about twenty seconds.
+The script writes gossip_study.csv (one row per run) and .svg (with --quick gossip_study_quick.*) and exits with 1 if a
+claim fails. It takes about two minutes of CPU time on one core, with --quick about twenty seconds.
 """
 
 from __future__ import annotations

@@ -1,11 +1,12 @@
 """No label mechanism can identify the labels of small clusters better than a limit that follows from privacy.
 
 The task is that of section 6 of arXiv 2110.02159v1. Each cluster has m of K labels, drawn uniformly, and each of them
-has r members (s = m r). A reading of the released labels names some labels. Its precision is the share of the named
-labels that are present, its recall the share of the present labels that are named, both over all clusters.
+has r members (s = m r). A *reading* is a rule that guesses from the released labels which labels a cluster has. Its
+precision is the share of the named labels that are present, its recall the share of the present labels that are named,
+both over all clusters.
 
-The limit [derived]: replacing a present label k by an absent one changes r labels. So T = P(k named | present) and F =
-P(k named | absent) satisfy
+We derive the limit as follows. Replacing a present label k by an absent one changes r labels. So T = P(k named |
+present) and F = P(k named | absent) satisfy
 
     T <= e^(r eps) F + delta_r,    delta_r = delta (e^(r eps) - 1)/(e^eps - 1).
 
@@ -13,30 +14,36 @@ Since precision is m T/(m T + (K-m) F), it follows that
 
     precision <= m e^(r eps) / (m e^(r eps) + K - m)        at delta = 0, whenever recall is above 0.
 
-Algorithm 2 has delta = 1/s^2, so its limit is m T/(m T + (K-m) (T - delta_r)/e^(r eps)) with the observed T. This is
-higher, and 1 if T <= delta_r. It matters in such small clusters: for m = 4, r = 1, eps = .5, Algorithm 2 reaches .31,
-above the limit .29 for delta = 0.
+Resampling (Algorithm 2) has delta = 1/s^2, so its limit is m T/(m T + (K-m) (T - delta_r)/e^(r eps)) with the observed
+T. This is higher, and 1 if T <= delta_r. It matters in such small clusters: for m = 4, r = 1, eps = 0.5, Algorithm 2
+reaches 0.31, above the limit 0.29 for delta = 0.
 
-Claim: no mechanism here exceeds the limit with any reading, for r eps .5 to 6. As controls, true labels exceed it
+Claim: no mechanism here exceeds the limit with any reading, for r eps 0.5 to 6. As controls, true labels exceed it
 everywhere, and so does UniformRR with eps + 1. UniformRR reaches the limit with one member per cluster. Larger clusters
 allow more precision, because the limit depends on r eps. Only mechanisms whose curator counts labels use this: their
-precision rises with r. At eps = .5 the others, which randomize each label on its own, hardly gain.
+precision rises with r. At eps = 0.5 the others, which randomize each label on its own, hardly gain.
 
-Config: K = 20; (m, r) = (1, 1), (4, 1), (4, 4) with r eps = .5 to 6; m = 4, eps = .5, r = 1 to 12; 4,000 clusters per
-cell (--quick: 800, r eps up to 4); seed 80. Mechanisms: ClusterRR with floor .01 and half of eps for the counts;
-UniformRR; RRWithPrior with priors of one and two stages; Algorithm 2 for s >= 4 with the smallest flip probability for
-(eps, 1/s^2). Readings: all labels that occur; those that occur at least r/2 times; the m most frequent; the most
-frequent one; the m with the largest released probability (ClusterRR).
+Settings: K is 20, the seed is 80, and each cell has 4,000 clusters. Three series have (m, r) = (1, 1), (4, 1) and (4,
+4), with r eps from 0.5 to 6. A fourth has m = 4 and eps = 0.5, with r from 1 to 12. With --quick there are 800
+clusters, and r eps goes up to 4.
 
-Expected: the mean over clusters of TP/m - e^(r eps) FP/(K-m) - delta_r is at most 5 standard errors for each of the 300
-or so private rows (a correct run fails with probability 1e-4). It is above 5 for the two controls, and within 5 of 0
-for UniformRR at m = r = 1. At eps = .5, m = 4, ClusterRR's best precision is below .3 at r = 1 and above .4 at r = 12,
-and UniformRR's is at least .1 lower there. The limit is .29 and .99.
+The mechanisms are UniformRR, RRWithPrior with one and two stages, ClusterRR and resampling. ClusterRR has the floor
+0.01 and spends half of eps on the counts. Resampling runs for s >= 4, with the smallest flip probability for (eps,
+1/s^2).
+
+There are five readings: all labels that occur, those that occur at least r/2 times, the m most frequent ones, the
+single most frequent one, and for ClusterRR the m with the largest released probability.
+
+Expected: let TP and FP be the numbers of present and absent labels that a reading names in a cluster. The mean over
+clusters of TP/m - e^(r eps) FP/(K-m) - delta_r is at most 5 standard errors for each of the 300 or so private rows (a
+correct run fails with probability 1e-4). It is above 5 for the two controls, and within 5 of 0 for UniformRR at
+m = r = 1. At eps = 0.5, m = 4, ClusterRR's best precision is below 0.3 at r = 1 and above 0.4 at r = 12, and
+UniformRR's is at least 0.1 lower there. The limit is 0.29 and 0.99.
 
     OPENBLAS_NUM_THREADS=1 python simulations/hardness.py [--quick] [--out simulations/results]
 
-writes hardness.csv and .svg (with --quick hardness_quick.*) and exits with 1 if a claim fails. It takes about a
-minute on one core, with --quick ten seconds.
+The script writes hardness.csv and .svg (with --quick hardness_quick.*) and exits with 1 if a claim fails. It takes
+about a minute on one core, with --quick ten seconds.
 """
 
 from __future__ import annotations

@@ -12,8 +12,8 @@ call it.
 
     python simulations/heterogeneity.py [--data digits-10] [--clusters 1 10 100] [--seed 0]
 
-prints phi of a data set for each number of KMeans clusters. Expected for digits-10 and seed 0, within .02: 1.80, .91,
-.16.
+The script prints phi of a data set for each number of KMeans clusters. For digits-10 and seed 0, expect 1.80 with one
+cluster, 0.91 with 10 and 0.16 with 100, each within 0.02.
 """
 
 from __future__ import annotations

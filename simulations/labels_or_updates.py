@@ -3,7 +3,7 @@
 The guarantee: each person has one example (x, y), and the learner knows who sent each message. Two data sets are
 neighbours if one *label* differs. From everything that the learner sees, it can distinguish them by at most epsilon.
 
-Pipelines:
+Below, n is the number of people, d that of the features, and f the flip probability. The pipelines are:
 
 - *labels, resampling*: Algorithm 2 (arXiv 2110.02159v1). Features are public. Peers flip their labels once, report
   those of random members of public clusters, and the learner uses the ordinary loss. The exact accountant gives
@@ -24,9 +24,9 @@ Pipelines:
 Claim:
 
 1. *Updates* are nowhere certainly the best of the first three, nor ahead of *own flip*. The epsilon from which they are
-   within .02 of it grows with d and falls with n (see the header of the table): .5 to 2 at d = 2, 2 to 16 at d = 10,
+   within 0.02 of it grows with d and falls with n (see the header of the table): 0.5 to 2 at d = 2, 2 to 16 at d = 10,
    and 8 to more than 16 at d = 50.
-2. Up to epsilon 1, *resampling* is nowhere behind *updates*. Up to .5 it is ahead of *own flip* if clusters say
+2. Up to epsilon 1, *resampling* is nowhere behind *updates*. Up to 0.5 it is ahead of *own flip* if clusters say
    something about labels and flips cost accuracy: on digits, and at d = 2 with 500 people.
 3. From epsilon 4 on, *resampling* is nowhere ahead of *own flip*. It is behind *updates* if clusters say nothing about
    labels (d = 50, and d = 10 with 500 people). The loss then comes from mixing the labels of different people, and no
@@ -38,8 +38,8 @@ must be protected too. They need many people, few dimensions or a large epsilon.
 
 Two results were not expected. *Resampling* was expected to be the best for every small epsilon, but at d = 50, where
 clusters say nothing, *own flip* is better at every epsilon. On breast-cancer, *updates* have a higher mean than *own
-flip* up to epsilon 1 (.81 against .70 at .25, which is not certain). The reason is the fit, not the message: with the
-same flips, a single step along the mean, as updates do, gives .87, while the ordinary loss fits the noise of 398
+flip* up to epsilon 1 (0.81 against 0.70 at 0.25, which is not certain). The reason is the fit, not the message: with
+the same flips, a single step along the mean, as updates do, gives 0.87, while the ordinary loss fits the noise of 398
 labels.
 
 Hyper-parameters: each of the first three pipelines uses the best plan of its list for each cell and epsilon, and this
@@ -49,20 +49,21 @@ among 8, 32 or 128 clusters, with at least 15 of the clustered rows and 30 on av
 Plans are chosen on separate trials. Up to epsilon 1 and n = 4000, too few trials would show a difference, so plans are
 chosen on the reported trials, which again favours the longest list.
 
-Config: synthetic data with x ~ N(0, I_d), P(y = 1 | x) = 1/(1 + e^(-4 <u, x>)) and a random direction u. The features
-have no clusters, which is the worst case for *resampling*. n = 500, 4000, 16000; d = 2, 10, 50. Accuracies are exact
-integrals, including the best possible one (Bayes). Real data: breast-cancer and digits (even or odd), with three tenths
-held out in each trial. epsilon .25 to 16. KMeans clusters are computed from the features of at most 4,000 rows. 10
-trials, and 3 to choose plans, or 2 for n = 16000 (--quick: 4 and 1, fewer cells and epsilons). Intervals are Student's,
-of paired differences for comparisons, and wider if trials share rows (``api.comparing.confidence_interval``). Seed
-93.
+Settings: the synthetic data has x ~ N(0, I_d), P(y = 1 | x) = 1/(1 + e^(-4 <u, x>)) and a random direction u. The
+features have no clusters, which is the worst case for *resampling*. The number n of people is 500, 4,000 or 16,000, and
+the number d of features is 2, 10 or 50. Accuracies are exact integrals, including the best possible one (Bayes). The
+real data sets are breast-cancer and digits (even or odd), with three tenths held out in each trial. Epsilon runs from
+0.25 to 16. KMeans clusters are computed from the features of at most 4,000 rows. There are 10 trials, and 3 more to
+choose plans, or 2 more for n = 16,000. With --quick there are 4 and 1, and fewer cells and epsilons. Intervals are
+Student's, of paired differences for comparisons, and wider if trials share rows
+(``api.comparing.confidence_interval``). The seed is 93.
 
-"Ahead" and "behind" mean that the 95 % interval of the paired difference is beyond .01. Each claim is about all cells.
+"Ahead" and "behind" mean that the 95 % interval of the paired difference is beyond 0.01. Each claim is about all cells.
 
     OPENBLAS_NUM_THREADS=1 python simulations/labels_or_updates.py [--quick] [--out simulations/results]
 
-writes labels_or_updates.csv and .svg (with --quick labels_or_updates_quick.*) and exits with 1 if a claim fails.
-It takes about three minutes of CPU time on one core, with --quick 15 seconds.
+The script writes labels_or_updates.csv and .svg (with --quick labels_or_updates_quick.*) and exits with 1 if a claim
+fails. It takes about three minutes of CPU time on one core, with --quick 15 seconds.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ Rows with 0 clusters are those of masked feature sums, at delta = 1/n. Their pen
 
 Claims:
 
-1. At epsilon 0.5 the accuracy on MNIST is at least .89, where *resampling* has .82 (``results/figure1.csv``).
+1. At epsilon 0.5 the accuracy on MNIST is at least 0.89, where *resampling* has 0.82 (``results/figure1.csv``).
 2. On both image sets the accuracy is above that of resampling at every epsilon.
 """
 
@@ -163,7 +163,7 @@ def failures(rows: Sequence[Row]) -> Iterator[str]:
         if found is not None and found <= other:
             yield f"{name} at epsilon {epsilon:g}: {found:.3f}, and {other:.3f} with resampling"
         if found is not None and (name, epsilon) == ("mnist", 0.5) and found < 0.89:
-            yield f"mnist at epsilon 0.5: {found:.3f}, below .89"
+            yield f"mnist at epsilon 0.5: {found:.3f}, below 0.89"
 
 
 def main() -> int:

@@ -1,5 +1,8 @@
 """Errors of all mechanisms for directions and norms of updates, compared with common baselines.
 
+A private update is sent as a randomized direction and a randomized norm. This script measures the squared error of each
+mechanism for these two parts. d is the dimension, and r_max is the largest norm of an update.
+
 Claim:
 
 1. The samples agree with the closed forms of the errors.
@@ -16,13 +19,13 @@ Claim:
    direction, does not protect the norm. Protecting it costs at most 2.1 times the error from eps = 8 on, and less than
    1.15 times at eps = 64.
 
-Config: seed 8; d = 1000 (1001 for the cube, so that the majority is strict); eps .5 to 64. Each cell has 4,000 samples
-for one random unit vector, which is also an update (r_max = 1), or for one corner of the cube, or 200,000 samples of a
-norm. ProjUnit: 40 matrices of 100 reports, 50 eps rows, up to eps = 8. Errors are E|Z - u|^2. Constants are error eps/d
-for unit vectors and updates, error eps/d^2 for the cube (because the corners are sqrt(d) times longer), and
-error/r_max^2 for norms.
+Settings: the seed is 8, and eps runs from 0.5 to 64. d is 1,000, or 1,001 for the cube, so that the majority is strict.
+Each cell has 4,000 samples for one random unit vector, which is also an update (r_max = 1), or for one corner of the
+cube, or 200,000 samples of a norm. ProjUnit runs up to eps = 8, with 40 matrices of 50 eps rows and 100 reports each.
+Errors are E|Z - u|^2. Constants are error eps/d for unit vectors and updates, error eps/d^2 for the cube (because the
+corners are sqrt(d) times longer), and error/r_max^2 for norms.
 
-Expected: the constants of PrivUnit2 (exact) are 6.33, 1.74, 1.06, 0.76 at eps = 1, 4, 8, 16, within .005. ScalarDP's
+Expected: the constants of PrivUnit2 (exact) are 6.33, 1.74, 1.06, 0.76 at eps = 1, 4, 8, 16, within 0.005. ScalarDP's
 variance at eps = 10, r = 0.3 r_max is 4.2602e-4 r_max^2, within 1e-8. Every sampled error is within 5 standard errors
 of its closed form, if the event that causes the error occurred at least 100 times (about 160 cells). A correct run
 fails with probability 1e-4 to 1e-3, because ProjUnit's scores have only 40 matrices; the seed is fixed. All comparisons
@@ -30,8 +33,8 @@ hold exactly.
 
     OPENBLAS_NUM_THREADS=1 python simulations/mechanism_error.py [--quick] [--out simulations/results]
 
-writes mechanism_error.csv and .svg (with --quick mechanism_error_quick.*) and exits with 1 if a claim fails. It
-takes about half a minute on one core, with --quick a few seconds.
+The script writes mechanism_error.csv and .svg (with --quick mechanism_error_quick.*) and exits with 1 if a claim fails.
+It takes about half a minute on one core, with --quick a few seconds.
 """
 
 from __future__ import annotations

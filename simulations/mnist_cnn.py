@@ -1,5 +1,11 @@
 """The paper's MNIST network learns from private reports, but not with the central noise that its guarantee needs.
 
+A private update has two layers of noise. Each client randomizes its gradient before it sends it, and spends eps1 on the
+direction and eps2 on the norm. This gives the *local* guarantee, against the learner. The learner then adds Gaussian
+noise with standard deviation sigma to the average, which gives the *central* guarantee, against those who see the
+model. The script trains once with the sigma that a central target needs, and once with a *reduced* sigma whose noise is
+only as long as that of the reports. Below, d is the number of parameters, and z is the noise multiplier of the target.
+
 Claim: the network has exactly the 3,274,634 parameters that Bhowmick et al., arXiv 1812.00984, state, and the figure
 shows its accuracy.
 
@@ -11,27 +17,32 @@ shows its accuracy.
 - The table also has the central epsilon that the reduced noise guarantees. It is in the millions, which is no
   protection. Only the local and the reconstruction guarantees remain.
 
-Config: 10,000 clients with five training images each, in published order; q = .003; 100 rounds; seed 0. Gradients are
-clipped to norm 1, and ScalarDP has eps2 = 10. The paper does not state its eps1, so we use 50, 100, 250 and 500. rho is
-large enough to leave every report unchanged. The sigma for the target is only used at eps1 = 500, where it is smallest.
-Accuracy is measured on the first 2,000 test images every ten rounds. Curves and learning rates are those of
-``network_rounds.py``. Sums of reports are drawn by their moments, except for one curve of ten rounds that draws every
-report.
+Settings: there are 10,000 clients with five training images each, in the published order. Each client takes part in
+each of 100 rounds with probability q = 0.003. The seed is 0. Gradients are clipped to norm 1, and ScalarDP has
+eps2 = 10. The paper does not state its eps1, so we use 50, 100, 250 and 500. The radius rho, to which the learner clips
+reports, is large enough to leave every report unchanged. The sigma for the target is only used at eps1 = 500, where it
+is smallest. Accuracy is measured on the first 2,000 test images every ten rounds. Curves and learning rates are those
+of ``network_rounds.py``. Sums of reports are drawn by their moments, except for one curve of ten rounds that draws
+every report.
 
-Expected accuracy after 100 rounds: .87 without privacy; .787, .7965, .808, .8425 with the reduced sigma at eps1 = 50,
-100, 250, 500; .1325 with the sigma for the target, and at most .141 in any round; .119 at the start.
+Expected accuracy after 100 rounds: 0.87 without privacy; 0.787, 0.7965, 0.808, 0.8425 with the reduced sigma at
+eps1 = 50, 100, 250, 500; 0.1325 with the sigma for the target, and at most 0.141 in any round; 0.119 at the start.
 
-Tolerance: at least .85 without privacy, .75 at eps1 = 50 and .82 at 500; at most .03 less from one eps1 to the next
-(one seed is one draw, and accuracy changes as much within ten rounds); at most .2 with the sigma for the target; at
-most .1 between drawn reports and moments.
+Tolerances of the accuracy:
+
+- It is at least 0.85 without privacy, 0.75 at eps1 = 50 and 0.82 at 500.
+- It falls by at most 0.03 from one eps1 to the next. One seed is one draw, and accuracy changes as much within ten
+  rounds.
+- It is at most 0.2 with the sigma for the target.
+- It differs by at most 0.1 between drawn reports and moments.
 
     OPENBLAS_NUM_THREADS=1 python simulations/mnist_cnn.py [--quick] [--data-dir DIR] [--parts DIR] [--out DIR]
 
-writes mnist_cnn.csv and .svg (with --quick mnist_cnn_quick.*) and exits with 1 if a claim fails. It needs JAX
-(extra ``jax``). With --parts, an interrupted run continues with the curve that it was computing. It takes eight minutes
-of CPU time, .7 s per round, with MALLOC_MMAP_THRESHOLD_=4000000000 and MALLOC_TRIM_THRESHOLD_=8000000000 in the
-environment (glibc). These save a quarter of the time for a gradient, because its memory is otherwise returned to the
-system and cleared again.
+The script writes mnist_cnn.csv and .svg (with --quick mnist_cnn_quick.*) and exits with 1 if a claim fails. It needs
+JAX (extra ``jax``). With --parts, an interrupted run continues with the curve that it was computing. It takes eight
+minutes of CPU time, 0.7 s per round, with MALLOC_MMAP_THRESHOLD_=4000000000 and MALLOC_TRIM_THRESHOLD_=8000000000 in
+the environment (glibc). These save a quarter of the time for a gradient, because its memory is otherwise returned to
+the system and cleared again.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Epsilon becomes smaller in larger clusters, as computed and as measured.
 
-Claim: at a fixed flip probability f, Algorithm 2 (arXiv 2110.02159v1) has the exact epsilon of the table below against
-the learner alone, at delta = 1/s^2. It falls about as sqrt(log(s)/(s f)) once s f is ten or more.
+Claim: in a cluster of s members with flip probability f, resampling (Algorithm 2 of arXiv 2110.02159v1) has the exact
+epsilon of the table below against the learner alone, at delta = 1/s^2. It falls about as sqrt(log(s)/(s f)) once s f is
+ten or more.
 
 - A trusted shuffler with the same flips is never better. Its epsilon is 1.44 to 1.55 times as large at s = 10,000, and
   up to 4.7 times if s f is ten or less.
@@ -11,24 +12,26 @@ the learner alone, at delta = 1/s^2. It falls about as sqrt(log(s)/(s f)) once s
 - Umbrella sampling on the population engine measures the exact value, within its interval. The lower bound from plain
   rounds falls to 0 in large clusters, because they do not show events as rare as 1/s^2.
 
-Config: s = 10 to 10,000; f = .25, .1, .01; seed 30; confidence .99 per cell; 60,000 steps, and as many trials as
-2 * 10^7 labels allow (--quick: 20,000 steps, 2 * 10^6 labels, s up to 1,000). There is no data set: the command
+Settings: s runs from 10 to 10,000, and f is 0.25, 0.1 or 0.01. The seed is 30, and each cell has confidence 0.99.
+Umbrella sampling takes 60,000 steps, and the lower bound gets as many plain rounds as 2 * 10^7 labels allow. With
+--quick there are 20,000 steps and 2 * 10^6 labels, and s goes up to 1,000. There is no data set: the command
 ``measure`` also measures accuracy.
 
-Expected exact epsilon at s = 10, 100, 1,000, 10,000 (tolerance 5 * 10^-4, the rounding of the table):
+The exact epsilon should be within 5 * 10^-4 of this table, which allows for its rounding:
 
-    f = .25:  .4718  .2385  .0965  .0363
-    f = .1:   .8600  .7299  .2488  .0887
-    f = .01: 2.3576 1.4015  .9801  .3836
+                s = 10   100      1,000    10,000
+    f = 0.25    0.4718   0.2385   0.0965   0.0363
+    f = 0.1     0.8600   0.7299   0.2488   0.0887
+    f = 0.01    2.3576   1.4015   0.9801   0.3836
 
 In every cell, lower bound <= exact <= shuffle <= local, and the verdict is pass. All intervals but at most two hold the
-exact epsilon; three or more miss with probability .001. In each cell, a lower bound exceeds the exact epsilon with
+exact epsilon; three or more miss with probability 0.001. In each cell, a lower bound exceeds the exact epsilon with
 probability below 10^-2.
 
     python simulations/privacy_vs_cluster_size.py [--quick] [--out simulations/results]
 
-writes privacy_vs_cluster_size.csv and .svg (with --quick privacy_vs_cluster_size_quick.*) and exits with 1 if a
-claim fails. It takes about two minutes on one core, with --quick 20 seconds.
+The script writes privacy_vs_cluster_size.csv and .svg (with --quick privacy_vs_cluster_size_quick.*) and exits with 1
+if a claim fails. It takes about two minutes on one core, with --quick 20 seconds.
 """
 
 from __future__ import annotations

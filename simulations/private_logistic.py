@@ -1,5 +1,9 @@
 """Logistic regression from private gradients: the cost of protecting directions, and the smallest useful epsilon.
 
+Each of N people sends one gradient with d entries, and spends eps1 on its direction. PrivUnit2 draws a random direction
+whose expected inner product with the true one is m, and divides it by m to remove the bias. theta* is the true model,
+and MLE is the maximum likelihood estimate without privacy. H is the Hessian of the loss.
+
 Claim:
 
 1. PrivUnit2 multiplies the gradient's second moment by 1/m^2. For d = 500 this is 10.73, 5.10, 2.69, 1.62 and 1.165 at
@@ -11,18 +15,18 @@ Claim:
    al., arXiv 1812.00984, simulated logistic regression).
 4. A Gaussian with the exact first two moments gives the same results as exact draws.
 
-Two limits of these claims. N = 1e5 is not many people for a small epsilon. The private iterates are so scattered that
+These claims have two limits. N = 1e5 is not many people for a small epsilon. The private iterates are so scattered that
 the loss is not a parabola there. The squared error is 1.3 times the formula at d/8 and 1.75 times at d/16; with sixteen
 times as many people, both are 1.2. And d/8 is not a property of the mechanism. It is where the error exceeds |theta*|,
 which is between d/16 and d/8 for |theta*| = 10. The published settings state neither |theta*| nor the distribution of
 x. The header of the table has the values for weaker and stronger signals.
 
-Config: d = 500, N = 1e5; x uniform on the unit sphere, P(y = 1 | x) = 1/(1 + e^-<theta*, x>), theta* of norm 10 in a
-uniform direction. Each gradient is privatised by ``Separated``: PrivUnit2 with eps1 and ScalarDP with eps2 = 10, r_max
-= 1, which clips nothing. There is one pass in batches of 100. Each step is 100 a times the batch's mean gradient, with
-a = .2 sqrt(1e5/N). The average of the iterates restarts after a tenth of the people, and the formula uses the number of
-people in the average. All values of eps1 use the same people in the same order, and so do a pass without privacy and
-the MLE.
+Settings: d is 500 and N is 1e5. x is uniform on the unit sphere, and P(y = 1 | x) = 1/(1 + e^-<theta*, x>), where
+theta* has norm 10 and a uniform direction. Each gradient is privatised by ``Separated``: PrivUnit2 with eps1 and
+ScalarDP with eps2 = 10, r_max = 1, which clips nothing. There is one pass in batches of 100. Each step is 100 a times
+the batch's mean gradient, with a = 0.2 sqrt(1e5/N). The average of the iterates restarts after a tenth of the people,
+and the formula uses the number of people in the average. All values of eps1 use the same people in the same order, and
+so do a pass without privacy and the MLE.
 
 - ``exact``: every report is drawn, 4 trials.
 - ``moments``: a batch's mean is one Gaussian with the exact first two moments for its gradients. The covariance of the
@@ -32,7 +36,7 @@ the MLE.
 Each row names its mode. Seed 91 (--quick: 1 exact trial and 2 with moments at d/16, d/8 and d, nothing larger). Risks
 are exact: the distribution of <theta, x> on the sphere is integrated by Gegenbauer quadrature.
 
-Expected: 1/m^2 within .5 %. The squared distances of the MLE and of the pass without privacy are within 15 % of the
+Expected: 1/m^2 within 0.5 %. The squared distances of the MLE and of the pass without privacy are within 15 % of the
 formula at 1e5. With privacy at 1.6e6, they are within 15 % from d/4 on and within 25 % below, where they approach the
 formula as N grows. The mean distance is above |theta*| at d/16 and below it from d/8 on, and so is the excess risk
 compared with that of theta = 0. Exact draws and moments agree within 15 % (a squared distance has a standard deviation
@@ -40,8 +44,8 @@ of 6.3 %, so the difference of the two means has 3.7 %).
 
     OPENBLAS_NUM_THREADS=1 python simulations/private_logistic.py [--quick] [--out simulations/results]
 
-writes private_logistic.csv and .svg (with --quick private_logistic_quick.*) and exits with 1 if a claim fails. It
-takes two and a half minutes of CPU time on one core, with --quick 20 seconds.
+The script writes private_logistic.csv and .svg (with --quick private_logistic_quick.*) and exits with 1 if a claim
+fails. It takes two and a half minutes of CPU time on one core, with --quick 20 seconds.
 """
 
 from __future__ import annotations

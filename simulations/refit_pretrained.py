@@ -1,5 +1,8 @@
 """Refits pretrained models to new data in private rounds: only the last layer, with the noise that the target needs.
 
+``mnist_cnn.py`` explains the terms: eps1, the central target, and the reduced noise. d is the number of parameters. The
+*gain* of a run is the share that it reaches of the improvement that refitting gives without privacy.
+
 Claim:
 
 1. The noise for a central target is too much for the networks of ``mnist_cnn.py`` with any number of clients, but not
@@ -11,54 +14,57 @@ Claim:
    gain.
 3. The noise for the target is too much for few clients per round. At eps1 = 64, with 6 of 60,000 or 5 of 23,317
    clients, the gain is at most a seventh (words get worse). With the reduced noise, it is two fifths for images and a
-   seventh for words. With ten times as many clients and the noise for the target, it is .44 (images) and .05 (words).
+   seventh for words. With ten times as many clients and the noise for the target, it is 0.44 (images) and 0.05 (words).
 4. With the noise for the target, fewer parameters are better at a small eps1 and worse at a large one: 128 public axes
    of the 1,024 features (d = 1,290) are ahead at eps1 = 4 and behind at 64.
 5. Sums drawn by their moments give the same results as drawn reports.
 
 One result was not expected: pretraining does not help the images. A network that has never seen a digit gives features
-of clothes that are as good as those of a network with accuracy .968 on digits. For words, pretraining is essential:
+of clothes that are as good as those of a network with accuracy 0.968 on digits. For words, pretraining is essential:
 from zeros, 40 rounds without privacy end behind the start of the pretrained model.
 
 The other two guarantees (columns of the table): the learner knows who sent each report, and one client can send up to
 21 reports of images or 28 of words. At eps1 = 4 these have a local epsilon of 294 and 392 in total, which is no
 protection. They still bound reconstruction for images with all features: the probability of guessing features to within
-.5 is at most e^-452 at eps1 = 4 and e^-200 at 16 after all reports. At 64 there is a bound only after a single report,
+0.5 is at most e^-452 at eps1 = 4 and e^-200 at 16 after all reports. At 64 there is a bound only after a single report,
 and at d/8 none. With 128 axes there is a bound only after a single report, up to 64. The same is true for all but 4 of
 a client's 16 words, at 4 and 16. The bounds are for uniform priors.
 
-Config for images: the network of ``mnist_cnn.py``, 200 batches of 50 digits. Each client has one of the 60,000 training
-images of Fashion-MNIST, in published order. Accuracy is measured on its 10,000 test images (``refit_images.py``).
+Settings for images: the network of ``mnist_cnn.py`` is pretrained on 200 batches of 50 digits. Each client has one of
+the 60,000 training images of Fashion-MNIST, in published order. Accuracy is measured on its 10,000 test images
+(``refit_images.py``).
 
-Config for words: American Standard Version, 4 words of context, and a vocabulary of the 256 most frequent words of the
-New Testament, which is public. They are .697 of the words of the Old Testament. There are 23,317 clients with 16
-predicted words each. A tenth of the chapters is for measuring (``refit_words.py``).
+Settings for words: the text is the American Standard Version of the Bible, and the model has 4 words of context. Its
+vocabulary has the 256 most frequent words of the New Testament, which is public. They are 0.697 of the words of the Old
+Testament. There are 23,317 clients with 16 predicted words each. A tenth of the chapters is for measuring
+(``refit_words.py``).
 
-Config for both: 40 rounds; q = .1 for images and 5,000 expected clients for words; gradients clipped to norm 1;
-ScalarDP at eps2 = 10; eps1 in {4, 16, 64, d/8}; a rho that shrinks nothing; also a tenth, a hundredth and a thousandth
-of the clients per round at eps1 = 64. Curves and learning rates are those of ``network_rounds.py``. eta_0 and c were
-chosen by hand in short runs, on the rows that measure. Sums of reports are drawn by their moments, except for two
-curves of 12 rounds that draw every report. Seed 0.
+Settings for both: there are 40 rounds. A round has a tenth of the clients for images, and 5,000 expected clients for
+words. Gradients are clipped to norm 1, their norm is protected by ScalarDP with eps2 = 10, and eps1 is 4, 16, 64 or
+d/8. The learner's radius rho shrinks no report. At eps1 = 64, further runs have a tenth, a hundredth and a thousandth
+of these clients per round. Curves and learning rates are those of ``network_rounds.py``. eta_0 and c were chosen by
+hand in short runs, on the rows that measure. Sums of reports are drawn by their moments, except for two curves of 12
+rounds that draw every report. The seed is 0.
 
 Expected, after 40 rounds:
 
-                        not refitted   eps1 = 4   16     64     d/8    not private   rows are
-    images, accuracy    .100           .613       .742   .765   .776   .776          honest, (1.9, 1e-9)
-                                       .730       .768   .774   .776                 reduced, (13.2, 1e-9)
-    128 axes, accuracy  .100           .701       .747   .748   .749   .749          honest
-    words, perplexity   37.3           36.2       34.8   33.6   32.1   32.0          honest
-                                       34.3       32.8   32.1   32.0                 reduced, (22.6, 1e-9)
-    words, accuracy     .250           .255       .258   .260   .266   .266          honest
+                        not refitted   eps1 = 4   16      64      d/8     not private   noise
+    images, accuracy    0.100          0.613      0.742   0.765   0.776   0.776         honest, (1.9, 1e-9)
+                                       0.730      0.768   0.774   0.776                 reduced, (13.2, 1e-9)
+    128 axes, accuracy  0.100          0.701      0.747   0.748   0.749   0.749         honest
+    words, perplexity   37.3           36.2       34.8    33.6    32.1    32.0          honest
+                                       34.3       32.8    32.1    32.0                  reduced, (22.6, 1e-9)
+    words, accuracy     0.250          0.255      0.258   0.260   0.266   0.266         honest
 
 "Honest" is the noise for the target. For 128 axes, the reduced sigma is only 8 % smaller. The digits' own last layer
-has accuracy .076 on clothes. Tolerance: shares of the gain without privacy (accuracy of images, log loss of words) as
-in ``LEAST_SHARE`` and below it; .03 between drawn reports and moments, and between the two networks.
+has accuracy 0.076 on clothes. Tolerance: shares of the gain without privacy (accuracy of images, log loss of words) as
+in ``LEAST_SHARE`` and below it; 0.03 between drawn reports and moments, and between the two networks.
 
     OPENBLAS_NUM_THREADS=1 python simulations/refit_pretrained.py [--quick] [--data-dir DIR] [--parts DIR] [--out DIR]
 
-writes refit_pretrained.csv and .svg (with --quick only refit_pretrained_quick.csv) and exits with 1 if a claim
-fails. It needs JAX (extra ``jax``; for the features, not in the rounds) and a text (extra ``corpus``). DIR has the
-folders mnist and fashion-mnist. With --parts, an interrupted run continues with the curve that it was computing. It
+The script writes refit_pretrained.csv and .svg (with --quick only refit_pretrained_quick.csv) and exits with 1 if a
+claim fails. It needs JAX (extra ``jax``; for the features, not in the rounds) and a text (extra ``corpus``). DIR has
+the folders mnist and fashion-mnist. With --parts, an interrupted run continues with the curve that it was computing. It
 takes twelve minutes of CPU time on one core, with --quick 20 seconds.
 """
 

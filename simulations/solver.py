@@ -10,12 +10,16 @@ are standardised and a few of them are rare and long, it needs over 10 times as 
 pixels have one scale, SAGA needs fewer passes over the data than L-BFGS, but each pass takes longer, and the difference
 in time is small.
 
-Config: digits-10 (1,347 rows of 64 pixels, seed 0), with pixels divided by 16 or standardised; and a mixture of ten
-Gaussians in 100 dimensions (10,000 rows, unit covariance, means of length 2). A column of ones serves as the intercept
-and is penalised like the rest. Labels: the true ones; those of ClusterRR at eps 1 with 30 KMeans clusters and floor
-.01; and those of UniformRR at eps 2 with the corrected loss, whose targets have negative entries. scikit-learn's SAGA
-does not accept these, so the SAGA below is used for them: one row per step, step 1/(3 L), L = l2 + max |x|^2/2. It is
-written in NumPy, so its CPU time is not compared. l2 = 1e-2 and 1e-3. Each solver starts from 0 and is run longer and
+Settings: the first data set is digits-10 (1,347 rows of 64 pixels, seed 0), with pixels divided by 16 or standardised.
+The second is a mixture of ten Gaussians in 100 dimensions (10,000 rows, unit covariance, means of length 2). A column
+of ones serves as the intercept and is penalised like the rest.
+
+There are three kinds of labels: the true ones, those of ClusterRR at eps 1 with 30 KMeans clusters and floor 0.01, and
+those of UniformRR at eps 2. The last kind is trained with the corrected loss, whose targets have negative entries.
+scikit-learn's SAGA does not accept these, so the SAGA below is used for them: one row per step, step 1/(3 L), L = l2 +
+max |x|^2/2. It is written in NumPy, so its CPU time is not compared.
+
+The penalty l2 is 1e-2 or 1e-3. To compare the solvers at equal accuracy, each one starts from 0 and is run longer and
 longer (lengths differ by sqrt 2; an iteration of L-BFGS is about one pass, an epoch of SAGA exactly one), until its
 loss is within 1e-9 of the minimum. The minimum is that of L-BFGS run until no entry of the gradient exceeds 1e-9.
 
@@ -26,7 +30,7 @@ mixture). For standardised pixels it is at least 10 (measured: 53 at l2 = 1e-2, 
 
     OPENBLAS_NUM_THREADS=1 python simulations/solver.py [--quick] [--out simulations/results]
 
-writes solver.csv and .svg (with --quick solver_quick.*) and exits with 1 if a claim fails. It takes about 75
+The script writes solver.csv and .svg (with --quick solver_quick.*) and exits with 1 if a claim fails. It takes about 75
 seconds on one core, with --quick ten.
 """
 

@@ -142,7 +142,7 @@ def failures(table: Sequence[Row], *, quick: bool = False) -> Iterator[str]:
                 -resampling.over_updates, resampling.over_updates_half, MARGIN
             )
     if not resampling_wins and not quick:
-        yield "resampling is nowhere ahead of own flips at eps .5 or less"
+        yield "resampling is nowhere ahead of own flips at eps 0.5 or less"
     if not own_pass:
         yield "own flips are nowhere ahead of resampling at eps 4 or more"
     if not updates_pass:
@@ -158,4 +158,4 @@ def summary(table: Sequence[Row]) -> Iterator[str]:
         )
         yield f"best of three, {title(cell)}: {', '.join(of_levels)}"
     for cell in cells_of(table):
-        yield f"updates within .02 of own flips, {title(cell)}: from eps {within(table, cell, 0.02):g} on"
+        yield f"updates within 0.02 of own flips, {title(cell)}: from eps {within(table, cell, 0.02):g} on"

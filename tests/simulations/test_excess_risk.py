@@ -53,8 +53,8 @@ def test_table_that_contradicts_a_claim_is_detected(table, where, change, compla
 
 
 def test_true_risk_equals_that_of_a_million_samples():
-    """The difference of two shares has a standard error below .0007, and twice it below .0014. The tolerance is five of
-    them (6e-7)."""
+    """The difference of two shares has a standard error below 0.0007, and twice it below 0.0014. The tolerance is five
+    of them (6e-7)."""
     world = World(margins=(0.6, -0.4, 0.2), minority=0.1)
     rng = np.random.default_rng(1)
     targets = rng.random(3 * CELLS)
@@ -104,7 +104,7 @@ class Scrambled(World):
 
 
 def test_small_run_has_the_claimed_exponents_only_with_meaningful_clusters():
-    """An exponent has a standard error of .05, and the tolerance is eight of them."""
+    """An exponent has a standard error of 0.05, and the tolerance is eight of them."""
     assert exponent(World, CLUSTER) == pytest.approx(-1, abs=0.4)
     assert exponent(Scrambled, CLUSTER) > -0.2
     assert exponent(Scrambled, TRUE) == pytest.approx(-1, abs=0.4)

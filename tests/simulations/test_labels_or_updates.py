@@ -123,7 +123,7 @@ def test_small_cluster_sizes_are_planned_exactly_if_necessary():
 
 
 def test_exact_accuracy_equals_that_of_a_sample():
-    """A share of 200,000 has a standard error below .0012. The tolerance is five of them (6e-7)."""
+    """A share of 200,000 has a standard error below 0.0012. The tolerance is five of them (6e-7)."""
     rng = np.random.default_rng(2)
     u, w = np.array([0.6, 0.8, 0.0]), np.array([1.0, 0.3, -0.8])
     x = rng.standard_normal((200_000, 3))

@@ -23,7 +23,7 @@ def test_committed_table_supports_every_claim(table):
 
 @pytest.mark.parametrize(
     ("epsilon", "accuracy", "complaint"),
-    [(0.5, 0.88, "mnist at epsilon 0.5: 0.880, below .89"), (2.0, 0.8, "mnist at epsilon 2: 0.800, and 0.8")],
+    [(0.5, 0.88, "mnist at epsilon 0.5: 0.880, below 0.89"), (2.0, 0.8, "mnist at epsilon 2: 0.800, and 0.8")],
 )
 def test_table_that_contradicts_a_claim_is_detected(table, epsilon, accuracy, complaint):
     altered = [

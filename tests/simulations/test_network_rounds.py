@@ -63,8 +63,8 @@ def curve(noise, mode="moments", rounds=6):
 
 
 def shown(accuracy: float) -> str:
-    """Formats a number as texts do: all digits of the table, and no zero before the point."""
-    return f"{accuracy:g}".removeprefix("0")
+    """Formats a number as texts do, with all digits of the table."""
+    return f"{accuracy:g}"
 
 
 def test_committed_table_supports_every_claim(about, path, table):

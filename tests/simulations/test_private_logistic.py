@@ -100,7 +100,7 @@ def spread(mode: str, level: str) -> tuple[float, float]:
 @pytest.mark.parametrize("mode", [EXACT, MOMENTS])
 @pytest.mark.parametrize("level", ["d/16", "d"])
 def test_both_modes_have_the_exact_second_moment(mode, level):
-    """The mean has a relative standard error of .45 %, and the tolerance is five of them (6e-7)."""
+    """The mean has a relative standard error of 0.45 %, and the tolerance is five of them (6e-7)."""
     drawn, exact = spread(mode, level)
     assert drawn == pytest.approx(exact, rel=0.0225)
     assert spread(mode, "d/8")[0] != pytest.approx(exact, rel=0.0225)  # the control: another eps1 has another value
