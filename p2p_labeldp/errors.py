@@ -23,9 +23,12 @@ PrivacyWarning               a warning: the data or the arguments reveal more th
 """
 
 import math
-from collections.abc import Iterator, Mapping
+import sys
+import warnings
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from numbers import Integral
+from types import FrameType
 
 
 class LabelDPError(Exception):
@@ -186,3 +189,13 @@ def check_integer(value: int, field: str, *, least: int, most: int | None = None
         allowed = f"of at least {least}" if most is None else f"from {least} to {most}"
         raise ConfigurationError(f"{value} given; it must be an integer {allowed}", field=field)
     return int(value)
+
+
+def warn_caller(sentences: Iterable[str], category: type[Warning]) -> None:
+    """Issues a warning for each sentence, at the line that called this package."""
+    frame: FrameType | None = sys._getframe()  # importing `inspect` would slow the start of every peer
+    level = 1
+    while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "p2p_labeldp":
+        frame, level = frame.f_back, level + 1
+    for sentence in sentences:
+        warnings.warn(sentence, category, stacklevel=level)

@@ -5,9 +5,7 @@ The checks read the true labels, so their sentences go through ``warnings`` only
 
 from __future__ import annotations
 
-import inspect
 import math
-import warnings
 from collections.abc import Iterable
 from typing import Any
 
@@ -18,18 +16,14 @@ from p2p_labeldp.data.user_tables import UserTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.index_columns import named_as_index
-from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.errors import PrivacyWarning, warn_caller
 
 _DEVIATIONS = 4  # standard deviations by which an order must differ from a random one
 
 
 def warn(sentences: Iterable[str], category: type[Warning] = PrivacyWarning) -> None:
     """Issues a warning for each sentence, at the line that called this package."""
-    frame, level = inspect.currentframe(), 1
-    while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "p2p_labeldp":
-        frame, level = frame.f_back, level + 1
-    for sentence in sentences:
-        warnings.warn(sentence, category, stacklevel=level)
+    warn_caller(sentences, category)
 
 
 def about_features(X: Any, labels: npt.NDArray[np.integer], *, repeats: bool) -> list[str]:

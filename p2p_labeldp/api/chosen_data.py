@@ -41,11 +41,13 @@ def with_settings(
     test_size: float,
     model: str,
     seed: int | None,
+    method: str | None = None,
 ) -> Config:
     """Returns the configuration ``base``, overridden by the arguments that ``simulate`` and ``compare`` share.
 
     For a user's ``table``, the number of clusters defaults to one that suits the number of rows.
     """
+    method = base.learner.method if method is None else method
     config = msgspec.structs.replace(
         base,
         data=msgspec.structs.replace(base.data, test_share=test_size),
@@ -55,7 +57,7 @@ def with_settings(
         mechanism=msgspec.structs.replace(
             base.mechanism, flip_probability=None, target_epsilon=epsilon, tolerated_loss=tolerated_loss
         ),
-        learner=configs.Learner(model=model),  # type: ignore[arg-type]  # checked when it is created
+        learner=configs.Learner(model=model, method=method),  # type: ignore[arg-type]  # checked when it is created
     )
     if clusters is not None or table is None:
         return config

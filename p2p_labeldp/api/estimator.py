@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Any
 
@@ -10,7 +9,6 @@ import numpy as np
 import numpy.typing as npt
 from sklearn.base import BaseEstimator, ClassifierMixin, clone
 from sklearn.dummy import DummyClassifier
-from sklearn.exceptions import ConvergenceWarning
 from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
@@ -46,6 +44,9 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     **The account does not cover stratified splits.** With ``cv=5`` or ``stratify=y``, scikit-learn chooses the rows of
     a fit by their true labels, and the fitted model shows which rows it got. Use ``cv=KFold(5)``. The order of the rows
     is public too. ``fit`` gives the warnings of ``release_labels``, and one for a ``random_state``.
+
+    The inner classifier is trained on each released label as it is, which a configuration calls the method ``plain``.
+    Its warnings reach the caller unchanged. For calibrated risks, use ``simulate`` with ``method="risk"``.
 
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
@@ -141,8 +142,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.delta_ = released.delta
         self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
-        with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):  # noise can stop a solver early
-            self._fit_inner(X, None if self.estimator is None else frame, released.y)
+        self._fit_inner(X, None if self.estimator is None else frame, released.y)
         return self
 
     def predict(self, X: Any) -> npt.NDArray[Any]:

@@ -25,7 +25,7 @@ from p2p_labeldp.config.public_features import asks_for_updates, given_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import deployed_learner, public_round, signed_round
+from p2p_labeldp.experiment import deployed_learner, public_round, signed_round, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
@@ -182,6 +182,7 @@ async def _lead_labels(
     done = await deployed_learner.lead(prepared, setup, stopped, say=lambda _line: None, out=out)
     if setup.store is not None:
         setup.store.forget()
+    training.report_convergence(done.result.learner)
     return Simulated(
         result=done.result,
         noisy=done.noisy,

@@ -32,11 +32,13 @@ from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
 from p2p_labeldp.api.weakest_rule import conditions_of_rounds
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
+from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import PEERS
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import own_table
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
 SIZES = (8, 16, 32, 64, 128)
@@ -311,6 +313,8 @@ def measure(
         rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)
         if out is not None:
             result_files.write(rows, Path(out))
+    if text := printed_tables.unconverged(rows):
+        convergence.report(text)
     by_size = {row.cluster_size: row for row in rows}
     return MeasureResult(rows=tuple(by_size[size] for size in sizes))
 
@@ -328,6 +332,7 @@ def compare(
     tolerated_loss: float = 0.05,
     test_size: float = 0.2,
     model: str = "logistic_regression",
+    method: LearnerMethod | None = None,
     trials: int = comparing.TRIALS,
     seed: Seed = None,
     mechanism: str | object | None = None,
@@ -346,6 +351,7 @@ def compare(
         tolerated_loss: Share of a cluster's answers that may be lost.
         test_size: Share of rows that are held out to test each model.
         model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
+        method: ``plain`` or ``risk``, as in ``simulate``. ``risk`` leaves out the mechanisms that cannot give risks.
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
         mechanism: Your own class or object, which gets the row ``own``.
@@ -365,8 +371,12 @@ def compare(
         tolerated_loss=tolerated_loss,
         test_size=test_size,
         model=model,
+        method=method,
         seed=number,
     )
     array_warnings.warn(array_warnings.about_table(table or own_table(config)))
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
-    return comparing.compare(config, seed=number, trials=trials, table=table, kind=kind, dask=dask)
+    found = comparing.compare(config, seed=number, trials=trials, table=table, kind=kind, dask=dask)
+    if found.unconverged:
+        convergence.report(found.unconverged)
+    return found

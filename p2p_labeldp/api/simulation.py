@@ -28,6 +28,7 @@ from p2p_labeldp.api.chosen_data import chosen_data, with_settings
 from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config import tolerated_loss as default_loss
+from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.spellings import folded
@@ -117,8 +118,8 @@ class Simulated(Tabular):
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns a score for each class, shape (m, K), ordered as ``classes_``. ``X`` is read as by ``predict``.
 
-        The scores of a row add up to 1. With two classes, they are the risks of the command ``predict``. They are no
-        probabilities of the true class with more classes, a built-in data set, a curator or your own mechanism.
+        The scores of a row add up to 1. With the method ``risk``, they are the risks of the command ``predict``. With
+        ``plain``, they are no probabilities of the true class. ``result.learner.method`` says which one was used.
 
         Raises:
             ConfigurationError: As for ``predict``, or the chosen model gives no probabilities.
@@ -162,13 +163,15 @@ class Simulated(Tabular):
                 f"epsilon {places_up(self.epsilon)} at"
                 f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
             )
+        if (learner := self.result.learner) is not None:
+            text += f"; trained with the method {learner.method}"
         if (rule := summary.rule(self.result)) is not None:
             text += " ".join([f"\n{rule}", *summary.other_rules(self.result)])
         if self.result.claim:
             text += f"\nEpsilon is {self.result.claim}."
         if self.result.seed is not None:
             text += "\nNo privacy: the random values come from a known seed."
-        return "\n".join([text, *summary.conditions(self.result)])
+        return "\n".join([text, *summary.conditions(self.result), *summary.unconverged(self.result)])
 
     def _view(self, name: str) -> ViewResult:
         for view in self.result.views:
@@ -193,6 +196,7 @@ def simulate(
     tolerated_loss: float = _TOLERATED_LOSS,
     test_size: float = 0.2,
     model: str = "logistic_regression",
+    method: LearnerMethod | None = None,
     engine: Engine = "population",
     seed: Seed = None,
     labels: Predictions = _TEXT,
@@ -217,6 +221,9 @@ def simulate(
         test_size: Share of rows that are held out to test the model. Their labels are not protected. With 0, all
             labels are protected and no accuracy is measured.
         model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
+        method: ``plain`` trains on each report as it is. ``risk`` gives calibrated risks, and needs two classes.
+            Default: as ``data`` says; otherwise ``risk`` for your own rows wherever it is possible, and ``plain`` for a
+            built-in data set. ``result.learner`` names the method that was used, and says whether the fit converged.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
@@ -236,7 +243,7 @@ def simulate(
     experiment.check_engine(engine)
     number = seed_of(seed)
     for key in settings or {}:
-        if key in ARGUMENTS or key.startswith("conditions."):
+        if key in ARGUMENTS or key.startswith("conditions.") or (key == "learner.method" and method is not None):
             raise ConfigurationError(f"{key} given, but the other arguments decide it; leave it out", field="settings")
     base, table = chosen_data(X, y, data, classes, overrides_of(settings))
     kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
@@ -254,6 +261,7 @@ def simulate(
         tolerated_loss=default_loss.default_for(base) if tolerated_loss is _TOLERATED_LOSS else tolerated_loss,
         test_size=test_size,
         model=model,
+        method=method,
         seed=number,
     )
     array_warnings.warn(array_warnings.about_table(table or experiment.own_table(config)))

@@ -115,6 +115,7 @@ def command(
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import secure
+    from p2p_labeldp.reports import summary
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result, run_directory
     from p2p_labeldp.updates.public_run import PublicRun
@@ -166,6 +167,8 @@ def command(
         if page is not None:
             page.finished(done.result)
         if as_json:
+            for text in summary.unconverged(done.result):
+                typer.echo(text, err=True)
             typer.echo(result.to_json(done.result))
         else:
             result_table.show(done.result, title=f"{configuration}, with peers of their own", file=sys.stdout)

@@ -97,6 +97,7 @@ def command(
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.engines.failed_rounds import none_reported
+    from p2p_labeldp.learning import convergence
     from p2p_labeldp.results import run_directory
 
     clustered = None
@@ -120,7 +121,8 @@ def command(
         with run_directory.claimed(out) if out is not None else nullcontext() as directory:
             privacy = "private" if seed is None else "study"
             page = serving.enter_context(dashboard_at(dashboard, title=source.title, kind=privacy, say=say))
-            with nullcontext(None) if quiet else progress.watching(sys.stderr) as watcher:
+            watching = nullcontext(None) if quiet else progress.watching(sys.stderr)
+            with watching as watcher, convergence.watched():  # the result says it, so no warning is needed
                 done = experiment.run(
                     chosen,
                     engine=engine,
@@ -146,6 +148,7 @@ def _show(
 ) -> None:
     """Prints the result and, unless the round has failed, notes and what the user can do next."""
     from p2p_labeldp.cli.output import table_notes
+    from p2p_labeldp.reports import summary
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result
 
@@ -153,6 +156,8 @@ def _show(
     if as_json:
         if done.result.study:  # the table says so itself
             typer.echo(f"{result_table.STUDY} (anyone who knows seed {seed} can compute every flip)", err=True)
+        for text in summary.unconverged(done.result):
+            typer.echo(text, err=True)
         typer.echo(result.to_json(done.result))
     else:
         result_table.show(done.result, title=f"{source.title} on the {engine} engine", file=sys.stdout)

@@ -16,6 +16,7 @@ from p2p_labeldp.legacy.sites.learner_round import VotingRound
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.reports import summary
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.sites import guarantee, result
@@ -69,7 +70,7 @@ def run(
         save_run(done, directory)
         learner.progress.change(saved_in=str(Path(out).absolute()))
         store.forget()
-        for note in done.result.notes:
+        for note in (*done.result.notes, *summary.training(done.result), *summary.unconverged(done.result)):
             lines.say(note)
         sites = last.agreed.line_up.sites
         reported = {sites.sites[sites.site_of[peer]].name for peer in last.collector.reports}

@@ -13,6 +13,9 @@ from p2p_labeldp.engines.processes import check_engine as check_engine
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds, no_privacy, randomized_response
 from p2p_labeldp.mechanisms.kinds import Kind
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
+from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results import central_mechanisms
 
@@ -116,6 +119,27 @@ def check_flip(config: Config, num_classes: int) -> None:
         raise ConfigurationError(
             f"{flip} given; with {num_classes} classes it must be 0 to {most:.6g}", field="mechanism.flip_probability"
         )
+
+
+def check_method(config: Config, num_classes: int, mechanism: object = None) -> None:
+    """Refuses the method ``risk`` where the learner cannot fit risks. ``mechanism`` is None for resampling."""
+    if config.learner.method != "risk":
+        return
+    if num_classes != 2:
+        raise ConfigurationError(
+            f"'risk' given, which needs two classes, but there are {num_classes}; use 'plain'", field="learner.method"
+        )
+    if not isinstance(mechanism, UniformRR | no_privacy.NoPrivacy | MaskedCounts | MaskedFeatureSums | None):
+        raise no_risks()
+
+
+def no_risks() -> ConfigurationError:
+    """Returns the error for the method ``risk`` with a mechanism whose noise the learner cannot correct for."""
+    return ConfigurationError(
+        "'risk' given, which cannot correct for the noise of this mechanism; use 'plain', or one of the mechanisms"
+        " resampling, uniform_rr, masked_counts and masked_feature_sums",
+        field="learner.method",
+    )
 
 
 def check_one_cluster(peers: int, least: int) -> None:

@@ -15,6 +15,7 @@ from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.experiment.public_round import reading_of
 from p2p_labeldp.experiment.run_experiment import Run, versions
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.results import adversaries, gossip_spread, round_guarantees, turnout
 from p2p_labeldp.results.result import Accuracy, Result
@@ -27,8 +28,10 @@ if TYPE_CHECKING:
 def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event], keys: Keys, began: float) -> Run:
     """Returns the run of a round that began at the monotonic time ``began``, with its model and guarantees."""
     noisy = run_round.noisy_of(prepared, collected)
-    model, verdict = training.fit(prepared, noisy), None
-    if training.has_risks(prepared):
+    with convergence.watched() as fits:
+        model, verdict = training.fit(prepared, noisy), None
+    name = prepared.config.learner.model
+    if training.is_judged_by_auc(prepared):
         verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {})
     traffic = [event for event in events if isinstance(event, Traffic)]
     result = _result(
@@ -43,6 +46,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         complete=collected.complete,
         unverified=not prepared.split.verified,
         verdict=verdict,
+        learner=training.described(model, name, noisy, prepared.mechanism, converged=fits.converged),
         gossip=gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out),
     )
     return Run(
@@ -72,6 +76,9 @@ def learn_from_sites(
     noisy, classes = run_round.reports_of(collected, len(reading.features), reading.features), reading.label_space
     clusters = round_guarantees.of_clusters(collected.rosters, settings, len(classes))
     views = round_guarantees.of_views(collected.rosters, clusters, settings, len(classes))
+    name = settings.learner.model
+    with convergence.watched() as fits:
+        model = training.fit_reports(noisy, name, label_space=classes, risks=settings.learner.method != "plain")
     result = _result(
         settings,
         collected,
@@ -84,8 +91,8 @@ def learn_from_sites(
         messages=sent.messages_sent,
         bytes=sent.bytes_sent,
         notes=notes,
+        learner=training.described(model, name, noisy, converged=fits.converged),
     )
-    model = training.fit_reports(noisy, settings.learner.model, label_space=classes)
     basis = _basis(collected, keys, len(classes))
     return Run(result=result, facts=events, noisy=noisy, config=settings, basis=basis, model=model, reading=reading)
 

@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+import msgspec
+
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
@@ -18,6 +20,7 @@ from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
 from p2p_labeldp.experiment import config_checks, preparation, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN, Kind
 from p2p_labeldp.results import gossip_spread, saved_model, statement
 from p2p_labeldp.results.central_mechanisms import AnyMechanism
@@ -71,6 +74,8 @@ def run(
 ) -> Run:
     """Prepares an experiment, runs its round, trains a model and measures it.
 
+    If a fit does not converge, ``result.learner`` says so, and one ``ConvergenceWarning`` is issued.
+
     Args:
         config: What to run.
         engine: ``processes``, ``virtual`` or ``population``.
@@ -94,7 +99,7 @@ def run(
             "given, but the peers of a local run have no enrolments; remove the key, or use the learner command",
             field="policy.enrolment_key",
         )
-    with run_round.starting(engine):
+    with run_round.starting(engine), convergence.watched() as in_round:  # masked feature sums fit a model there
         prepared = preparation.prepare(
             config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered, kind=kind
         )
@@ -103,8 +108,15 @@ def run(
     config, kind = prepared.config, prepared.kind
     progress.learning()
     trained = time.monotonic()
-    model = training.fit(prepared, played.noisy)
-    accuracy = training.accuracy_of(prepared, model)
+    with convergence.watched() as fits:
+        model = training.fit(prepared, played.noisy)
+    with convergence.watched() as baseline:
+        accuracy = training.accuracy_of(prepared, model)
+    # A user's mechanism can fit models to the true labels, and their outcome must stay out of the result.
+    converged = fits.converged and (in_round.converged or kind.key == OWN)
+    learner = training.described(model, config.learner.model, played.noisy, prepared.mechanism, converged=converged)
+    if learner is not None and accuracy.non_private is not None:  # only a seeded run has used the true labels
+        learner = msgspec.structs.replace(learner, baseline_converged=baseline.converged)
     accounting = time.monotonic()
     guarantees = guarantees_of(prepared, played.rosters, played.counted)
     ended = time.monotonic()
@@ -134,7 +146,9 @@ def run(
         conditions=played.conditions,
         gossip=gossip_spread.of_events(played.facts, fan_out=prepared.study.terms.fan_out) if has_peers else None,
         verdict=training.held_out_verdict(prepared, model, played.noisy, flips),
+        learner=learner,
     )
+    training.report_convergence(learner)
     too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())
     can_fail = has_peers and not config.conditions.affect_round
     return Run(

@@ -1,9 +1,12 @@
-"""The model of an experiment, and how well it does on the held-out rows."""
+"""The model of an experiment, and how well it does on the held-out rows.
+
+``learner.method`` chooses between two ways to train: ``plain`` is in ``learning.erm``, and ``risk`` is in
+``learning.risk_model``. Both read only the mechanism's output, so the choice costs no privacy.
+"""
 
 from __future__ import annotations
 
 import math
-import warnings
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -14,14 +17,16 @@ import numpy.typing as npt
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun
-from p2p_labeldp.learning import erm
+from p2p_labeldp.learning import convergence, erm
 from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.label_sums import LabelSums
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
-from p2p_labeldp.results.result import Accuracy, NoisyReports
+from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
 from p2p_labeldp.results.verdict import Verdict, commonest_class, verdict_of
 
@@ -29,13 +34,21 @@ TRIED_ROWS = 20_000  # unused, but a released name
 
 
 def has_risks(prepared: PreparedRun) -> bool:
-    """Returns whether the data are a user's table with two classes. Built-in data sets keep the paper's model."""
+    """Returns whether the learner uses the method ``risk``, provided that it knows the mechanism's noise.
+
+    This is the default for a user's table with two classes. Built-in data sets keep the paper's method, ``plain``.
+    """
+    method = prepared.config.learner.method
+    return _is_table_of_two_classes(prepared) if method is None else method == "risk"
+
+
+def _is_table_of_two_classes(prepared: PreparedRun) -> bool:
     return prepared.split.name == user_tables.NAME and len(prepared.split.label_space) == 2
 
 
 def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
     """Returns a model fitted to the reports; None if there are none."""
-    return fit_reports(
+    model = fit_reports(
         noisy,
         prepared.config.learner.model,
         label_space=prepared.split.label_space,
@@ -43,6 +56,41 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
         risks=has_risks(prepared),
         seed=prepared.public_seed,
     )
+    if model is not None and prepared.config.learner.method == "risk" and method_of(model) != "risk":
+        raise config_checks.no_risks()  # the reports come from a user's function, which ``prepare`` has not seen
+    return model
+
+
+def method_of(model: Any) -> str:
+    """Returns the method with which ``fit_reports`` has trained a model: ``plain`` or ``risk``."""
+    return "risk" if hasattr(model, "calibration_") else "plain"
+
+
+def described(
+    model: Any, model_name: str, noisy: NoisyReports, mechanism: object = None, *, converged: bool
+) -> LearnerResult | None:
+    """Says how ``fit_reports`` has trained ``model`` with these arguments; None without a model."""
+    if model is None:
+        return None
+    method, logistic = method_of(model), model_name == erm.CORRECTED
+    if noisy.counts is not None or isinstance(mechanism, MaskedFeatureSums):
+        to_sums = logistic and (method == "risk" or noisy.targets is not None)
+        fitted_to = "the noisy sums" if to_sums else "labels that are derived from the noisy sums"
+    elif logistic and method == "risk" and noisy.flips is not None:
+        fitted_to = "each report with the mean features of its cluster"
+    elif logistic and method == "plain" and noisy.targets is not None:
+        fitted_to = "each report with the mechanism's corrected loss"
+    else:
+        fitted_to = "each report as it is"
+    return LearnerResult(method=method, model=model_name, fitted_to=fitted_to, converged=converged)
+
+
+def report_convergence(learner: LearnerResult | None) -> None:
+    """Warns a Python caller, at most once, if a fit of a finished run did not converge."""
+    if learner is not None and not learner.converged:
+        convergence.report()
+    elif learner is not None and learner.baseline_converged is False:
+        convergence.report(convergence.BASELINE_NOT_CONVERGED)
 
 
 def fit_reports(
@@ -114,7 +162,11 @@ def non_private_model(prepared: PreparedRun) -> Any:
     """Returns the model that is fitted in the same way to the true labels."""
     split = prepared.split
     true = prepared.reported(split.train_labels.astype(np.int64))
-    return fit(replace(prepared, mechanism=NoPrivacy(num_classes=len(split.label_space))), true)
+    with convergence.watched() as fits:
+        model = fit(replace(prepared, mechanism=NoPrivacy(num_classes=len(split.label_space))), true)
+    if not fits.converged:
+        convergence.report(convergence.BASELINE_NOT_CONVERGED)
+    return model
 
 
 def held_out_verdict(
@@ -134,9 +186,14 @@ def held_out_verdict(
     )
 
 
+def is_judged_by_auc(prepared: PreparedRun) -> bool:
+    """Returns whether the verdict rests on the AUC. For a table this does not depend on the method."""
+    return has_risks(prepared) or _is_table_of_two_classes(prepared)
+
+
 def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
     split = prepared.split
-    if not has_risks(prepared) or np.ptp(split.test_labels) == 0:
+    if not is_judged_by_auc(prepared) or np.ptp(split.test_labels) == 0:
         return None
     calibration = getattr(model, "calibration_", Calibration())
     return figures_of(
@@ -144,13 +201,13 @@ def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
         split.test_labels == calibration.case,
         case=split.label_space.classes[calibration.case],
         threshold=calibration.threshold,
-        calibrated=hasattr(model, "calibration_"),
+        calibrated=method_of(model) == "risk",
     )
 
 
 def scores(model: Any, features: npt.NDArray[np.float64], case: int = 1) -> npt.NDArray[np.float64]:
     """Returns the score of the class ``case`` of two, for each row. It is a risk if the model is a ``RiskModel``."""
-    with warnings.catch_warnings(action="ignore"):
+    with erm.allowing_constant_features():
         if hasattr(model, "predict_proba"):
             found = model.predict_proba(features)  # one column if all reports had the same label
             return np.asarray(np.nan_to_num(found[:, case if found.shape[1] == 2 else 0]))

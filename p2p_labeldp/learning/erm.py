@@ -7,7 +7,8 @@ already private, so models can be fitted to them any number of times at no furth
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from inspect import signature
 from typing import Any
 
@@ -17,6 +18,7 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.learning.dp_sgd import Labels, check_examples
 from p2p_labeldp.randomness import Stream
 
@@ -36,8 +38,7 @@ def fit(
     """Fits standard scaling and a classifier.
 
     A class without a reported label is never predicted. If all labels are of one class, it is always predicted.
-    Warnings during the fit, for example that a solver stopped early, are suppressed, because the accuracy shows the
-    result.
+    A solver that reaches its limit of iterations is reported through ``convergence.report``.
 
     Args:
         model_name: A key of ``MODELS``.
@@ -64,8 +65,31 @@ def fit(
         model = DummyClassifier(strategy="most_frequent")
     else:
         model = MODELS[model_name](randomness.generator_seed(seed, Stream.DATA, 2), len(labels))
-    with warnings.catch_warnings(action="ignore"):
+    with reporting_limit(model):
         return make_pipeline(StandardScaler(), model).fit(features, labels)
+
+
+@contextmanager
+def reporting_limit(classifier: Any) -> Iterator[None]:
+    """Reports through ``convergence`` if the block fits ``classifier`` and its solver reaches ``max_iter``.
+
+    This replaces the solver's own warning, whose advice is about arguments that a user of this package cannot set. All
+    other warnings pass.
+    """
+    from sklearn.exceptions import ConvergenceWarning
+
+    limit = getattr(classifier, "max_iter", None)
+    with warnings.catch_warnings():
+        texts = rf"lbfgs failed to converge.*status=1|Liblinear failed to converge|stopped after {limit} iterations"
+        warnings.filterwarnings("ignore", texts, ConvergenceWarning)
+        yield
+    if limit is not None and np.max(classifier.n_iter_) >= limit:
+        convergence.report()
+
+
+def allowing_constant_features() -> np.errstate:
+    """Returns a context for scoring rows. If all features are constant, naive Bayes divides by a variance of 0."""
+    return np.errstate(divide="ignore", invalid="ignore")
 
 
 def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float64]) -> Any:
@@ -87,14 +111,15 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
     # For two classes scikit-learn penalises one weight vector. The softmax splits it into two halves.
     l2 = (2 if classes == 2 else 1) / (LOGISTIC_C * rows)
     scaler = StandardScaler().fit(features)
-    with warnings.catch_warnings(action="ignore"):
-        model = CorrectedLogisticRegression(l2=l2).fit_targets(scaler.transform(features), targets)
+    model = CorrectedLogisticRegression(l2=l2)
+    with reporting_limit(model):
+        model.fit_targets(scaler.transform(features), targets)
     return make_pipeline(scaler, model)
 
 
 def predictions(model: Any, features: npt.NDArray[np.float64]) -> Labels:
     """Returns the class that the model predicts for each row."""
-    with warnings.catch_warnings(action="ignore"):
+    with allowing_constant_features():
         return np.asarray(model.predict(features))
 
 

@@ -14,6 +14,7 @@ import math
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise
 
 PENALTIES = (0.03, 0.01, 0.003, 0.001, 3e-4, 1e-4, 3e-5)
@@ -51,4 +52,7 @@ def fit(features: Reals, sums: Reals, *, deviation: float, rng: np.random.Genera
         if risk > best_risk:
             break
         best_risk, best_l2 = risk, l2
-    return fitted(sums, best_l2)
+    final = minimise(loss(sums, best_l2), tolerance=TOLERANCE)
+    if not final.converged:  # the earlier fits only chose the penalty
+        convergence.report()
+    return final.weights

@@ -15,6 +15,7 @@ import numpy.typing as npt
 from scipy import sparse
 from scipy.special import expit
 
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.learning.terms import Floats
 
 Integers = npt.NDArray[np.integer[Any]]
@@ -23,6 +24,7 @@ _INTERCEPT_PRIOR = 25.0  # variance; it allows a share of cases down to about 1 
 _SCORE_PRIOR = 2.0  # variance of the log odds among the rows that is expected before any total is seen
 _MOST_STEPS, _MOST_HALVINGS = 40, 12
 _SETTLED = 2e-3  # root mean square change of the log odds at which the steps end
+_STILL_MOVING = 0.02  # change in the last step, relative to the spread of the log odds, above which a fit is reported
 _SPREAD = 0.08  # variance p (1 - p) of a label that is expected before any total is seen
 _CONSTANT = 0.3  # weight for the intercept, as a share of the typical norm of the other weights
 _ENOUGH_ROWS = 3_000  # rows above which a prior can grow with the table
@@ -111,6 +113,9 @@ class LabelSums:
                 priors[1:] = (beta[1:] @ beta[1:] + first) / (1 + (1 - np.diag(covariance) / priors)[1:].sum())
             if turn > 4 and np.mean(change**2) < _SETTLED**2:
                 break
+        # With classes that are almost separable, the last steps are slow, but change too little to be worth a warning.
+        if np.mean(change**2) > _STILL_MOVING**2 * max(1.0, float(odds.var())):
+            convergence.report()
         return beta
 
     def _linearised(self, terms: Floats, risks: Floats) -> tuple[Floats, Any]:

@@ -8,7 +8,6 @@ score for the known noise, and changes no rank. For a large table, both steps ca
 
 from __future__ import annotations
 
-import warnings
 from typing import Any
 
 import numpy as np
@@ -72,18 +71,18 @@ def fit(
         labels: Reported labels, or labels that were drawn from masked sums, shape (n,).
         sums: What the mechanism released about these rows.
     """
-    with warnings.catch_warnings(action="ignore"):  # as in erm.fit
-        if model_name == erm.CORRECTED:
-            model = _linear(features, labels, sums)
-        else:
-            model = RiskModel(erm.fit(model_name, features, labels, label_space=label_space, seed=seed).steps)
+    if model_name == erm.CORRECTED:
+        model = _linear(features, labels, sums)
+    else:
+        model = RiskModel(erm.fit(model_name, features, labels, label_space=label_space, seed=seed).steps)
+    with erm.allowing_constant_features():
         scores = model.raw_scores(features)
-        model.calibration_ = Calibration.of(scores, sums)
-        if (weight := sums.prior_weight(model.calibration_.slope * scores)) > 1:
-            if model_name == erm.CORRECTED:
-                model = _linear(features, labels, sums, weight)
-                scores = model.raw_scores(features)
-            model.calibration_ = Calibration.of(scores, sums, prior_weight=weight)
+    model.calibration_ = Calibration.of(scores, sums)
+    if (weight := sums.prior_weight(model.calibration_.slope * scores)) > 1:
+        if model_name == erm.CORRECTED:
+            model = _linear(features, labels, sums, weight)
+            scores = model.raw_scores(features)
+        model.calibration_ = Calibration.of(scores, sums, prior_weight=weight)
     return model
 
 
@@ -99,7 +98,8 @@ def _logistic(terms: Floats, labels: Integers, sums: LabelSums, prior_weight: fl
         # given once, with their number as the weight.
         means = sums.weights @ terms / np.bincount(sums.groups)[:, None]
         pairs, counts = np.unique(2 * sums.groups + labels, return_counts=True)
-        return model.fit(means[pairs // 2], pairs % 2, sample_weight=counts)
+        with erm.reporting_limit(model):
+            return model.fit(means[pairs // 2], pairs % 2, sample_weight=counts)
     prior = _C / prior_weight if prior_weight > 1 else None  # C is the variance of a normal prior
     fitted = sums.fit(terms, prior) if sums.coefficients is None else sums.coefficients
     model.classes_, model.n_features_in_ = np.arange(2), terms.shape[1]

@@ -3,6 +3,7 @@
 import math
 from dataclasses import dataclass
 
+from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.explanations import one_in
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.result import Result, ViewResult
@@ -85,6 +86,8 @@ def due(result: Result) -> list[Caution]:
         )
     if not result.complete:
         texts["incomplete"] = "The round was stopped early, so some reports are missing."
+    for text in summary.unconverged(result):
+        texts["not-converged"] = text
     if result.unverified:
         texts["unverified"] = "The data differ from the published data set of this name."
     return [Caution(code=code, text=text) for code, text in texts.items()]

@@ -6,6 +6,7 @@ The terminal, the report page and the dashboard all show these texts. Stored res
 import math
 from dataclasses import dataclass
 
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports import explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import gossip_spread
@@ -101,6 +102,23 @@ def usefulness(result: Result) -> str:
     return "No model was trained: there were no reports."
 
 
+def training(result: Result) -> list[str]:
+    """Names the model and the method with which it was trained; empty if the result does not have them."""
+    if (learner := result.learner) is None:
+        return []
+    then = ", then recalibrated" if learner.method == "risk" else ""
+    return [f"method {learner.method}: {learner.model.replace('_', ' ')}, fitted to {learner.fitted_to}{then}"]
+
+
+def unconverged(result: Result) -> list[str]:
+    """Says that a fit did not converge, and what to do; empty if all fits converged."""
+    if (learner := result.learner) is None:
+        return []
+    if not learner.converged:
+        return [convergence.NOT_CONVERGED]
+    return [convergence.BASELINE_NOT_CONVERGED] if learner.baseline_converged is False else []
+
+
 def risk_lines(result: Result) -> list[tuple[str, str]]:
     """Returns the name and value of each figure of a model for two classes; nothing for another model."""
     if result.verdict is None or (risk := result.verdict.risk) is None:
@@ -111,7 +129,7 @@ def risk_lines(result: Result) -> list[tuple[str, str]]:
         lines.append(("observed / expected", str(risk.observed_to_expected)))
         lines.append(("calibration slope", str(risk.slope or "the held-out rows do not show it")))
     else:
-        lines.append(("calibration", "none: with this mechanism, scores are no risks"))
+        lines.append(("calibration", "none: with the method plain, scores are no risks"))
     flagged = f"{case.found} of {case.rows} {case.label!r}, {other.rows - other.found} of {other.rows} {other.label!r}"
     return [*lines, (f"flagged above {100 * risk.threshold:g} %", flagged)]
 

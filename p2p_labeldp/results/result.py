@@ -84,6 +84,21 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Number of held-out rows; missing in older results."""
 
 
+class LearnerResult(msgspec.Struct, frozen=True, kw_only=True):
+    """How the model of a run was trained."""
+
+    method: str
+    """``plain`` or ``risk``: the value of ``learner.method`` that was used, also if the configuration names none."""
+    model: str
+    """The classifier, as in ``learner.model``."""
+    fitted_to: str
+    """What the classifier was fitted to, in words. This depends on the method, the classifier and the mechanism."""
+    converged: bool
+    """False if a solver stopped early. The fit reads only the mechanism's output, so this reveals nothing more."""
+    baseline_converged: bool | None = None
+    """The same for the model behind ``accuracy.non_private``, and null whenever that is null: it reads true labels."""
+
+
 class ReportedLabel(msgspec.Struct, frozen=True, kw_only=True):
     """One report: its sender, and the flipped label of a random member."""
 
@@ -174,6 +189,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Who fell silent, which clusters were lost and how many labels may be spent; only from a real learner."""
     gossip: GossipResult | None = None
     """How many peers knew their whole cluster when the rosters were signed; left out if no peers gossiped."""
+    learner: LearnerResult | None = None
+    """How the model was trained; left out if none was trained, and in results of earlier versions."""
 
     @property
     def study(self) -> bool:

@@ -117,13 +117,17 @@ def _slope(risks: Floats, cases: Cases) -> Estimate | None:
     """Fits a logistic regression of the truth on the log odds. None if they separate the classes: it has no optimum."""
     from scipy.special import expit, logit
 
+    from p2p_labeldp.learning import convergence
     from p2p_labeldp.learning.label_sums import LabelSums
 
     odds = logit(np.clip(risks, 1e-9, 1 - 1e-9))
     if odds[cases].min() >= odds[~cases].max() or odds[cases].max() <= odds[~cases].min() or odds.std() < 0.01:
         return None
     odds -= odds.mean()
-    intercept, slope = LabelSums.of_reports(np.arange(len(odds)), 1 * cases, 0.0).fit(odds[:, None], prior=1e4)
+    with convergence.watched() as fits:
+        intercept, slope = LabelSums.of_reports(np.arange(len(odds)), 1 * cases, 0.0).fit(odds[:, None], prior=1e4)
+    if not fits.converged:  # a slope that has not settled would be a wrong figure
+        return None
     spread = expit(intercept + slope * odds) * expit(-intercept - slope * odds)
     margin = NORMAL / math.sqrt(spread @ (odds - np.average(odds, weights=spread)) ** 2)
     return _rounded(slope, slope - margin, slope + margin)

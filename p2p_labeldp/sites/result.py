@@ -23,7 +23,7 @@ def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event],
             "data": {"csv": "the tables of the sites", "label": study.label, "classes": list(study.classes)},
             "clusters": {"count": invitation.clustering.count, "minimum_size": study.minimum_size},
             "mechanism": {"target_epsilon": epsilon, "tolerated_loss": study.tolerated_loss},
-            "learner": {"model": study.model},
+            "learner": {"model": study.model, **({"method": study.method} if study.method else {})},
         }
     )
     reading, notes = table.reading_of(study, fill_gaps=True), guarantee.sentences(invitation, sizes)

@@ -12,7 +12,7 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from p2p_labeldp.config.sections import ModelName
+from p2p_labeldp.config.sections import LearnerMethod, ModelName
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.protocol.address import parse_place
@@ -112,6 +112,8 @@ class Study(Part, frozen=True, kw_only=True):
     """Maximum number of rows of one site."""
     clusters: Clusters = Clusters()
     model: ModelName = "logistic_regression"
+    method: LearnerMethod | None = None
+    """As ``learner.method`` in a configuration. Default: ``risk`` for two classes, and otherwise ``plain``."""
     networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()
     """Private networks in which sites may be called, such as ``10.8.0.0/16``. Default: only public addresses."""
     phase_seconds: Annotated[float, Meta(gt=0, le=3600)] = 600.0
@@ -124,6 +126,10 @@ class Study(Part, frozen=True, kw_only=True):
         _check_names([*self.features, self.label], "features and label")
         with renaming_field({"label space": "classes"}):
             LabelSpace(classes=self.classes)
+        if self.method == "risk" and len(self.classes) != 2:
+            raise ConfigurationError(
+                f"'risk' given, which needs two classes, but there are {len(self.classes)}; use 'plain'", field="method"
+            )
         if not self.start.least <= self.start.enough <= len(self.sites):
             allowed = f"start.least ({self.start.least}) to the number of sites ({len(self.sites)})"
             raise ConfigurationError(f"{self.start.enough} given; it must be {allowed}", field="start.enough")

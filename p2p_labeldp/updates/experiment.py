@@ -153,6 +153,7 @@ def prepare(
     config.network.refuse_gossip("on private updates")
     if config.exchange.adversary is not None:
         raise ConfigurationError("has no effect on private updates; leave it out", field="exchange.adversary")
+    config.learner.refuse_method()
     data = config.data
     if own is None and data.name is not None:
         if config.updates.public_table is not None:

@@ -64,6 +64,7 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
 
 def check_deployable(config: Config) -> None:
     """Refuses settings of private updates that deployed peers would refuse, or cannot run."""
+    config.learner.refuse_method()
     chosen = config.updates
     if chosen.masked:
         raise ConfigurationError(

@@ -11,12 +11,14 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+from sklearn.exceptions import ConvergenceWarning
 from support.commands import unhurried
 from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.events import Joined
+from p2p_labeldp.learning import convergence, erm
 from p2p_labeldp.network import options
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.results import saved_run
@@ -95,6 +97,19 @@ def test_the_command_shard_joins_a_round_of_masked_counts_in_a_thread(capsys):
     assert main(["verify", "out"]) == 0
     capsys.readouterr()
     assert (main(command), capsys.readouterr().out) == (0, "reported\n" * 3)  # although the learner is gone
+
+
+async def test_a_real_learner_uses_its_method_and_warns_if_the_fit_did_not_converge(monkeypatch):
+    def unconverged(*arguments, fit=erm.fit, **options):
+        convergence.report()
+        return fit(*arguments, **options)
+
+    monkeypatch.setattr(erm, "fit", unconverged)
+    with pytest.warns(ConvergenceWarning) as caught:  # noqa: PT031  the round ends inside the block
+        async with open_round(ROWS, **ROUND | {"settings": SMALL | {"learner.method": "plain"}}) as learner:
+            await asyncio.gather(*(peer(i, learner.address) for i in range(3)))
+            trained = (await learner.result()).result.learner
+    assert (trained.method, trained.converged, len(caught)) == ("plain", False, 1)
 
 
 async def test_cancelling_leaves_no_task_port_or_file_and_the_label_free(capsys):

@@ -150,6 +150,7 @@ def test_a_site_refuses_a_study_above_its_limit(code, limit):
         ({"phase_seconds": "1.5"}, "phase_seconds: 1.5 given; 1.6 or more"),
         ({"phase_seconds": "0.5"}, "phase_seconds: 0.5 given; 1.6 or more"),
         ({"added": "{ protocol = 1 }"}, "unknown field `added`"),
+        ({"method": '"risk"', "classes": '["a", "b", "c"]'}, "method: 'risk' given, which needs two classes"),
         ({"colour": "1"}, "unknown field `colour`"),
         ({"networks": '["lan"]'}, "networks: 'lan' given"),
         ({"relays": '[{ address = "http://localhost:1", id = "relay.key", run_by = "x" }]'}, "NAME.id"),

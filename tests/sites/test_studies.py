@@ -58,6 +58,21 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
     assert main([*learner[:-1], "again"]) == 2
 
 
+def test_the_learner_of_a_study_uses_and_names_its_method(monkeypatch, capsys):
+    @on_own_clock
+    async def play():
+        study = Small(method='"plain"')
+        await study.assemble()
+        assert await study.statuses() == [0] * 5
+        assert await study.tasks["learner"] == 5
+
+    play()
+    monkeypatch.setattr("p2p_labeldp.sites.learner.absent_after", lambda _study: 0)
+    assert main(["learner", "heart.invite", "--key", "learner.key", "--out", "heart"]) == 0
+    assert "method plain: logistic regression" in "".join(capsys.readouterr())
+    assert json.loads(Path("heart/result.json").read_text())["learner"]["method"] == "plain"
+
+
 @on_own_clock
 async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_later(monkeypatch):
     study, write = Small(start=OF_THREE), Store.__call__

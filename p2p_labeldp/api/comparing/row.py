@@ -5,6 +5,7 @@ from typing import Any
 
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
 from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN
 
 READS = (
@@ -34,6 +35,8 @@ class Compared:
         releases: Output of the mechanism.
         guarantee: The guarantee as a sentence.
         auc: Mean AUC on held-out rows; None unless there are two classes.
+        method: ``plain`` or ``risk``, as in ``learner.method``; None for a row that trains on no released labels.
+        converged: Whether the fits of all trials converged.
     """
 
     key: str
@@ -51,6 +54,8 @@ class Compared:
     releases: str
     guarantee: str
     auc: float | None = None
+    method: str | None = None
+    converged: bool = True
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -81,6 +86,12 @@ class Comparison(Tabular):
     model: str
     left_out: tuple[str, ...] = ()
 
+    @property
+    def unconverged(self) -> str:
+        """A warning that names the mechanisms whose fits did not all converge; empty if there are none."""
+        names = [row.name for row in self.rows if not row.converged]
+        return convergence.in_some_trials("; ".join(names)) if names else ""
+
     def _rows(self) -> list[dict[str, Any]]:
         return [asdict(row) for row in self.rows]
 
@@ -95,4 +106,4 @@ class Comparison(Tabular):
 
 def plain(found: Comparison) -> dict[str, Any]:
     """Returns the comparison as a dictionary for JSON output. Infinities are still floats."""
-    return {"warning": READS, "confidence": CONFIDENCE, **asdict(found)}
+    return {"warning": READS, "confidence": CONFIDENCE, **asdict(found), "unconverged": found.unconverged}

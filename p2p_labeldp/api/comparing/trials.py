@@ -21,7 +21,8 @@ from p2p_labeldp.data.datasets.split import Split, majority, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import PreparedRun, run_round, training
+from p2p_labeldp.experiment import PreparedRun, config_checks, run_round, training
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -43,6 +44,8 @@ class _Score(NamedTuple):
     epsilon: float = math.inf
     delta: float = 0.0
     local_epsilon: float = math.inf
+    method: str | None = None
+    converged: bool = True
 
 
 class _Data(NamedTuple):
@@ -154,8 +157,8 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
     guarantees = round_guarantees.of_clusters(result.rosters, trial.config, classes)
     majority_accuracy = majority(split.train_labels, split.test_labels, label_space=split.label_space)
     scores = {
-        kinds.RESAMPLING: _score(trial, training.fit(trial, result.noisy), guarantees),
-        no_privacy.KIND.key: _score(trial, training.non_private_model(trial)),
+        kinds.RESAMPLING: _score(trial, partial(training.fit, trial, result.noisy), guarantees),
+        no_privacy.KIND.key: _score(trial, partial(training.non_private_model, trial)),
         methods.MAJORITY.key: _Score(majority_accuracy, 0.5 if _has_auc(split) else None),
     }
     refusals = {}
@@ -163,14 +166,18 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
         try:
             mechanism = central_mechanisms.created(kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes))
             released = dataclasses.replace(trial, kind=kind, mechanism=mechanism)
-            noisy = run_round.play(released, run_round.NoProgress()).noisy
+            config_checks.check_method(trial.config, classes, mechanism)
+            with convergence.watched() as in_round:  # masked feature sums fit a model there
+                noisy = run_round.play(released, run_round.NoProgress()).noisy
         except ConfigurationError as exc:
-            if kind.create is not None:
+            # Not every mechanism can give risks, and feature sums have limits that the other mechanisms lack.
+            if kind.create is not None and exc.field != "learner.method":
                 raise
-            refusals[kind.key] = str(exc)  # feature sums have limits that the other mechanisms lack
+            refusals[kind.key] = str(exc)
             continue
         guarantees = central_mechanisms.guarantees(kind, mechanism, sizes)[0]
-        scores[kind.key] = _score(trial, training.fit(released, noisy), guarantees)
+        score = _score(trial, partial(training.fit, released, noisy), guarantees)
+        scores[kind.key] = score._replace(converged=score.converged and in_round.converged)
     return _Trial(scores, refusals, sizes, len(split.train_labels), len(split.test_labels), split.label_space.classes)
 
 
@@ -188,7 +195,9 @@ def _has_auc(split: Split) -> bool:
     return len(split.label_space) == 2 and bool(np.ptp(split.test_labels))
 
 
-def _score(prepared: PreparedRun, model: Any, guarantees: Sequence[ClusterResult] = ()) -> _Score:
+def _score(prepared: PreparedRun, fit: Callable[[], Any], guarantees: Sequence[ClusterResult] = ()) -> _Score:
+    with convergence.watched() as fits:
+        model = fit()
     if model is None:
         raise ConfigurationError(
             f"{prepared.config.policy.minimum_size} given; in one trial, no cluster has so many members; choose a "
@@ -198,10 +207,11 @@ def _score(prepared: PreparedRun, model: Any, guarantees: Sequence[ClusterResult
     split, auc = prepared.split, None
     if _has_auc(split):
         auc = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
-    return _Score(training.held_out_accuracy(prepared, model), auc, **_worst(guarantees))
+    accuracy = training.held_out_accuracy(prepared, model)
+    return _Score(accuracy, auc, method=training.method_of(model), converged=fits.converged, **_worst(guarantees))
 
 
-def _worst(guarantees: Sequence[ClusterResult | _Score]) -> dict[str, float]:
+def _worst(guarantees: Sequence[ClusterResult | _Score]) -> dict[str, Any]:
     """Returns the largest ``epsilon``, ``delta`` and ``local_epsilon``; nothing if there are no guarantees."""
     names = ("epsilon", "delta", "local_epsilon") if guarantees else ()
     return {name: max(getattr(one, name) for one in guarantees) for name in names}
@@ -235,5 +245,7 @@ def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
         trusted=kind.trusted,
         releases=kind.releases,
         guarantee=f"{kind.claim}: {text}" if kind.claim else text,
+        method=scores[0].method,
+        converged=all(one.converged for one in scores),
         **worst,
     )

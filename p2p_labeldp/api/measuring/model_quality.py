@@ -17,6 +17,7 @@ from p2p_labeldp import experiment, randomness
 from p2p_labeldp.api.comparing.confidence_interval import interval
 from p2p_labeldp.events import Asked
 from p2p_labeldp.experiment import PreparedRun, run_round, training
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.results import risk_figures
 from p2p_labeldp.results.result import NoisyReports
 
@@ -35,8 +36,8 @@ def measured(
     *,
     seed: int,
     leaving: float = 0.0,
-) -> dict[str, float]:
-    """Returns the fields of ``Row`` about accuracy and AUC.
+) -> dict[str, Any]:
+    """Returns the fields of ``Row`` about the models: their accuracy and AUC, their method, and whether they converged.
 
     Args:
         prepare: Returns the round of a seed, for the population engine.
@@ -44,15 +45,17 @@ def measured(
         leaving: Share of each cluster's members that are not in its pool.
     """
     trials, sizes = [], []
-    for offset in range(ACCURACY_ROUNDS):
-        own_seed = (seed + offset) % 2**64
-        prepared, own = prepare(own_seed), release(own_seed)
-        noisy = _reports(prepared, leaving) if own is None else run_round.released(prepared, own)
-        if (model := training.fit(prepared, noisy)) is None:
-            return {}  # nobody reported
-        trials.append((_scores(prepared, model), _scores(prepared, training.non_private_model(prepared))))
-        sizes += prepared.sizes.tolist()
-    fields = {"accuracy_cluster_size": float(np.median(sizes))}
+    with convergence.watched() as fits:
+        for offset in range(ACCURACY_ROUNDS):
+            own_seed = (seed + offset) % 2**64
+            prepared, own = prepare(own_seed), release(own_seed)
+            noisy = _reports(prepared, leaving) if own is None else run_round.released(prepared, own)
+            if (model := training.fit(prepared, noisy)) is None:
+                return {}  # nobody reported
+            trials.append((_scores(prepared, model), _scores(prepared, training.non_private_model(prepared))))
+            sizes += prepared.sizes.tolist()
+    fields: dict[str, Any] = {"learner_method": training.method_of(model), "converged": fits.converged}
+    fields["accuracy_cluster_size"] = float(np.median(sizes))
     for name in ("accuracy", "auc"):
         pairs = [(private[name], true[name]) for private, true in trials if name in private]
         fields |= _summary(name, pairs, prepared) if len(pairs) > 1 else {}

@@ -111,16 +111,19 @@ class MeasureSettings:
         classes = self._read_data()
         self._check_built_in(classes)
         config_checks.check_flip(self.config, classes)
+        config_checks.check_method(self.config, classes)
         if self.trials is not None:
             check_count(self.trials, "trials", least=2)
         check_steps(self.steps)
         if (self.code or self.kind) and self.has_peers:
             raise ConfigurationError(f"{self.engine!r} given; this mechanism needs no engine", field="engine")
         if self.kind is not None:
-            central_mechanisms.of_labels(self.kind, self.config.mechanism, classes)
+            mechanism = central_mechanisms.of_labels(self.kind, self.config.mechanism, classes)
+            config_checks.check_method(self.config, classes, mechanism)
             object.__setattr__(self, "resamples", False)
         elif self.code is not None:
             own = own_mechanism.load(self.code, flip_probability=0.25)
+            config_checks.check_method(self.config, classes, own)
             if own.classes != classes:
                 raise ConfigurationError(
                     f"{self.code} has {own.classes} classes; use the audit command", field="mechanism"
@@ -334,7 +337,7 @@ def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]
     return record | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
 
 
-def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[str, float]:
+def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[str, Any]:
     """Returns the fields of ``Row`` about accuracy and AUC; none of them if the data have no such clusters."""
     if not settings.accuracy:
         return {}

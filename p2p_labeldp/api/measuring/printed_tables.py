@@ -6,6 +6,7 @@ from msgspec.structs import asdict
 
 from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS
 from p2p_labeldp.api.measuring.row import Row
+from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
 from p2p_labeldp.reports.terminal.answers import aligned
@@ -58,6 +59,12 @@ def text(rows: Sequence[Row], *, resamples: bool) -> str:
     return "\n\n".join([*(_table(rows, columns) for columns in layouts), "\n".join(_notes(rows))])
 
 
+def unconverged(rows: Sequence[Row]) -> str:
+    """Returns a warning that names the cluster sizes at which a fit did not converge; empty if there are none."""
+    sizes = [str(row.cluster_size) for row in rows if row.converged is False]
+    return convergence.in_some_trials(f"size {', '.join(sizes)}") if sizes else ""
+
+
 def _table(rows: Sequence[Row], columns: Sequence[str]) -> str:
     """Returns the table with right-aligned columns. Upper bounds are rounded up, lower bounds down."""
     heads = [f"{measurements.percent(rows[0].confidence)} {head}" if head == "interval" else head for head in columns]
@@ -78,6 +85,10 @@ def _notes(rows: Sequence[Row]) -> Iterator[str]:
         yield f"pool: the members that stay; {measurements.POOL}"
     if any(row.accuracy_low is not None for row in rows):
         yield f"accuracy: mean of {ACCURACY_ROUNDS} runs, in clusters of at least this size; see their median size"
+    for method in dict.fromkeys(row.learner_method for row in rows if row.learner_method):
+        yield f"the models were trained with the method {method}"
+    if warning := unconverged(rows):
+        yield warning
     if rows[0].table:
         yield "the accuracy was computed from the true labels of your table, so it is not private"
     for reason in dict.fromkeys(row.no_interval for row in rows if row.no_interval):

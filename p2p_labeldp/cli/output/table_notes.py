@@ -13,6 +13,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable, UserTable, diagnostics
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment.suggested_clusters import Suggestion, suggest
+from p2p_labeldp.learning import convergence
 
 LOCAL = "on this screen only (computed from the labels, so it is not private; it is not saved)"
 _FEW_NOTES = 2
@@ -124,9 +125,12 @@ def say_yardsticks(done: experiment.Run) -> None:
     """Prints the accuracy of a model trained on the true labels, and of always predicting the majority class."""
     if done.yardsticks is None:
         return
-    non_private, majority = done.yardsticks()
+    with convergence.watched() as fits:
+        non_private, majority = done.yardsticks()
     typer.echo(
         f"{LOCAL}: accuracy with the true labels {non_private:.3f}, of always predicting the most frequent class"
         f" {majority:.3f}",
         err=True,
     )
+    if not fits.converged:  # this depends on the true labels too
+        typer.echo(f"{LOCAL}: {convergence.BASELINE_NOT_CONVERGED}", err=True)

@@ -25,7 +25,7 @@ def closing_of(result: Result) -> dict[str, Any]:
         remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
     if (rule := summary.rule(result)) is not None:
         remarks += [str(rule), *summary.other_rules(result)]
-    remarks += [*summary.gossip(result), *summary.conditions(result)]
+    remarks += [*summary.gossip(result), *summary.conditions(result), *summary.unconverged(result)]
     if not result.study and result.accuracy.private is not None:
         remarks.append(HELD_OUT)
     return {

@@ -42,6 +42,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         ("Model", *("-" if run.result.verdict is None else run.result.verdict.usefulness.value for run in runs)),
         *([("AUC", *aucs)] if set(aucs) != {"-"} else []),
         ("Accuracy", *(_shown(run.result.accuracy) for run in runs)),
+        ("Training method", *("-" if run.result.learner is None else run.result.learner.method for run in runs)),
         ("Known seed (not private)", *("yes" if run.result.study else "no" for run in runs)),
         *((f"ε, {adversary}", *stated) for adversary, stated in guarantees.items()),
         ("Data", *(run.data for run in runs)),

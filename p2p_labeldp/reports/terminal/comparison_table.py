@@ -36,18 +36,19 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         "at delta": [digits_up(row["delta"]) for row in rows],
         "local epsilon": [places_up(row["local_epsilon"]) for row in rows],
     }
-    trusts = [("mechanism", "who sees true labels", "what it releases")]
-    trusts += [(row["name"], row["trusted"], row["releases"]) for row in rows]
+    trusts = [("mechanism", "who sees true labels", "what it releases", "method")]
+    trusts += [(row["name"], row["trusted"], row["releases"], row.get("method") or "-") for row in rows]
     sentences = [f"{row['name']}: {row['guarantee']}" for row in rows]
     sentences += [f"left out: {reason}" for reason in record.get("left_out", ())]
     return [
         Text(about, style="bold"),
         Text(record["warning"], style="bold red"),
+        *([Text(record["unconverged"], style="yellow")] if record.get("unconverged") else []),
         Text(),
         _aligned([list(columns), *zip(*columns.values(), strict=True)], left=1),
         Text(f"{CENTRAL}\n{_BY_AUC}" if ranked else CENTRAL),
         Text(),
-        _aligned(trusts, left=3),
+        _aligned(trusts, left=4),
         Text(),
         Text("\n".join(sentences)),
     ]

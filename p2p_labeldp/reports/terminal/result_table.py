@@ -30,7 +30,8 @@ def show(result: Result, *, title: str, file: IO[str]) -> None:
 def render(result: Result, *, title: str) -> RenderableType:
     """Formats a run's result for the terminal: the verdict, accuracy, guarantees, clusters, and the round's size."""
     risks = aligned(summary.risk_lines(result), "<<")
-    blocks = (risks, _accuracy(result), _guarantees(result), _clusters(result.clusters), _round(result, title))
+    model = [*_accuracy(result), *summary.training(result)]
+    blocks = (risks, model, _guarantees(result), [*_clusters(result.clusters), *_round(result, title)])
     return Group(*_verdict(result), *(Text("\n".join(["", *lines])) for lines in blocks if lines))
 
 
@@ -45,6 +46,7 @@ def _verdict(result: Result) -> list[Text]:
         Text(summary.usefulness(result), style="bold"),
         *(Text(doubt, style="bold red") for doubt, applies in doubts.items() if applies),
         *map(Text, summary.privacy(result)),
+        *(Text(textwrap.fill(text, _WIDTH), style="yellow") for text in summary.unconverged(result)),
     ]
 
 

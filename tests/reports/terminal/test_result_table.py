@@ -64,7 +64,6 @@ def test_the_table_has_all_lines():
         "cluster  members  flip probability  epsilon  at delta  local epsilon",
         "      0       25          0.051912    1.000   1.60e-3          2.905",
         "      1        9               0.1    1.235   1.24e-2          2.198",
-        "",
         "[run] of it: 1,455 peers, 1,454 reported, 1 failed; 39,123 messages, 12.3 MB; 61.0 s",
     ]
 
@@ -86,8 +85,8 @@ def test_an_infinite_epsilon_is_explained():
         RESULT.clusters[0], flip_probability=0.0, epsilon=math.inf, local_epsilon=math.inf
     )
     text = shown(msgspec.structs.replace(RESULT, clusters=[cluster]))
-    assert text.splitlines()[-4].split() == ["0", "25", "0", "inf", "1.60e-3", "inf"]
-    assert text.splitlines()[-3] == "inf: unlimited, which means no privacy"
+    assert text.splitlines()[-3].split() == ["0", "25", "0", "inf", "1.60e-3", "inf"]
+    assert text.splitlines()[-2] == "inf: unlimited, which means no privacy"
     assert "inf:" not in shown(RESULT)
 
 
