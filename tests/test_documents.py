@@ -37,9 +37,9 @@ DOCUMENTS = ("README.md", "CONTRIBUTING.md", *sorted(f"docs/{path.name}" for pat
 MINIMUM_BLOCKS = {
     "README.md": 1,
     "docs/accounting.md": 11,
-    "docs/architecture.md": 1,
     "docs/conditions.md": 3,
     "docs/deployment.md": 2,
+    "docs/fault-search.md": 1,
     "docs/figures.md": 4,
     "docs/local-runs.md": 2,
     "docs/masked-sums.md": 3,
