@@ -5,11 +5,13 @@ OLDEST ?= .venv-oldest
 BASE ?= p2p-labeldp-base
 # One thread per process, because idle threads spin. Bytecode is saved, because the tests start Python hundreds of times.
 TESTING := OPENBLAS_NUM_THREADS=1 OMP_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
+# Many slow tests wait for deadlines, so they get more workers than there are cores. Each worker collects all tests.
+QUICK_WORKERS := -n 2 --dist loadfile --no-loadscope-reorder
 WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
 # The package alone, unless the environment already has the tools too.
 PACKAGE := $(or $(wildcard $(BIN)/.installed),$(BIN)/.package)
 
-.PHONY: help install versions demo docs configuration check collect test coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
+.PHONY: help install versions demo docs configuration check collect test test-all coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -26,7 +28,7 @@ $(BIN)/.package: pyproject.toml tests/versions.txt
 	$(BIN)/pip install --quiet --constraint tests/versions.txt --editable .
 	touch $@
 
-versions:  ## installs the newest releases and writes tests/versions.txt; run `make test` before you commit it
+versions:  ## installs the newest releases and writes tests/versions.txt; run `make test-all` before you commit it
 	$(PYTHON) -m venv --clear $(VENV)
 	$(BIN)/pip install --quiet --editable '.[all]'
 	{ grep '^#' tests/versions.txt; $(BIN)/pip freeze --exclude-editable | grep -v ' @ '; } > $(VENV)/versions.txt
@@ -64,16 +66,19 @@ types-elsewhere: install  ## mypy as on macOS and on Windows; a minute the first
 	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
 
 check: lint types  ## for contributors: style, types, and the quick tests of what changed since main; under two minutes
-	$(TESTING) $(BIN)/pytest -q -n 2 -m 'not processes' tests/compatibility/test_names.py $$($(BIN)/python tests/changed.py)
+	$(TESTING) $(BIN)/pytest -q -n 2 -m 'not slow' tests/compatibility/test_names.py $$($(BIN)/python tests/changed.py)
 
 # Compiles the tests once. Otherwise all workers would compile each file at the same time.
 collect: install
 	$(TESTING) $(BIN)/pytest --collect-only -qq > $(VENV)/collected.txt || { cat $(VENV)/collected.txt; false; }
 
-test: install  ## style, types and all tests
+test: install  ## style, types, and the quick tests of every folder; under five minutes
 	$(MAKE) --no-print-directory -j 2 types lint collect
 	sync  # peers with deadlines must not wait until a new environment is on disk
-	$(TESTING) $(BIN)/pytest $(WORKERS)
+	$(TESTING) $(BIN)/pytest $(QUICK_WORKERS) -m 'not slow' --durations 5
+
+test-all: test  ## make test, and then the slow tests; about twenty minutes
+	$(TESTING) $(BIN)/pytest $(WORKERS) -m slow
 
 coverage: install  ## lines and branches that the tests miss: build/coverage/index.html; TESTS=... selects tests
 	$(BIN)/coverage erase

@@ -1,6 +1,6 @@
 """Prints the tests of the Python files that changed since a commit: ``python tests/changed.py [COMMIT]``.
 
-By default this is the commit at which the branch left main. Changed documents are tested by ``make test`` only.
+By default this is the commit at which the branch left main. Changed documents are tested by ``make test-all`` only.
 ``tests/`` mirrors the package: the test of ``p2p_labeldp/data/clustering.py`` is ``tests/data/test_clustering.py``. A
 module without such a file has the tests of its folder. A changed test is its own.
 """

@@ -48,7 +48,7 @@ FIRST = (
 
 
 def pytest_collection_modifyitems(items):
-    """Moves ``FIRST`` to the front. The workers of ``make test`` take whole files in this order."""
+    """Moves ``FIRST`` to the front. The workers of ``make test-all`` take whole files in this order."""
     places = {f"tests/{name}": place for place, name in enumerate(FIRST)}
     items.sort(key=lambda item: places.get(item.nodeid.partition("::")[0], len(FIRST)))
 

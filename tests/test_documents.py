@@ -227,6 +227,7 @@ def test_the_page_of_configuration_keys_has_every_key():
     assert sorted(listed) == sorted(keys(msgspec.to_builtins(config.load("iris")), ""))
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("name", MINIMUM_BLOCKS)
 def test_commands_run(name, shell, tmp_path):
@@ -306,6 +307,7 @@ def test_lines_with_other_words_differ():
     assert not alike("verdict fail: flip_rate", "verdict fail: flip_rate, self_picks")
 
 
+@pytest.mark.slow
 def test_failing_commands_are_found(shell, tmp_path):
     assert shell(["bash", "-euc", "p2p-labeldp run nosuch"], tmp_path).returncode == 2
     assert shell(["bash", "-euc", "p2p-labeldp nosuch\np2p-labeldp configs"], tmp_path).returncode == 2

@@ -1,7 +1,10 @@
-"""Rules for the tests themselves: shared code is in ``support``, and no test depends on another."""
+"""Rules for the tests themselves: no test depends on another, and ``make test`` leaves out no folder."""
 
 import ast
+import re
 from pathlib import Path
+
+import pytest
 
 TESTS = Path(__file__).parent
 OWN_NAMES = {path.stem for path in TESTS.iterdir() if path.is_dir() or path.suffix == ".py"} - {"support"}
@@ -23,6 +26,28 @@ def test_every_way_to_import_another_test_is_found():
     assert imports_of_tests(source) == ["conftest", ".", "cli.test_run"]
 
 
+@pytest.mark.slow
 def test_tests_import_shared_code_only_from_support():
     found = {str(path): imports_of_tests(path.read_text(encoding="utf-8")) for path in TESTS.rglob("*.py")}
     assert {path: names for path, names in found.items() if names} == {}
+
+
+def has_a_quick_test(source):
+    """Returns whether a source text has a test that is not marked as slow."""
+    body = ast.parse(source).body
+    if any(isinstance(node, ast.Assign) and re.match(r"pytestmark .*mark\.slow", ast.unparse(node)) for node in body):
+        return False
+    tests = [node for node in body if getattr(node, "name", "").startswith("test_")]
+    return any("pytest.mark.slow" not in map(ast.unparse, test.decorator_list) for test in tests)
+
+
+def test_both_ways_to_mark_a_test_as_slow_are_found():
+    test = "def test_one(): ..."
+    assert has_a_quick_test(test)
+    assert not has_a_quick_test(f"@pytest.mark.slow\n{test}")
+    assert not has_a_quick_test(f"pytestmark = [pytest.mark.processes, pytest.mark.slow]\n{test}")
+
+
+def test_every_folder_has_a_quick_test():
+    for folder in {path.parent for path in TESTS.rglob("test_*.py")}:
+        assert any(has_a_quick_test(path.read_text(encoding="utf-8")) for path in folder.glob("test_*.py")), folder

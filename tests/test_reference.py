@@ -104,6 +104,7 @@ def pages(build, tmp_path_factory):
     return directory
 
 
+@pytest.mark.slow
 def test_every_module_has_a_page_and_commands_have_none(build, pages):
     made = {".".join(path.relative_to(pages).with_suffix("").parts) for path in pages.rglob("*.html")}
     assert made - {"index"} == set(build.modules())

@@ -70,6 +70,7 @@ def enumerated(size, minimum, flip, epsilon, colluders, classes, marked=0.0):
     return best.sum(axis=1).max()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("vector", VECTORS["deltas"], ids=name)
 def test_delta_equals_the_exact_values(vector):
     roster = vector["size"], vector["pool_minimum"], vector["flip_probability"], vector["epsilon"]
@@ -79,6 +80,7 @@ def test_delta_equals_the_exact_values(vector):
     assert exact == 0 or not planning.roster_fits(*roster, exact * (1 - 1e-6), pool=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("vector", VECTORS["least_flips"], ids=name)
 def test_planned_flips_are_never_below_the_exact_ones_and_at_most_a_thousandth_above(vector):
     size, minimum, epsilon = vector["size"], vector["pool_minimum"], vector["epsilon"]
@@ -144,6 +146,7 @@ def test_a_colluder_that_is_called_as_a_stand_in_exposes_the_victim():
         assert (exposed * (1 - flip - math.exp(stated.epsilon) * flip) > stated.delta) == calls_all
 
 
+@pytest.mark.slow
 def test_rosters_with_different_numbers_of_known_members_are_checked_together():
     plans = planning.plan_rosters([20, 50, 200], 1.0, 0.25, pool=True)
     plans += [replace(plan, calls_all=True) for plan in plans]
@@ -155,6 +158,7 @@ def test_rosters_with_different_numbers_of_known_members_are_checked_together():
         assert planning.rosters_fit(plans, 1.0, [factor * delta for delta in deltas], 1) == [factor > 1] * 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "minimum", "colluders"), [(30, 23, 1), (30, 18, 4), (12, 3, 5)])
 @pytest.mark.parametrize(("flip", "epsilon"), [(0.2, 0.5), (0.05, 1.0)])
 def test_colluders_are_taken_out_of_the_roster(size, minimum, colluders, flip, epsilon):
@@ -169,6 +173,7 @@ def test_colluders_are_taken_out_of_the_roster(size, minimum, colluders, flip, e
     assert not planning.roster_fits(*roster, expected * (1 - 1e-6), colluders, **MALICIOUS)
 
 
+@pytest.mark.slow
 def test_the_fast_check_agrees_with_the_exact_sum_in_drawn_rosters():
     rng = np.random.default_rng(0)
     for _ in range(40):
@@ -186,6 +191,7 @@ def test_the_bound_for_huge_rosters_covers_the_exact_sum(colluders):
     assert roster.delta(0.1, 0.5) <= roster.bound(0.1, 0.5, 1e-9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("classes", [2, 3])
 @pytest.mark.parametrize("epsilon", [0.5, 2.0])
 def test_a_peer_accepts_the_plans_of_many_sizes_but_no_smaller_flip(epsilon, classes):

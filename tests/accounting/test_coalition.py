@@ -30,6 +30,7 @@ def test_delta_is_at_most_three_percent_above_that_of_all_zero_labels(
     assert zero * (1 - 1e-9) <= coalition.delta(group, point) <= 1.03 * zero
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("logs", [True, False])
 @pytest.mark.parametrize("colluders", [1, 2])
 def test_enumerating_every_flip_and_draw_gives_the_same(colluders, logs):
@@ -57,6 +58,7 @@ def test_without_colluders_the_guarantee_is_that_against_the_learner():
     assert coalition.epsilon(group, 1 / 400) == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "colluders", "rounds"), [(40, 1, 1), (40, 3, 1), (25, 2, 3)])
 @pytest.mark.parametrize("logs", [True, False])
 def test_the_bound_for_large_clusters_covers_the_sum(monkeypatch, size, colluders, rounds, logs):
@@ -70,6 +72,7 @@ def test_the_bound_for_large_clusters_covers_the_sum(monkeypatch, size, colluder
     assert bounds[1] < 2.5 * exact[1]
 
 
+@pytest.mark.slow
 @given(
     size=st.integers(2, 14),
     colluders=st.integers(0, 12),

@@ -27,6 +27,7 @@ def test_a_plan_covers_late_members_and_that_of_the_earlier_formula_does_not(siz
     assert late_delta(size, holding, holding, earlier.flip_probability, epsilon) + added > 1.01 * plan.delta
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("num_classes", "colluders"), [(2, 0), (2, 1), (3, 0)])
 def test_every_flip_and_selection_with_a_late_member_stays_within_the_late_case(num_classes, colluders):
     size, ready, flip, ratio = 4, 3, Fraction(1, 8), Fraction(3, 2)
@@ -45,6 +46,7 @@ def test_every_flip_and_selection_with_a_late_member_stays_within_the_late_case(
         assert late.worst_pool(*question[2:]) == pytest.approx(float(lost), rel=1e-9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("colluders", [0, 1, 3])
 @pytest.mark.parametrize(("size", "holding", "flip", "epsilon"), [(40, 38, 0.13, 0.5), (150, 120, 0.01, 2.0)])
 def test_the_fast_check_and_the_bound_of_large_rosters_agree_with_the_exact_sum(
@@ -57,6 +59,7 @@ def test_the_fast_check_and_the_bound_of_large_rosters_agree_with_the_exact_sum(
     assert exact <= late.bound(flip, epsilon, 1e-3 * exact)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "epsilon", "num_classes", "flip"),
     [(25, 1.0, 2, 0.051912), (20, 2.5, 2, 0.0057837), (100, 1.0, 3, 0.17085)],
@@ -72,6 +75,7 @@ def test_the_earlier_formula_gives_the_plans_of_the_earlier_release(size, epsilo
     assert epsilon < planning.roster_epsilon(*roster, flip, plan.delta, num_classes=num_classes) < 1.05 * epsilon
 
 
+@pytest.mark.slow
 def test_a_flip_probability_grows_only_if_it_was_too_small_and_earlier_peers_accept_it():
     sizes = range(2, 70, 3)
     plans, before = (planning.plan_rosters(sizes, 1.0, 0.05, late_members=late) for late in (True, False))
@@ -83,6 +87,7 @@ def test_a_flip_probability_grows_only_if_it_was_too_small_and_earlier_peers_acc
     assert plans != before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "loss"), [(20, 0.05), (39, 0.1), (24, 0.25), (30, 0.5)])
 @pytest.mark.parametrize("epsilon", [0.5, 1.0, 4.0])
 def test_late_and_missing_members_together_stay_within_delta(size, loss, epsilon):

@@ -60,6 +60,7 @@ def test_a_loss_distribution_has_nearly_the_exact_epsilon(size, flip):
     assert exact - 1e-6 <= release.losses(LEARNER).get_epsilon_for_delta(1 / size**2) <= 1.01 * exact
 
 
+@pytest.mark.slow
 def test_gaussian_releases_add_up_to_one():
     releases = {NoisySteps(noise_multiplier=z, sampling_probability=1.0, steps=n): 1 for z, n in ((8.0, 4), (5.0, 1))}
     mu = math.hypot(2 * math.sqrt(4) / 8, 2 / 5)
@@ -77,6 +78,7 @@ def test_randomized_responses_add_up_as_binomials_do():
     assert sum_of_releases.epsilon({release: times}, LEARNER, 0.0) == pytest.approx(times * level)
 
 
+@pytest.mark.slow
 def test_different_releases_cost_less_than_the_sum_and_more_than_each():
     labels = LabelRounds(clusters=(Members(size=100, flip_probability=0.03),))
     steps = NoisySteps(noise_multiplier=2.0, sampling_probability=0.01, steps=100)
@@ -104,6 +106,7 @@ def test_a_coalition_has_a_loss_distribution_above_its_exact_profile(view):
         assert exact * (1 - 1e-9) <= losses.get_delta_for_epsilon(epsilon) <= 1.3 * exact
 
 
+@pytest.mark.slow
 def test_a_roster_has_a_loss_distribution_between_that_of_a_full_round_and_its_bound():
     all_answer = LabelRounds(clusters=(Members(size=30, flip_probability=0.05),))
     release = LabelRounds(clusters=(Members(size=30, flip_probability=0.05, holding_minimum=28),))

@@ -40,12 +40,14 @@ def test_enumeration_of_all_data_finds_nothing_worse_than_the_bound(num_classes,
             assert third == pytest.approx(worst, abs=1e-10)
 
 
+@pytest.mark.slow
 def test_a_thousand_members_have_the_tabulated_values():
     classes = Classes(cluster_size=1000, num_classes=3, flip_probability=0.02)
     assert multiclass.epsilon(classes, 1e-6) == pytest.approx(1.786, abs=5e-4)
     assert local_epsilon(0.02, 3) == pytest.approx(4.585, abs=5e-4)
 
 
+@pytest.mark.slow
 def test_the_exact_delta_of_three_categories_is_below_the_bound():
     classes = Classes(cluster_size=200, num_classes=3, flip_probability=0.05)
     law = multiclass.three_categories(classes)

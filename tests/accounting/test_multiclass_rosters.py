@@ -82,6 +82,7 @@ def defined(size, holding, flip, point, num_classes):
     return min(local, max(missing, late))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "holding", "flip", "point", "num_classes"),
     [(10, 9, 0.25, 0.8, 3), (20, 19, 0.28, 1.0, 3), (12, 6, 0.6, 0.5, 10), (16, 1, 0.3, 0.4, 4), (3, 3, 0.6, 1.0, 10)],
@@ -96,6 +97,7 @@ def test_the_profile_equals_its_defining_sum(size, holding, flip, point, num_cla
     assert not planning.roster_fits(size, holding, flip, point, found * 0.99, num_classes=num_classes)
 
 
+@pytest.mark.slow
 def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_the_smallest():
     """A fixed seed gives sizes, losses and epsilons. ``naive`` does not use the planner's cells or blocks."""
     rng = random.Random(22)
@@ -110,6 +112,7 @@ def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_t
         assert planned <= plan.delta < fewer
 
 
+@pytest.mark.slow
 def test_a_plan_for_three_classes_holds_by_the_exact_distribution_of_the_reports():
     plan = planning.plan_roster(60, 1.0, 0.0, num_classes=3)
     classes = Classes(cluster_size=60, num_classes=3, flip_probability=plan.flip_probability)
@@ -128,6 +131,7 @@ def test_the_guarantee_for_two_classes_does_not_hold_for_three():
     assert float(lost) > planning.roster_profile(3, 3, flip, 0.0) * 1.01
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("num_classes", "size", "target"), [(3, 2, 1.0), (3, 40, 0.5), (10, 30, 1.0), (4, 25, 6.0)])
 def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
     plan = planning.plan_roster(size, target, 0.05, num_classes=num_classes)
@@ -160,6 +164,7 @@ def test_more_loss_more_colluders_and_fewer_flips_cost_more():
     assert least < planning.roster_epsilon(30, 30, 0.3, 1 / 900, num_classes=10)
 
 
+@pytest.mark.slow
 def test_a_large_cluster_is_within_two_percent_of_the_bound_without_loss():
     plan = planning.plan_roster(1000, 1.0, 0.0, num_classes=3)
     classes = Classes(cluster_size=1000, num_classes=3, flip_probability=plan.flip_probability)

@@ -44,6 +44,7 @@ def test_the_roster_profile_equals_its_defining_sum(size, holding, flip_probabil
     assert exact * (1 - 1e-12) <= found <= exact * (1 + 1e-9) + 1e-15
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "holding", "flip_probability"), [
     (3, 3, 0.109), (10, 10, 0.073), (20, 19, 0.060), (50, 48, 0.0374), (75, 72, 0.0304), (190, 181, 0.0196)
 ])  # fmt: skip
@@ -164,6 +165,7 @@ def test_the_bound_of_large_rosters_is_above_the_exact_delta():
         assert exact <= roster.bound(plan.flip_probability, 1.0, 1e-3 * exact)
 
 
+@pytest.mark.slow
 def test_rosters_above_20000_members_are_planned_with_few_flips():
     large = planning.plan_roster(40_000, 1.0, 0.05)
     assert 2e-4 < large.flip_probability < 9.5e-4  # at 20,000 members: 9.487e-4
@@ -171,6 +173,7 @@ def test_rosters_above_20000_members_are_planned_with_few_flips():
     assert planning.roster_profile(40_000, 38_000, large.flip_probability, 1.0) <= large.delta
 
 
+@pytest.mark.slow
 def test_the_profile_of_a_roster_above_1000_members_agrees_with_its_plan():
     plan = planning.plan_roster(1500, 1.0, 0.05)
     found = planning.roster_profile(1500, plan.holding_minimum, plan.flip_probability, 1.0)

@@ -150,6 +150,7 @@ def arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, victi
     return total
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("epsilon", "flip"), [(1.0, 0.059582), (1.5, 0.024237), (2.5, 0.0060914)])
 def test_a_learner_that_cuts_peers_off_stays_within_delta_and_would_not_without_probes(epsilon, flip):
     size, holding, delta = 20, 19, 1 / 400

@@ -42,6 +42,7 @@ def test_a_symmetric_distribution_would_under_report():
     assert min(sides) < max(sides) == pytest.approx(both, abs=1e-6)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rounds", "expected"), [(1, 0.249), (10, 0.807), (100, 2.774)])
 def test_fresh_rounds_compose_to_the_tabulated_values(rounds, expected):
     found = repeated_rounds.fresh_rounds_epsilon(cluster_size=1000, flip_probability=0.1, rounds=rounds, delta=1e-6)
@@ -63,6 +64,7 @@ def test_two_fresh_rounds_have_the_product_distribution_of_the_worst_count():
     assert worst <= found <= worst + 5e-4
 
 
+@pytest.mark.slow
 def test_fresh_rounds_never_cost_more_than_basic_composition():
     question = {"cluster_size": 30, "flip_probability": 0.1}
     found = repeated_rounds.fresh_rounds_epsilon(rounds=4, delta=1e-3, **question)

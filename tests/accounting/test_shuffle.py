@@ -18,6 +18,7 @@ def test_exact_values_are_met(size, flip_probability, deltas, at_one_over_s2):
     assert found == pytest.approx(at_one_over_s2, abs=1e-9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [2, 3, 10, 100, 1000, 20_000])
 @pytest.mark.parametrize("flip_probability", [0.25, 0.1, 0.01])
 def test_resampling_costs_less_than_the_shuffle_and_the_shuffle_less_than_published_bounds(size, flip_probability):

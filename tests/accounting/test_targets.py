@@ -11,6 +11,7 @@ from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "flip"), [(50, 0.0357), (100, 0.0235), (200, 0.0147), (500, 0.0075), (1000, 0.0044), (2000, 0.0025)]
 )
@@ -49,6 +50,7 @@ def test_a_local_target_can_bind():
     assert loose.binding == "learner"
 
 
+@pytest.mark.slow
 def test_a_coalition_can_bind():
     found = plan(cluster_size=40, target_epsilon=1.0, colluders=1)
     assert found.binding == "coalition"

@@ -43,6 +43,7 @@ def test_a_permutation_has_the_epsilon_of_a_shuffle():
     assert stated["learner+1"].epsilon == shuffle.epsilon(cluster_size=19, flip_probability=0.1, delta=1 / 400)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rounds", "expected"), [(1, 1.00), (2, 1.83), (6, 3.47)])
 def test_memoised_rounds_have_the_tabulated_epsilon(rounds, expected):
     stated = by_view(cluster_size=75, flip_probability=0.0279, rounds=rounds)

@@ -25,6 +25,7 @@ def test_one_round_has_the_epsilon_of_account():
     assert spent.delta(said.epsilon) == pytest.approx(said.delta, rel=1e-6)
 
 
+@pytest.mark.slow
 def test_reused_flips_are_one_longer_round():
     spent = Accountant()
     spent.labels(cluster_size=50, flip_probability=0.05)
@@ -34,6 +35,7 @@ def test_reused_flips_are_one_longer_round():
         spent.labels(cluster_size=60, flip_probability=0.05, fresh=False)
 
 
+@pytest.mark.slow
 def test_new_flips_cost_what_composition_says():
     spent = Accountant()
     for _ in range(2):
@@ -43,6 +45,7 @@ def test_new_flips_cost_what_composition_says():
     assert spent.kind == "bound"
 
 
+@pytest.mark.slow
 def test_releases_exported_to_dp_accounting_compose_there_as_here():
     labels, steps, both = Accountant(), Accountant(), Accountant()
     for one in (labels, both):
@@ -54,6 +57,7 @@ def test_releases_exported_to_dp_accounting_compose_there_as_here():
     assert there.get_delta_for_epsilon(1.0) == pytest.approx(both.delta(1.0), rel=1e-6)
 
 
+@pytest.mark.slow
 def test_events_of_dp_accounting_go_both_ways():
     import dp_accounting as dp
     from dp_accounting.pld import PLDAccountant

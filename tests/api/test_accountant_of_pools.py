@@ -56,6 +56,7 @@ def test_a_saved_account_keeps_the_rule_of_each_round():
         Accountant.from_json(text.replace("malicious", "evil"))
 
 
+@pytest.mark.slow
 def test_rounds_with_new_flips_add_up_and_flips_cannot_be_reused():
     agreed = ROUND | {"adversary": "malicious"}
     once, twice = account(agreed), account(agreed, agreed)
@@ -65,6 +66,7 @@ def test_rounds_with_new_flips_add_up_and_flips_cannot_be_reused():
         once.labels(**agreed, fresh=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("other", "weakest"),
     [

@@ -28,6 +28,7 @@ def rows(n=120, seed=0):
     return features, np.where(features[:, 0] > 0, "yes", "no")
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
 def test_scikit_learn_accepts_it():
     check_estimator(LabelDPClassifier(), on_skip=None)
@@ -49,6 +50,7 @@ def test_a_fit_keeps_its_target_and_uses_all_of_it():
     assert model.accountant_.epsilon() == model.epsilon_
 
 
+@pytest.mark.slow
 def test_every_fit_of_cross_validation_is_counted():
     features, labels = rows()
     model = LabelDPClassifier(SHORT, clusters=2)
@@ -101,6 +103,7 @@ def test_one_release_serves_any_number_of_models():
     assert (len(released.accountant.parts), released.accountant.epsilon()) == (1, before)
 
 
+@pytest.mark.slow
 def test_released_labels_are_those_of_a_simulated_round():
     done = simulate(X=X, y=Y, seed=3, epsilon=1.0, clusters=8)
     train = done.noisy.features

@@ -14,6 +14,7 @@ X = np.random.default_rng(0).normal(size=(600, 3)) * [1, 100, 0.01] + [0, 1000, 
 Y = np.where(X[:, 1] > 1000, 7, 3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("y", [Y, np.where(Y == 7, "ill", "well"), Y == 7, np.digitize(X[:, 1], [950, 1050])])
 def test_the_model_predicts_the_values_of_y(y):
     model = federate(X=X, y=y, settings=CLEAR, seed=1)
@@ -23,6 +24,7 @@ def test_the_model_predicts_the_values_of_y(y):
     assert "no privacy: anyone who knows seed 1" in repr(model)
 
 
+@pytest.mark.slow
 def test_own_rows_have_no_seed_and_a_built_in_data_set_keeps_seed_0():
     model = federate(X=X, y=Y, settings=QUICK)
     assert model.result.seed is None
@@ -36,6 +38,7 @@ def test_with_public_rows_every_row_is_protected():
     assert model.run.parameters.shift == pytest.approx(X[:50].mean(axis=0))
 
 
+@pytest.mark.slow
 def test_a_frame_is_read_by_name_and_the_commands_read_the_saved_model(tmp_path, capsys):
     pandas = pytest.importorskip("pandas")
     (tmp_path / "t.csv").write_text(patient_table.text(patient_table.rows(300)), encoding="utf-8")

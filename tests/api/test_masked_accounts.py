@@ -6,6 +6,7 @@ from sklearn.datasets import load_iris
 from p2p_labeldp import Accountant, federate, simulate
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("mechanism", "engine"), [("masked_counts", "virtual"), ("masked_feature_sums", "population")])
 def test_a_simulated_sum_has_the_account_of_its_result(mechanism, engine):
     features, labels = load_iris(return_X_y=True)

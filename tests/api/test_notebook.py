@@ -40,6 +40,7 @@ def test_a_round_runs_on_a_users_rows():
     assert done.noisy.features.shape == (160, 3)
 
 
+@pytest.mark.slow
 def test_a_seed_gives_one_round_on_every_engine():
     features, labels = rows(75)
     arguments = {"X": features, "y": labels, "seed": 3, "clusters": 2}
@@ -56,6 +57,7 @@ def test_a_data_set_by_name_has_its_classes():
     assert 0.999 < done.epsilon <= 1
 
 
+@pytest.mark.slow
 def test_accounting_and_planning_return_the_values_of_the_library():
     said = p2p_labeldp.account(cluster_size=100, flip_probability=0.1)
     assert said.epsilon == pytest.approx(0.7299, abs=1e-4)
@@ -66,6 +68,7 @@ def test_accounting_and_planning_return_the_values_of_the_library():
     assert p2p_labeldp.plan(cluster_size=100, epsilon=1.0, num_classes=10).flip_probability > 0.5
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("one_accuracy_run")
 def test_measuring_returns_guarantees_and_lower_bounds():
     few = {"data.peers": 160}

@@ -60,6 +60,7 @@ def play(tmp_path, monkeypatch):
     return play
 
 
+@pytest.mark.slow
 def test_older_peer_takes_part_beside_peers_that_trust_the_learner_or_have_no_limit(play, caplog):
     outcomes, rules = play({"max_epsilon": None}, {"max_epsilon": 1.0, "trust_learner": True}, {"max_epsilon": None})
     assert [one.outcome for one in outcomes] == ["reported"] * 3

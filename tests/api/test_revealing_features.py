@@ -17,6 +17,7 @@ WEIGHTS = RANDOM.normal(70, 9, 100)
 both = pytest.mark.parametrize("function", [simulate, partial(compare, trials=2)], ids=["simulate", "compare"])
 
 
+@pytest.mark.slow
 @both
 def test_a_label_left_in_the_features_gets_a_warning_at_the_callers_line(function):
     frame = pd.DataFrame({"age": AGES, "diagnosis": LABELS})

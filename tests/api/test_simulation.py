@@ -16,6 +16,7 @@ def rows(n=200):
     return features, features[:, 0] > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [int, float, bool, str])
 def test_labels_of_any_type_are_scored_and_predicted(kind):
     features, positive = rows()
@@ -42,6 +43,7 @@ def test_columns_of_a_frame_are_found_by_name():
         done.predict(frame.assign(age=np.nan))
 
 
+@pytest.mark.slow
 def test_a_round_has_an_account_to_which_others_can_be_added():
     features, positive = rows(60)
     done = simulate(X=features, y=positive, clusters=2, minimum_size=10)
@@ -105,6 +107,7 @@ def test_notes_speak_of_arguments_and_not_of_options():
     assert any("name them with classes=" in note for note in notes)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("one_accuracy_run")
 def test_own_arrays_are_measured_and_compared():
     features, positive = rows()
@@ -114,6 +117,7 @@ def test_own_arrays_are_measured_and_compared():
     assert len(compared.frame()) == len(compared.rows) == 10
 
 
+@pytest.mark.slow
 def test_private_updates_have_an_account_for_each_adversary():
     done = p2p_labeldp.federate(settings={"updates.rounds": 3, "data.peers": 100})
     assert done.result.rounds == 3

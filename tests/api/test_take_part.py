@@ -44,6 +44,7 @@ def open_files():
     return sorted(os.listdir("/dev/fd"))
 
 
+@pytest.mark.slow
 def test_peers_in_a_thread_join_the_command_which_has_no_label(capsys):
     Path("features.csv").write_text("age,ward\n" + "".join(f"{20 + i * 7 % 23},{'ab'[i % 2]}\n" for i in range(40)))
     main(["keygen", "k"])

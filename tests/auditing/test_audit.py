@@ -36,6 +36,7 @@ def test_bound_is_near_the_expected_one_and_below_the_exact_epsilon():
     assert result.verdict is ConformanceVerdict.PASS
 
 
+@pytest.mark.slow
 def test_audit_of_two_equal_data_sets_gives_0_on_40_seeds():
     # Each of the two ends has an error of 2.5e-5. A bound above 0 needs a difference of 5.7 standard deviations between
     # the two counts, which one of 80 audits has with probability below 1e-6. In the control, the bound is above 0.
@@ -72,6 +73,7 @@ def test_whole_rounds_detect_more_faults():
         assert audit(simulator.ones(50), **claim).verdict is ConformanceVerdict.PASS  # T alone does not show the fault
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "mechanism",
     [

@@ -21,6 +21,7 @@ def verdicts(mechanism, rounds, size=SIZE, flip=FLIP, seeds=SEEDS):
         yield conformance(simulator(labels=broken.halves(rounds, size)), flip_probability=flip)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mechanism", "rounds"),
     [
@@ -43,6 +44,7 @@ def test_each_fault_is_detected_in_the_stated_number_of_rounds(mechanism, rounds
         assert result.verdict is ConformanceVerdict.PASS, result.failed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [8, 16, 32, 64])
 @pytest.mark.parametrize(
     "mechanism",

@@ -31,6 +31,7 @@ def thousand_correct_runs():
     ]
 
 
+@pytest.mark.slow
 def test_thousand_correct_runs_pass(thousand_correct_runs):
     # SIGNIFICANCE is 1e-9, so one of them fails with probability at most 1e-6.
     for seed, result in enumerate(thousand_correct_runs):
@@ -75,6 +76,7 @@ def test_true_labels_alone_allow_no_test():
         conformance(parts(healthy(), "labels"), flip_probability=0.1)
 
 
+@pytest.mark.slow
 def test_clusters_of_several_sizes_have_one_verdict():
     mixed = [healthy(seed, rows=2 * seed, size=3 + seed) for seed in range(1, 30)]
     assert conformance(*mixed, flip_probability=0.1).verdict is ConformanceVerdict.PASS

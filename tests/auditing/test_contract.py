@@ -55,6 +55,7 @@ def broken_clauses(mechanism, **more):
     return set(contract.check(mechanism, **{"cluster_size": 4, "seed": 1, "trials": 20_000} | more).broken)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("classes", [2, 3, 10])
 def test_randomized_response_meets_all_requirements(classes):
     report = contract.check(Response(classes=classes), cluster_size=4, seed=1, trials=20_000)
@@ -75,6 +76,7 @@ def test_algorithm_2_meets_all_requirements_and_shows_its_rounds():
     assert not isinstance(Response(), ShowsRounds)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("simulator", [broken.SelfExcluded, broken.FreshFlipForEachAsker, broken.Permutation])
 def test_faulty_algorithm_2_has_another_distribution(simulator):
     mechanism = Algorithm2()

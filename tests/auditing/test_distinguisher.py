@@ -31,6 +31,7 @@ def enumerated_law(size, ones, flip, reports, classes):
     return [float(p) for p in law]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "ones", "flip", "reports", "classes"),
     [

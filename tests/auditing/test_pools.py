@@ -50,11 +50,13 @@ def test_the_best_attack_has_the_epsilon_of_the_accountant(size, pool, flip):
     assert attack <= exact == pytest.approx(attack, rel=2e-3)
 
 
+@pytest.mark.slow
 def test_the_guarantee_of_a_roster_is_that_of_its_worst_pool():
     epsilons = [both(40, pool, 0.1976, 1 / 1600)[0] for pool in range(24, 41)]
     assert roster_epsilon(40, 24, 0.1976, 1 / 1600, pool=True) == pytest.approx(max(epsilons), rel=1e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "pool"), [(48, 30), (512, 384)])
 def test_the_measured_epsilon_is_within_five_percent_of_the_exact_one(size, pool):
     """The standard error is about 2 %, so this fails for about 1 seed in 50."""
@@ -65,6 +67,7 @@ def test_the_measured_epsilon_is_within_five_percent_of_the_exact_one(size, pool
     assert (found.verdict, found.pool) == ("pass", pool)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("adversary", ["curious", "malicious"])
 def test_real_peers_that_leave_give_the_ideal_experiment(adversary):
     """Fails for 1 seed in 100, the confidence of the interval."""
@@ -86,6 +89,7 @@ def test_members_that_report_their_own_label_instead_of_abstaining_fail(monkeypa
     assert "pool_reports" in p2p_labeldp.audit(cluster_size=12, pool=8, trials=2000, steps=0).failed
 
 
+@pytest.mark.slow
 def test_a_pool_that_flips_too_rarely_is_measured_with_its_larger_epsilon(monkeypatch):
     """The two values are more than 15 standard errors apart."""
     monkeypatch.setattr("p2p_labeldp.mechanisms.randomized_response.flip_threshold", lambda *given: 2**64 // 50)

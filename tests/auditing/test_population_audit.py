@@ -42,6 +42,7 @@ class Engine:
         return Rounds(labels=labels, **seen, classes=self.classes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "flip"), [(10, 0.25), (30, 0.1), (64, 0.01)])
 def test_population_engine_conforms_and_its_permutation_does_not(size, flip):
     engine = Engine(size, flip, seed=4)

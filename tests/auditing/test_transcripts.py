@@ -46,6 +46,7 @@ def test_names_of_deployed_peers_are_sorted_by_id():
     assert np.array_equal(rounds.mates, shown.mates)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mechanism", "failed"),
     [

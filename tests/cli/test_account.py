@@ -89,6 +89,7 @@ def test_fewer_reports_give_a_smaller_epsilon(capsys):
     assert record["epsilon"] < resampling(capsys, 4, 0.1)["epsilon"]
 
 
+@pytest.mark.slow
 def test_fresh_rounds_compose_and_each_adds_its_local_epsilon(capsys):
     once = resampling(capsys, 100, 0.1, "--colluders", "0")
     record = resampling(capsys, 100, 0.1, "--rounds", "3", "--fresh")
@@ -169,6 +170,7 @@ def test_cluster_of_one_has_the_local_guarantee_at_a_given_delta(capsys):
     assert [stated["view"] for stated in record["views"]] == ["learner", "learner+all", "mates"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "line"),
     [
@@ -237,6 +239,7 @@ def test_each_row_of_the_table_names_its_adversary(capsys):
 _MASKED = "account masked-counts --cluster-size 50 --classes 2 --epsilon 1"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "line", "adversary"),
     [

@@ -35,6 +35,7 @@ def test_cluster_rr_accepts_epsilon_or_its_parameters(capsys):
     assert two["noised_counts"] == 1
 
 
+@pytest.mark.slow
 def test_dp_sgd_by_subsampling(capsys):
     record = printed(
         capsys, "account", "dp-sgd", "--examples", 1000, "--batch", 100, "--epochs", 2, "--noise", 2, "--delta", 1e-5
@@ -72,6 +73,7 @@ def test_tables_have_the_same_numbers(capsys):
     assert "redraw probability" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [

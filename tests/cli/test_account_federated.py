@@ -16,6 +16,7 @@ def call(capsys, *arguments):
     return status, *capsys.readouterr()
 
 
+@pytest.mark.slow
 def test_output_has_three_guarantees_under_fixed_names(capsys):
     status, out, err = call(capsys, "--epsilon", 2, "--delta", 1e-6, "--sigma", 0.03, "--json")
     assert (status, err) == (0, "")

@@ -148,6 +148,7 @@ def test_attack_table_says_what_is_measured_and_what_is_unknown(capsys):
         assert line in out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [

@@ -10,6 +10,7 @@ PLAN = ["plan", "--cluster-size", "50", "--epsilon", "1"]
 ACCOUNT = ["account", "resampling", "--cluster-size", "50"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("given", "adversary", "loss", "flip"),
     [

@@ -170,6 +170,7 @@ def test_configs_lists_each_configuration_with_a_description(capsys):
     assert "15 clusters merged to 20 members or more; epsilon 1 at delta = 1/size^2" in lines[0]
 
 
+@pytest.mark.slow
 def test_help_and_error_messages_import_nothing_slow():
     code = """
 import sys

@@ -33,6 +33,7 @@ def test_json_object_has_the_documented_keys_in_order(capsys):
     assert all(0 <= p <= 1 for p in found["conformance"].values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "flip"), [("10", "0.25"), ("10", "0.1"), ("30", "0.01")])
 def test_bound_is_positive_and_below_the_exact_epsilon(capsys, size, flip):
     # Seed 0, confidence 1 - 1e-6: the bound exceeds the exact value with probability at most 1e-6.
@@ -102,6 +103,7 @@ def test_long_audit_prints_its_progress_to_stderr(capsys):
     assert capsys.readouterr() == ("", "second\n")
 
 
+@pytest.mark.slow
 def test_without_options_the_measured_epsilon_stands_beside_the_exact_one(capsys):
     assert main(["audit", "--steps", "20000", "--exit-status"]) == 0
     lines = dict(line.split(maxsplit=1) for line in capsys.readouterr().out.partition("\n\n")[0].splitlines())
@@ -146,6 +148,7 @@ def test_bad_input_is_one_line_and_status_2(capsys, more, line):
     assert err.startswith(f"p2p-labeldp: {line}")
 
 
+@pytest.mark.slow
 def test_help_has_an_example_and_imports_nothing_slow():
     code = """
 import sys

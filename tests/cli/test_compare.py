@@ -39,6 +39,7 @@ def test_users_table_is_compared_and_trusted_parties_are_named(people, capsys):
     assert "note: suggestion, made without looking at labels" in err
 
 
+@pytest.mark.slow
 def test_json_has_the_same_numbers(people, capsys):
     arguments = ("iris", "--trials", "2", "--seed", "5")
     _, out, _ = asked(capsys, *arguments)
@@ -57,6 +58,7 @@ def test_json_has_the_same_numbers(people, capsys):
     assert {row["local_epsilon"] for row in record["rows"] if row["trusted"] != "nobody"} == {"inf"}
 
 
+@pytest.mark.slow
 def test_number_of_clusters_can_be_given(people, capsys):
     _, said, err = asked(capsys, *NAMED, "--clusters", "1", "--trials", "2", "--json")
     assert json.loads(said)["cluster_sizes"] == [120, 120]

@@ -49,6 +49,7 @@ def test_many_seeds_are_searched(capsys):
     assert "every invariant holds" in faults(capsys, "--seed", "1", "--scenarios", "3")[1]
 
 
+@pytest.mark.slow
 def test_each_seed_chooses_an_adversary_unless_one_is_given(capsys):
     def adversary(*arguments):
         return json.loads(faults(capsys, "--faults", "none", "--json", *arguments)[1])["adversary"]
@@ -68,6 +69,7 @@ def test_the_fault_of_the_released_rule_is_found_and_the_printed_command_repeats
     assert "wrong_clocks" in out
 
 
+@pytest.mark.slow
 def test_violated_invariant_is_printed_with_seed_and_sufficient_faults(capsys, monkeypatch):
     monkeypatch.setattr(report, "check_receipt", lambda *_, **__: None)
     status, out, _ = faults(capsys, "--seed", "0", "--faults", "learner", "--scenarios", "12")

@@ -22,6 +22,7 @@ def record(capsys, *arguments, engine="population"):
     return json.loads(call(capsys, "--json", "--quiet", *arguments, engine=engine).out)
 
 
+@pytest.mark.slow
 def test_stdout_has_only_the_json_object_with_accuracy_and_three_guarantees(capsys):
     out, err = call(capsys, "--json", "--quiet")
     assert out.count("\n") == 1
@@ -39,6 +40,7 @@ def test_stdout_has_only_the_json_object_with_accuracy_and_three_guarantees(caps
     assert said["reconstruction"]["note"].startswith("no guarantee of this run")
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_processes_give_the_same_model_and_guarantees(capsys):
     arrays, memory, real = (record(capsys, engine=engine) for engine in ("population", "virtual", "processes"))
@@ -49,6 +51,7 @@ def test_processes_give_the_same_model_and_guarantees(capsys):
     assert real["bytes"] > 0
 
 
+@pytest.mark.slow
 def test_text_names_the_two_guarantees_and_the_seed(capsys):
     out, err = call(capsys)
     assert out.startswith("The model's accuracy is 0.")
@@ -61,6 +64,7 @@ def test_text_names_the_two_guarantees_and_the_seed(capsys):
     assert err == "20 peers, 4 rounds of about 10 each, on the population engine\n"
 
 
+@pytest.mark.slow
 def test_reduced_sigma_causes_a_warning_and_is_printed_with_the_required_one(capsys):
     out, err = call(capsys, "--set", "updates.sigma=0.1", "--quiet")
     assert err.count("\n") == 1

@@ -46,6 +46,7 @@ def checks(capsys, *arguments):
     return {one["check"]: one["status"] for one in found["checks"]} | {"private": found["private"]}
 
 
+@pytest.mark.slow
 def test_from_a_table_to_predictions(capsys):
     out, err = federate(capsys, "--out=run", *CLEAR)
     assert out.startswith("The model is useful at this epsilon")
@@ -69,6 +70,7 @@ def test_from_a_table_to_predictions(capsys):
         assert text in page
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("label", ["outcome", "ward"])
 def test_the_saved_model_scores_rows_as_the_rounds_did(label):
     quick = [option.removeprefix("--set=") for option in patient_table.QUICK]
@@ -88,6 +90,7 @@ def test_the_saved_model_scores_rows_as_the_rounds_did(label):
     assert saved.arrays["version"] > saved_model.VERSION  # so that earlier programs, which do not clip, refuse it
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_a_table_has_no_seed_unless_one_is_given(capsys, engine):
     first, second = (result(capsys, "--set=data.peers=20", engine=engine) for _ in range(2))
@@ -96,6 +99,7 @@ def test_a_table_has_no_seed_unless_one_is_given(capsys, engine):
     assert result(capsys, "--seed=0", "--set=data.peers=20", engine=engine)["seed"] == 0
 
 
+@pytest.mark.slow
 def test_a_built_in_data_set_keeps_seed_0_and_can_be_saved(capsys):
     assert main(["federate", "--engine=population", "--json", "--out=run", *patient_table.QUICK]) == 0
     printed = json.loads(capsys.readouterr().out)
@@ -137,6 +141,7 @@ def test_the_local_epsilon_is_the_limit_whatever_the_peers_sent():
         experiment.conclude(prepared, played)
 
 
+@pytest.mark.slow
 def test_a_model_of_no_use_says_how_many_rows_or_which_epsilon_it_would_take(capsys):
     weak = ["--epsilon=0.25", "--seed=2", "--set=data.peers=60"]
     verdict = result(capsys, *weak, "--out=run")["verdict"]
@@ -169,6 +174,7 @@ def restate(change, keys=None):
     Path("run/guarantee.json").write_text(content.signed_text(statement, keys))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "failing"),
     [
@@ -207,6 +213,7 @@ def test_verify_finds_changed_files(capsys):
     assert checks(capsys, "run")["result.json"] == "failed"
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_one_seed_gives_one_model_on_all_engines_and_a_learner_process_signs(capsys, monkeypatch):
     signers, save = [], saved_run.save

@@ -85,6 +85,7 @@ def test_column_with_the_classes_gets_a_warning_even_if_quiet(monkeypatch, capsy
     assert "warning: column 'ward' holds the classes" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_signal_keeps_the_round_and_no_report_fails_also_after_a_restart(monkeypatch, capsys):
     with monkeypatch.context() as patch:
         terminate_when_open(patch)

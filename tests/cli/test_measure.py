@@ -19,6 +19,7 @@ def told(capsys, path, *arguments):
     return capsys.readouterr()
 
 
+@pytest.mark.slow
 def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, tmp_path):
     out, err = told(capsys, tmp_path / "new" / "one")
     assert sorted(path.name for path in (tmp_path / "new" / "one").iterdir()) == FILES
@@ -38,6 +39,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept[::-1]] == rows
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     told(capsys, tmp_path)
@@ -50,6 +52,7 @@ def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     assert after.count("\n") == 3
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 def test_stdout_has_only_the_json_object(capsys, tmp_path):
     out, err = told(capsys, tmp_path, "--json", "--quiet")
@@ -62,6 +65,7 @@ def test_stdout_has_only_the_json_object(capsys, tmp_path):
     assert rows[0]["paper_epsilon"] == "inf"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     asked = ["--quiet", "--sizes", "8", "--steps", "20000"]
@@ -76,6 +80,7 @@ def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     assert "measured: epsilon of the best attack found, by umbrella sampling; not a guarantee" in lines
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files")
 def test_with_a_target_the_output_says_how_to_see_epsilon_fall(capsys, tmp_path):
     assert main(["measure", "--sizes", "500", "--trials", "100", "--steps", "0", "--out", str(tmp_path)]) == 0

@@ -25,6 +25,7 @@ def test_smallest_flip_for_epsilon_1_has_the_documented_keys(capsys, size, flip)
     assert plan["binding"] == "learner"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [2, 7, 100])
 @pytest.mark.parametrize("target", [0.1, 0.9, 1.0, 5.0])
 def test_epsilon_is_within_the_target_but_not_with_a_smaller_flip(capsys, size, target):

@@ -30,6 +30,7 @@ def asked(capsys, *arguments):
     return status, *capsys.readouterr()
 
 
+@pytest.mark.slow
 def test_report_is_written_to_the_run(one, capsys):
     status, out, err = asked(capsys, one)
     assert (status, err) == (0, "")
@@ -55,6 +56,7 @@ def test_json_has_path_and_warnings(one, capsys):
     assert not (one / "report.html").exists()
 
 
+@pytest.mark.slow
 def test_several_runs_are_compared(kept, tmp_path, capsys):
     status, _, _ = asked(capsys, kept / "one", kept / "two", "--out", tmp_path / "both.html")
     text = (tmp_path / "both.html").read_text()
@@ -65,6 +67,7 @@ def test_several_runs_are_compared(kept, tmp_path, capsys):
     assert "There is no timeline" in text  # the run on arrays
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 def test_bounds_measured_for_the_same_configuration_are_shown(one, capsys):
     measure = ["measure", "breast-cancer", *FEW, "--sizes", "8", "--trials", "2000", "--steps", "0", "--out", str(one)]

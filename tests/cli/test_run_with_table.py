@@ -33,6 +33,7 @@ def result(capsys, *arguments):
     return json.loads(told(capsys, "--json", "--quiet", *arguments).out)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("classes", [("ill", "well"), ("low", "middle", "high")])
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_table_is_run_without_a_seed(capsys, tmp_path, classes, engine):
@@ -49,6 +50,7 @@ def test_table_is_run_without_a_seed(capsys, tmp_path, classes, engine):
     assert first["reports"] != second["reports"]
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_table_uses_peer_processes_by_default_and_the_learner_signs_the_guarantee(capsys, csv, tmp_path):
     kept = str(tmp_path / "kept")
@@ -176,6 +178,7 @@ def test_configuration_can_name_a_table(capsys, tmp_path, csv, monkeypatch):
     assert (said["seed"], said["peers"]) == (None, 120)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [

@@ -41,6 +41,7 @@ def test_no_manifest_of_labels_is_signed_even_if_the_settings_have_their_default
     assert is_refused(capsys, f"{COMMANDS[1]} {source}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", SOURCES)
 def test_a_learner_runs_updates_even_if_the_settings_have_their_defaults(monkeypatch, source):
     runs = []

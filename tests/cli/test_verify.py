@@ -29,6 +29,7 @@ def asked(capsys, *arguments):
     return status, *capsys.readouterr()
 
 
+@pytest.mark.slow
 def test_each_check_has_one_line(one, capsys):
     status, out, err = asked(capsys, one)
     lines = [line.split("  ") for line in out.splitlines()]

@@ -40,6 +40,7 @@ def changed(tmp_path, change):
     return tmp_path / "guarantee.json"
 
 
+@pytest.mark.slow
 def test_a_statement_verifies_with_the_corrected_epsilon_beside_the_stated_one():
     said = texts(STORED)
     assert "at most 1 against the learner alone" in said["epsilons"]

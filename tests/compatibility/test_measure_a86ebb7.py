@@ -11,6 +11,7 @@ from p2p_labeldp.api.measuring.row import from_line
 STORED = Path(__file__).parent / "stored-a86ebb7" / "measure" / "measure.jsonl"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files")
 def test_old_rows_open_and_the_same_seed_gives_the_same_lower_bound(tmp_path):
     old = from_line(STORED.read_bytes())

@@ -80,6 +80,7 @@ def test_a_changed_signature_fits_if_every_old_call_does(old, new, fits):
     assert (misfit(old, new) is None) is fits
 
 
+@pytest.mark.slow
 def test_every_public_name_is_found_by_its_old_path_and_takes_its_old_arguments():
     lost = []
     for line in kept(line for line in RELEASED if re.match(r"[\w.]*:", line)):
@@ -121,6 +122,7 @@ for module in sys.argv[1:]:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("package", ["protocol.peer", "protocol.gossip"])
 def test_every_module_of_a_package_that_replaced_a_module_can_be_imported_first(package):
     found = importlib.import_module(f"p2p_labeldp.{package}")
@@ -151,5 +153,6 @@ assert importlib.util.find_spec("p2p_labeldp.studies.nothing") is None
 """
 
 
+@pytest.mark.slow
 def test_old_paths_give_the_new_modules_and_replace_no_function_of_their_package():
     subprocess.run([sys.executable, "-W", "error", "-c", OLD_IMPORTS], check=True)

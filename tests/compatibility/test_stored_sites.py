@@ -50,6 +50,7 @@ def before_the_round():
     Path("waiting").rename("Graz")
 
 
+@pytest.mark.slow
 def test_a_round_finishes_with_warnings_and_its_statement_has_the_corrected_epsilon(study, monkeypatch, capsys):
     reporters, accept = [], LearnerRound.accept
     monkeypatch.setattr(LearnerRound, "accept", lambda *given: reporters.append(given[1]) or accept(*given))
@@ -77,6 +78,7 @@ def test_a_round_finishes_with_warnings_and_its_statement_has_the_corrected_epsi
     assert CORRECTED - 0.001 < planning.roster_epsilon(9, 7, 0.3954, 1 / 81) <= CORRECTED
 
 
+@pytest.mark.slow
 @five_sites.on_own_clock
 async def test_sites_stay_admitted_after_a_void_round_and_accept_the_next_by_the_earlier_check(study):
     await asyncio.sleep(10 * STOPPED_AT)

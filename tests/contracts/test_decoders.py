@@ -195,6 +195,7 @@ def test_valid_bytes_decode(name):
     assert not isinstance(comes_to(DECODERS[name], DECODERS[name].valid), Exception)
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(data=st.binary(max_size=300))
 def test_any_bytes_are_a_value_or_a_refusal(data):
@@ -202,6 +203,7 @@ def test_any_bytes_are_a_value_or_a_refusal(data):
         comes_to(case, data)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DECODERS)
 def test_damaged_bytes_are_a_value_or_a_refusal(name):
     case, rng = DECODERS[name], random.Random(name)
@@ -210,6 +212,7 @@ def test_damaged_bytes_are_a_value_or_a_refusal(name):
     drop(case, (damaged(data, rng) for data in [case.valid] * 130 + rng.choices(others, k=70)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DECODERS)
 def test_false_lengths_and_endless_nesting_are_refused_in_bounded_memory(name):
     case = DECODERS[name]

@@ -138,6 +138,7 @@ def own(name):
     return own_mechanism.Code.of(f"mine.py:{name}").found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", KEYS)
 def test_each_mechanism_of_the_table_works_at_each_entry_point(key, add_file, capsys, tmp_path):
     add_file(NEW_FILE)
@@ -264,6 +265,7 @@ def test_a_faulty_mechanism_is_refused_in_one_line(capsys, name, line):
     assert line in printed(capsys, *RUN, "--mechanism", f"mine.py:{name}", status=2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "verdict"), [("Mine", "pass"), ("Spends", "fail")])
 def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdict):
     for command in (AUDIT, MEASURE):

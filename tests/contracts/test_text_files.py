@@ -71,6 +71,7 @@ def test_encodings_and_line_ends_of_windows_give_the_same_value(tmp_path, name):
     assert values == values[:1] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", READERS)
 def test_damaged_files_give_a_value_or_one_line(tmp_path, name):
     (read, text), random, refusals = READERS[name], Random(name), []

@@ -35,6 +35,7 @@ def test_permuting_labels_changes_nothing():
     assert clustering.fit(split.train_features, count=15, minimum_size=20, seed=0).to_payload() == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_a_row_has_the_same_cluster_and_distances_alone_and_among_others(seed):
     split = datasets.load("breast-cancer", seed=seed, test_share=0.2)
@@ -46,6 +47,7 @@ def test_a_row_has_the_same_cluster_and_distances_alone_and_among_others(seed):
     assert len(np.bincount(together)) == fitted.count
 
 
+@pytest.mark.slow
 def test_nearly_equal_distances_are_decided_alike_alone_and_among_others():
     # Rows half-way between two centres up to rounding, in a width where sums in another order do differ.
     random = np.random.default_rng(5)
@@ -216,6 +218,7 @@ clustering._centroids(numpy.eye(4), 2, 0)
 """
 
 
+@pytest.mark.slow
 def test_the_first_clustering_of_a_process_has_one_thread_too():
     """With several threads, a seed could give different centroids."""
     environment = os.environ | {"OMP_NUM_THREADS": "2"}

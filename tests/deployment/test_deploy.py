@@ -51,6 +51,7 @@ def test_every_peer_is_in_one_shard_and_has_its_own_key(deployed):
     assert {shard.limits.max_epsilon for shard in shards} == {2.0}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("platform", ["compose", "k8s"])
 @pytest.mark.parametrize(
     ("own", "weaker"),
@@ -286,6 +287,7 @@ def table(tmp_path, monkeypatch):
     return "my patients.csv", "--label", "diagnosis", "--epsilon", "2"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("platform", ["compose", "k8s"])
 def test_the_learner_of_a_table_gets_the_same_whatever_the_labels_are(deployed, table, platform):
     first = learner_of(out := deployed(platform, *table))

@@ -66,6 +66,7 @@ def test_the_environment_has_at_most_160_mb():
     assert 24e6 + sum(file.stat().st_size for file in files if file.suffix != ".pyc" and file.is_file()) <= 160e6
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("kind", ["resampling", "masked_counts"])
 def test_a_peer_a_shard_and_take_part_report(small, tmp_path, monkeypatch, capsys, kind):
@@ -96,6 +97,7 @@ def test_a_peer_a_shard_and_take_part_report(small, tmp_path, monkeypatch, capsy
     assert json.loads(capsys.readouterr().out)["outcomes"] == {"reported": 3}
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("command", ["learner", "examples breast-cancer --count 3 --out people"])
 def test_other_commands_name_the_missing_package_in_one_line(small, tmp_path, monkeypatch, command):

@@ -54,6 +54,7 @@ def test_no_protected_cell_changes_a_public_file_or_a_note(monkeypatch, capsys, 
     assert public_side(changed(held_out[0], 0, "55")) != usual
 
 
+@pytest.mark.slow
 def test_the_peers_are_enrolled_agree_to_updates_only_and_have_the_limits_of_the_run(capsys):
     assert main(["deploy", "compose", *TABLE, "--epsilon", "3"]) == 0
     said = capsys.readouterr().err

@@ -105,6 +105,7 @@ def signed(tmp_path, capsys):
     return tmp_path, key, file
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "complaint"),
     [
@@ -153,6 +154,7 @@ def test_round_key_is_kept_if_the_learner_cannot_listen(signed, capsys):
     assert Path(f"{file}.round-key").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_restarted_learner_has_every_report(tmp_path, capsys, start):
     """The learner is killed when its peers have their roster. The same command then continues the round."""
@@ -185,6 +187,7 @@ def test_restarted_learner_has_every_report(tmp_path, capsys, start):
     )  # including the time before the restart
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_peer_stopped_before_its_round_opens_abstains_and_exits_with_0(tmp_path, start):
     (tmp_path / "e.json").write_text('{"features": [1.0], "label": "malignant"}')
@@ -266,6 +269,7 @@ def test_commands_for_deployments_have_no_seed_option(capsys):
         assert "Example" in text
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_three_peers_add_up_masked_counts_and_their_labels_are_spent(tmp_path, capsys, monkeypatch, start):
     monkeypatch.chdir(tmp_path)

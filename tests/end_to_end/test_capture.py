@@ -32,7 +32,7 @@ from p2p_labeldp.protocol.messages import Answer, Ask, Call, CallReply, Report
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
 
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 SIZES = (5, 9)
 FLIP = 0.3

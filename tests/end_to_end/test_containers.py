@@ -49,6 +49,7 @@ def test_each_violation_is_detected(outcomes, found, learnt, complaint):
         check(outcomes, found, learnt)
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_a_real_round_passes_with_the_calculated_selections_although_its_logs_are_erased(tmp_path):
     """Each of 24 labels is flipped with probability 0.4, so wrong selections would pass with a probability of about

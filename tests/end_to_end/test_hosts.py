@@ -19,7 +19,7 @@ from p2p_labeldp.events import Listening
 from p2p_labeldp.protocol.address import Address, parse_address
 from p2p_labeldp.protocol.manifest import Deadlines
 
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 SIZES = (3, 5)
 DELAY, LOSS = 0.04, 0.02

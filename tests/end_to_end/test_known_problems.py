@@ -110,6 +110,7 @@ async def test_2_a_restarted_member_answers_peers_that_asked_before():
 # -- 3: clocks ------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("off", "expected"), [(1.0, REPORTED), (6.0, REPORTED), (600.0, SKEW)])
 @on_own_clock
 async def test_3_a_clock_1_or_6_seconds_off_works_and_one_600_off_ends_as_clock_skew(
@@ -175,6 +176,7 @@ def test_5_under_the_rule_of_0_2_0_a_repeated_label_request_gets_the_same_bytes(
 # -- 6: a suspended member --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_6_peers_that_selected_a_suspended_member_abstain_and_the_round_ends_in_time(round_of):
     deadlines = Deadlines(join=16.0, exchange=26.0, closing=32.0, report=34.0)
@@ -232,6 +234,7 @@ def late_by_two_rounds(study, nonces):
     return Scene(study, nonce=nonces[-1], tamper=tamper).play()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("adversary", "ending"),
     [("malicious", (Outcome.ABSTAINED, Reason.NO_POOL)), ("curious", NOT_IN_POOL), (None, BAD_BOX)],
@@ -248,6 +251,7 @@ def test_7_an_answer_that_arrives_two_rounds_late_is_refused_by_the_round_in_its
 # -- 8: ten thousand hosts ------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descriptors_than_it_has_connections():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     hits = collections.Counter()
@@ -278,6 +282,7 @@ async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descri
 # -- 9: the launcher is killed --------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("moment", MOMENTS)
 def test_9_two_seconds_after_the_launcher_is_killed_no_peer_runs_and_a_new_start_works(moment, tmp_path):
@@ -288,6 +293,7 @@ def test_9_two_seconds_after_the_launcher_is_killed_no_peer_runs_and_a_new_start
 # -- 10: SIGTERM while a viewer is connected --------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_10_sigterm_ends_a_learner_within_three_seconds_and_its_results_are_saved_as_incomplete(tmp_path):
     at, operator, page = free_ports(3)

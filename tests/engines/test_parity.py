@@ -9,6 +9,8 @@ from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.events import Ended, Outcome
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("seed", range(20))
 def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(round_of, seed):

@@ -34,6 +34,7 @@ def test_rows_are_the_clusters_of_whole_rounds_in_order():
     assert (shown.reports >= 0).all()
 
 
+@pytest.mark.slow
 def test_a_seed_repeats_its_rounds_and_another_seed_size_or_round_has_other_randomness():
     labels = np.zeros((16, 8), dtype=np.uint8)
     shown = source().draw_rounds(labels=labels)
@@ -43,6 +44,7 @@ def test_a_seed_repeats_its_rounds_and_another_seed_size_or_round_has_other_rand
     assert source()._seed(0) != source(cluster_size=9)._seed(0)
 
 
+@pytest.mark.slow
 def test_rounds_of_state_machines_conform_and_missing_self_selection_is_detected(monkeypatch):
     """Fails by chance with probability 1e-9."""
     peers = source(peers=128)
@@ -67,6 +69,7 @@ def test_rounds_of_state_machines_conform_and_missing_self_selection_is_detected
     assert "self_picks" in found.conformance.failed
 
 
+@pytest.mark.slow
 def test_a_wrong_flip_probability_is_detected():
     """The audit sees about 160 flipped labels in 16 clusters of 16."""
     peers = source(cluster_size=16, peers=128, flip_probability=0.1)
@@ -87,6 +90,7 @@ def test_the_bound_counts_whole_rounds_of_the_two_neighbours():
         audit_of_rounds(shown, flip_probability=0.1)
 
 
+@pytest.mark.slow
 def test_many_rounds_give_a_lower_bound():
     shown = source(cluster_size=2, peers=200, flip_probability=0.01).draw_rounds(labels=none_one_or_all(200, 2))
     found = audit_of_rounds(shown, flip_probability=0.01, delta=0.01)
@@ -115,6 +119,7 @@ def test_labels_that_fill_no_round_are_refused():
             source().draw_rounds(labels=np.zeros(shape, dtype=np.uint8))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files")
 def test_the_commands_take_the_virtual_engine(capsys, tmp_path):
     asked = ["--engine", "virtual", "--peers", "32", "--json"]
@@ -143,6 +148,7 @@ def test_processes_are_measured_one_round_at_a_time(capsys, tmp_path):
     assert not (tmp_path / "new").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_real_processes_show_the_rounds_of_the_virtual_ones():
     labels = none_one_or_all(3, 8)

@@ -300,6 +300,7 @@ def test_impossible_arguments_are_refused_before_the_first_block(changes, line):
 # -- accuracy ---------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_the_default_experiment_learns_within_four_points_of_the_model_without_privacy():
     """The flips are planned for each roster: epsilon 1 at delta = 1/s^2, with 5 % tolerated loss."""
     c = config.load("breast-cancer")

@@ -22,7 +22,7 @@ from p2p_labeldp.engines.fault_simulation import search
 from p2p_labeldp.errors import ConfigurationError
 
 distributed = pytest.importorskip("distributed")
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 FLIPPING = config.from_mapping({"data": {"name": "breast-cancer"}, "mechanism": {"flip_probability": 0.1}})
 MINE = """

@@ -41,6 +41,7 @@ def hashes(monkeypatch):
     return lambda: [network.trace_hash for network in networks]
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_trace_and_another_seed_latency_or_gossip_period_another_one(round_of, hashes):
     for seed in (7, 7, 8):
         virtual.play(round_of(seed=seed, topology_seed=7))
@@ -67,6 +68,7 @@ print(networks[0].trace_hash)
 """
 
 
+@pytest.mark.slow
 def test_a_fresh_process_repeats_the_trace(round_of, hashes):
     virtual.play(round_of(seed=7, sizes=(5, 12)))
     script = SCRIPT.format(tests=str(Path(__file__).parents[1]))
@@ -278,6 +280,7 @@ def test_the_clock_stops_at_the_end_of_a_run():
 # -- the distribution of selected members -----------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(round_of):
     """Chi-square test over the selected members in 150 rounds. It fails with probability 1e-6.
 

@@ -59,6 +59,7 @@ def test_labels_are_counted_as_spent_on_a_perfect_network_too(round_of):
     assert virtual.play(round_of(seed=2, sizes=(8,))).spent == set(range(8))
 
 
+@pytest.mark.slow
 def test_outages_have_the_configured_share_and_length_and_spare_the_learner():
     """Of about 3,000 outages. Each tolerance is five standard errors or more: the test fails for 1 seed in 1e6."""
     links = Links(random.Random(0), (0, 0), [Outages(share=0.3, seconds=2.0)], {LEARNER: b"learner", 0: b"peer"})
@@ -69,6 +70,7 @@ def test_outages_have_the_configured_share_and_length_and_spare_the_learner():
     assert not any(links.lost(b"learner", b"stranger", now) for now in range(20_000, 21_000))
 
 
+@pytest.mark.slow
 def test_peers_come_back_after_short_outages_but_long_ones_cost_reports():
     settings = "conditions.outage_share=0.2", "mechanism.tolerated_loss=0.4"
     short, long = (run(*settings, f"conditions.outage_seconds={seconds}").result for seconds in (0.2, 10_000))
@@ -103,6 +105,7 @@ def test_an_audit_refuses_outages():
         p2p_labeldp.audit(cluster_size=8, engine="virtual", conditions={"outage_share": 0.1})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "outside"),
     [
@@ -147,6 +150,7 @@ def test_a_seed_repeats_the_losses(round_of):
     assert virtual.play(local).facts == virtual.play(local).facts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["resampling", "masked_counts"])
 def test_the_tolerated_loss_in_the_result_saves_the_lost_clusters(kind):
     settings = [f"mechanism.kind={kind}", "conditions.leaving=0.15"]
@@ -164,12 +168,14 @@ def test_the_tolerated_loss_in_the_result_saves_the_lost_clusters(kind):
     assert again.reports == len(second.noisy.labels) == 60 - again.left - sum(again.spent_without_report.values())
 
 
+@pytest.mark.slow
 def test_no_tolerated_loss_is_promised_if_a_masked_sum_lacks_its_quorum():
     result = run("mechanism.kind=masked_counts", "conditions.leaving=0.6").result
     assert (result.conditions.lost_clusters, result.conditions.tolerated_loss_needed) == ([0, 1], None)
     assert "no tolerated loss would have saved" in summary.conditions(result)[-1]
 
 
+@pytest.mark.slow
 def test_a_saved_run_explains_itself_and_can_be_verified(tmp_path, capsys):
     out, given = str(tmp_path / "run"), options(*SMALL, "conditions.leaving=0.15", "mechanism.tolerated_loss=0.2")
     assert main(["run", "--engine", "virtual", "--seed", "1", "--out", out, *given]) == 0
@@ -223,6 +229,7 @@ def test_simulate_names_a_wrong_condition(given, said):
         p2p_labeldp.simulate(data="iris", conditions=given)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", Conditions.__struct_fields__)
 @pytest.mark.parametrize(
     "command",

@@ -39,6 +39,7 @@ def timeless(result):
     return msgspec.structs.replace(result, seconds={}, conditions=None, messages=None, bytes=None, gossip=None)
 
 
+@pytest.mark.slow
 def test_the_engines_agree_on_transcript_reports_and_accuracy_for_ten_seeds():
     shapes, transcripts = [], set()
     for seed in range(10):
@@ -57,6 +58,7 @@ def test_the_engines_agree_on_transcript_reports_and_accuracy_for_ten_seeds():
     assert any(min(sizes) == 8 for sizes in shapes)  # one at the minimum
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_one_seed_gives_one_result_and_another_seed_another(engine):
     first, other = (run_small("output.reports=true", engine=engine, seed=seed) for seed in (3, 4))
@@ -66,6 +68,7 @@ def test_one_seed_gives_one_result_and_another_seed_another(engine):
     assert first.result.reports != other.result.reports
 
 
+@pytest.mark.slow
 def test_the_result_has_the_guarantee_of_each_cluster_on_both_engines():
     arrays, peers = (run_small("mechanism.target_epsilon=2", engine=one, seed=1) for one in ("population", "virtual"))
     assert arrays.result.clusters == peers.result.clusters
@@ -388,6 +391,7 @@ def test_the_packages_names_are_those_of_its_modules():
         _ = p2p_labeldp.nosuch
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "classes"), [("iris", 3), ("digits-10", 10)])
 def test_more_than_two_classes_give_the_same_result_on_state_machines_and_arrays(name, classes):
     chosen = config.load(name, ["data.peers=90", "clusters.count=3", "output.reports=true"])

@@ -21,6 +21,7 @@ def demo(*settings, engine="virtual"):
     return experiment.run(chosen, engine=engine, seed=0).result
 
 
+@pytest.mark.slow
 def test_in_the_demo_peers_know_their_cluster_and_the_result_says_so():
     found = demo()
     assert (found.gossip.discovery, found.gossip.fan_out, found.gossip.members) == ("gossip", 1, 455)
@@ -39,12 +40,14 @@ def test_the_terminal_and_the_report_page_have_the_sentence(tmp_path, capsys):
     assert "40 of 40 peers knew their whole cluster after" in (tmp_path / "run" / "report.html").read_text()
 
 
+@pytest.mark.slow
 def test_a_ring_takes_more_periods_and_a_larger_fan_out_fewer():
     usual = demo().gossip.periods
     assert demo("topology.kind=ring").gossip.periods > 1.3 * usual
     assert demo("network.fan_out=3").gossip.periods < 0.7 * usual
 
 
+@pytest.mark.slow
 def test_the_learners_shortcut_skips_gossip_and_gives_the_same_reports():
     short = demo("network.discovery=learner")
     assert (short.gossip.discovery, short.messages < demo().messages) == ("learner", True)

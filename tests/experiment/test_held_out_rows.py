@@ -36,6 +36,7 @@ def test_leaving_out_a_coarse_column_holds_out_the_same_rows():
     assert held_out(leave_out=["smoker"]) == held_out()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", [["population"], ["virtual"], ["population", "--seed", "1"]])
 def test_a_run_without_held_out_rows_has_all_reports_a_model_and_no_accuracy(more, capsys):
     assert main(["run", "table.csv", "--label", "diagnosis", *NONE, "--out", "out", "--engine", *more]) == 0

@@ -93,6 +93,7 @@ RUNS = [
 """The kind ``none`` needs a seed."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("setting", "engine"), RUNS)
 def test_every_order_gives_the_same_saved_files(in_each_order, monkeypatch, setting, engine):
     save = experiment.save_run
@@ -129,6 +130,7 @@ def test_every_order_gives_the_same_examples(in_each_order):
     assert_equal(in_each_order(lambda: saved("examples", *TABLE, "--count", "30")))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("own_examples", [False, True])
 def test_every_order_gives_the_same_deployment(in_each_order, own_examples):
     def deploy():
@@ -158,6 +160,7 @@ def test_every_order_and_every_user_gets_the_same_manifest(in_each_order, monkey
     assert_equal(in_each_order(create))
 
 
+@pytest.mark.slow
 def test_every_order_gives_the_same_results_in_python(in_each_order):
     def call():
         table = experiment.own_table(config.load("round.toml"))

@@ -57,6 +57,7 @@ def run(table, *arguments, seed=0, **data):
     return experiment.run(settings(*arguments, **data), engine="population", seed=seed, table=table)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", WITH_RISKS)
 def test_scores_are_risks_and_the_threshold_finds_cases(table, kind):
     done = run(table, kind)
@@ -78,6 +79,7 @@ def test_the_labels_of_feature_sums_are_drawn_from_the_risks(table):
     assert np.mean(run(table, "masked_feature_sums").noisy.labels == 0) == pytest.approx(ILL.mean(), abs=0.02)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", erm.MODELS)
 def test_saved_model_python_and_verdict_flag_the_same_rows(table, name, tmp_path):
     done = run(table, "resampling", name, peers=1500)
@@ -90,6 +92,7 @@ def test_saved_model_python_and_verdict_flag_the_same_rows(table, name, tmp_path
     assert (np.diff(scores[np.argsort(done.model.raw_scores(split.test_features)), 1]) > -1e-12).all()
 
 
+@pytest.mark.slow
 def test_commands_show_the_figures_and_predict_names_its_threshold(file, tmp_path, capsys):
     out = str(tmp_path / "run")
     options = ["--label", "state", "--clusters", "40", "--engine", "population", "--seed", "0", "--out", out]
@@ -108,6 +111,7 @@ def test_commands_show_the_figures_and_predict_names_its_threshold(file, tmp_pat
     assert 0.1 < np.mean([line.split(",")[4] == "ill" for line in scored.splitlines()[1:]]) < 0.2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["resampling", "masked_counts", "masked_feature_sums"])
 def test_other_true_training_labels_change_no_saved_file_if_the_output_is_fixed(table, kind, tmp_path, monkeypatch):
     chosen, outputs = settings(kind, peers=1000), []

@@ -19,6 +19,7 @@ X = SPLIT.train_features[:300] / 16
 Y = SPLIT.train_labels[:300]
 
 
+@pytest.mark.slow
 def test_the_classifier_passes_scikit_learns_checks():
     check_estimator(CorrectedLogisticRegression(), on_skip=None)  # skipped: array API, pandas where they are missing
 

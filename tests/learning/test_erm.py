@@ -68,6 +68,7 @@ def test_soft_targets_of_labels_give_the_same_model_as_the_labels(num_classes):
     assert np.mean(told[0] == told[1]) > 0.97
 
 
+@pytest.mark.slow
 def test_one_seed_gives_one_model():
     a, b, c = (
         erm.fit("random_forest", SPLIT.train_features, SPLIT.train_labels, label_space=TWO, seed=seed).predict_proba(

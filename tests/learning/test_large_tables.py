@@ -9,6 +9,7 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.results.risk_figures import Estimate, figures_of
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")  # the markers reveal labels
 def test_sharp_markers_in_a_large_table_give_a_slope_near_one():
     """The seed is fixed. The slope has a standard deviation of about 0.05, so 1 seed in 20 could fail."""

@@ -118,12 +118,14 @@ def no_probes(monkeypatch):
     monkeypatch.setattr(probes, "draw", only_the_label_request)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arrangement", ARRANGEMENTS)
 def test_a_peer_that_reaches_only_itself_does_not_report_its_own_label(round_of, arrangement):
     for seed in OWN[:3]:
         assert not reports(arrangement(a_study(round_of, seed)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arrangement", ARRANGEMENTS)
 def test_without_probes_it_reports_its_own_label_and_no_other(round_of, arrangement, no_probes):
     """The control: each arrangement works."""
@@ -137,6 +139,7 @@ def test_in_an_honest_round_the_peer_reports_with_any_selected_member(round_of):
         assert set(honest(a_study(round_of, seed)).play().ends().values()) == {(Outcome.REPORTED, None)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quorum", [0, 20])
 def test_all_report_although_one_peer_needs_600_ms_for_each_reply(round_of, monkeypatch, quorum):
     """The peer's link is slow in both directions. The phases have their default lengths."""

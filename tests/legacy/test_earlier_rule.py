@@ -119,6 +119,7 @@ def test_peers_report_if_the_losses_are_within_the_tolerated_share(round_of):
     assert len(scene.facts(Accepted)) == 38 - lost
 
 
+@pytest.mark.slow
 def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(round_of):
     """Peers that selected a crashed member lose its answer too, so about one in ten does not report."""
     study = round_of(seed=1, sizes=(60,), tolerated_loss=0.15, target_epsilon=1.0)

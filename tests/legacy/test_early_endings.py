@@ -83,6 +83,7 @@ def test_no_sending_time_depends_on_the_selected_member():
     assert first == second
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "defence"), [(0.2, True), (60.0, True), (60.0, False)])
 def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_is_held_back(
     defence, seconds, monkeypatch

@@ -10,6 +10,7 @@ from p2p_labeldp.protocol.messages import Probe
 SEEDS = range(6)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", schedules.KINDS)
 def test_the_search_finds_no_schedule_that_shows_the_selection(kind):
     limits, faults = schedules.search(SEEDS[:3] if kind == "short closing" else SEEDS, kind)
@@ -52,6 +53,7 @@ def request_last(monkeypatch):
     monkeypatch.setattr(probes.Calls, "_send", unequal)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("switch_off", "first"), [(faster_probes, 20), (request_last, 2)])
 def test_the_search_finds_a_schedule_if_calls_are_not_equal(switch_off, first, monkeypatch):
     """Control. To save time, it starts with the first seed that shows the fault."""

@@ -187,6 +187,7 @@ def shape(machine):
     )
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(st.booleans(), st.lists(st.tuples(st.sampled_from(MOMENTS), INPUTS), max_size=20))
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(ahead, script):

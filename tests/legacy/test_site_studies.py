@@ -22,6 +22,7 @@ pytestmark = pytest.mark.usefixtures("site_surroundings")
 Released = partial(Small, released=True)
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_site_learner_and_relay_can_restart_in_a_round():
     study = Released()
@@ -33,6 +34,7 @@ async def test_site_learner_and_relay_can_restart_in_a_round():
     assert len(releases("Oslo")) == 1, study.lines
 
 
+@pytest.mark.slow
 @on_own_clock
 @pytest.mark.parametrize(("phases", "rounds"), [(0, 1), (1.9, 2)], ids=["before the roster", "in the exchange"])
 async def test_a_round_that_loses_a_site_is_repeated_without_it_and_with_the_same_flips(phases, rounds):
@@ -54,6 +56,7 @@ async def test_a_site_that_is_away_at_the_end_of_the_round_reports_when_it_retur
     assert await study.statuses(THREE) == [0] * 3
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_label_is_in_no_more_rounds_than_the_study_allows():
     study = Released(attempts=1, start=OF_THREE)
@@ -62,6 +65,7 @@ async def test_a_label_is_in_no_more_rounds_than_the_study_allows():
     assert await study.statuses(NAMES[:2]) == [4, 4]
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_learner_that_hides_votes_gets_no_report_and_no_second_round(monkeypatch):
     study = Released(start=OF_THREE)
@@ -73,6 +77,7 @@ async def test_a_learner_that_hides_votes_gets_no_report_and_no_second_round(mon
     assert await study.statuses(THREE) == [0] * 3
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
     study = Released(start=OF_THREE)
@@ -87,6 +92,7 @@ async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
     assert not any(isinstance(event, HeldBox) for event in study.states["Graz"].rows[0].store.facts())
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_later(monkeypatch):
     study, write = Released(start=OF_THREE), Store.__call__
@@ -111,6 +117,7 @@ async def test_sites_refuse_a_flip_probability_that_is_too_small_for_all_attempt
     assert not releases("Graz")
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_application_records_and_reports_are_in_the_order_of_the_ids(monkeypatch):
     reporters, records, accept, own = [], set(), LearnerRound.accept, SiteRound.records

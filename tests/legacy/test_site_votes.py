@@ -65,6 +65,7 @@ def delta(size, holding, flip, pools, **options):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "holding", "attempts"), [(3, 3, 3), (4, 4, 2), (4, 3, 2)])
 def test_attempts_together_keep_the_guarantee_whichever_members_are_silent(size, holding, attempts):
     flip = invited(

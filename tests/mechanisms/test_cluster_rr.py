@@ -142,6 +142,7 @@ def counted(built, truth, trials, rng):
     return int((released.distributions[:, 1] > 0.999).sum())
 
 
+@pytest.mark.slow
 def test_an_audit_finds_nothing_above_two_over_sigma_and_something_above_one_over_sigma():
     trials, rng = 6_000, random.Random(7)
     built = mechanism(sigma="1")
@@ -154,6 +155,7 @@ def test_an_audit_finds_nothing_above_two_over_sigma_and_something_above_one_ove
     assert found > 1.5
 
 
+@pytest.mark.slow
 def test_the_audit_sees_a_single_count_at_one_over_sigma():
     """If only one count gets noise, the lower bound stays below 1/sigma."""
     trials, rng = 6_000, random.Random(7)

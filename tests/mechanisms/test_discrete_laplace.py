@@ -32,6 +32,7 @@ def test_probabilities_are_those_of_the_two_sided_geometric_distribution(scale, 
     assert discrete_laplace.variance(scale) == pytest.approx(variance, rel=1e-12)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scale", [Fraction(2), Fraction(3, 2), Fraction(1, 2), Fraction(1), Fraction(22, 7)])
 def test_draws_follow_the_stated_distribution(scale):
     rng, trials = random.Random(1), 20_000

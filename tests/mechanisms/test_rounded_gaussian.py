@@ -47,6 +47,7 @@ def test_every_probability_of_the_small_sampler_is_exact():
     assert_exact(SMALL, range(SMALL.reach))
 
 
+@pytest.mark.slow
 def test_probabilities_are_exact_at_layer_edges_and_random_positions():
     sampler = standard()
     edges = [sampler.widths.astype(np.int64) + shift for shift in (-2, -1, 0, 1)]

@@ -117,6 +117,7 @@ async def spoilt(directory, monkeypatch, fault, adversary="malicious"):
     return ends, events, len(visits)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("why", "adversary"), [*((why, "malicious") for why in FAULTS), ("a redirect", "curious"), ("a redirect", None)]
 )
@@ -132,6 +133,7 @@ async def test_a_response_with_an_http_fault_does_not_count_and_its_recipient_ab
     assert visits == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("why", FAULTS)
 @on_own_clock
 async def test_without_the_check_the_same_response_counts(tmp_path, monkeypatch, why):

@@ -16,7 +16,7 @@ from support.network.raw_http import ADA, BEN, Place, parsed, request
 import p2p_labeldp
 from p2p_labeldp.network.http import HttpClient
 
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 SERVER = """
 import asyncio, sys

@@ -69,6 +69,7 @@ def told_by(directory):
     return found
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_label_is_released_once_and_a_peer_without_its_ledger_repeats_the_flip(tmp_path):
     ends, events, _ = await play(tmp_path)
@@ -110,6 +111,7 @@ async def test_peers_refuse_a_manifest_with_a_minimum_of_two_and_send_no_record(
     assert "policy: minimum size 2 below 3" in abouts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("enrolled", "expected"),
     [((0, 1, 2), [REPORTED] * 3), ((0, 1), [NOT_ADMITTED, TOO_SMALL, TOO_SMALL])],

@@ -78,6 +78,7 @@ async def play(directory, numbers, *, hidden=(), quorum=0, known=False):
     return [ends[setup.name] for setup in setups], events
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("quorum", "known"), [(0, False), (12, True)])
 @on_own_clock
 async def test_six_of_twelve_report_and_the_other_six_join_the_next_round(tmp_path, caplog, quorum, known):
@@ -90,6 +91,7 @@ async def test_six_of_twelve_report_and_the_other_six_join_the_next_round(tmp_pa
     assert (await play(tmp_path, range(6), quorum=quorum // 2))[0] == [REPORTED] * 6
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_learner_that_knows_no_call_back_gets_its_reports_and_hidden_peers_cost_them_all(tmp_path, monkeypatch):
     def unknown(*_):

@@ -35,11 +35,13 @@ async def answer(server_tls, client_tls):
         await server.close()
 
 
+@pytest.mark.slow
 async def test_client_and_server_can_use_tls(tmp_path):
     both = loaded(tmp_path)
     assert await answer(both, both) == b"hello"
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, round_of):
     both = loaded(tmp_path)

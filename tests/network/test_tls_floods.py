@@ -70,6 +70,7 @@ def close(held):
         writer.close()
 
 
+@pytest.mark.slow
 def test_many_requests_are_answered(run, both):
     async def main():
         async with listening(both) as (server, port):

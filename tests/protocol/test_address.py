@@ -29,6 +29,7 @@ HOSTS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("host", HOSTS)
 @given(st.binary(min_size=32, max_size=32), st.integers(1, 65535))
 def test_an_address_reads_back_as_itself(host, peer_id, port):
@@ -71,6 +72,7 @@ def test_invalid_ports_are_refused(port):
         authority("peer", port)
 
 
+@pytest.mark.slow
 @given(st.one_of(st.text(max_size=120), st.from_regex(r"[0-9a-f]{64}@.{0,20}:[0-9]{0,6}", fullmatch=True)))
 def test_any_text_is_an_address_or_a_configuration_error(text):
     try:

@@ -143,6 +143,7 @@ def intruded(round_of, brings):
     return scene.play()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("brings", UNENROLLED)
 def test_a_peer_without_enrolment_is_in_no_roster_and_the_others_report(round_of, brings):
     scene = intruded(round_of, UNENROLLED[brings])
@@ -155,6 +156,7 @@ def test_a_peer_without_enrolment_is_in_no_roster_and_the_others_report(round_of
     assert len(refused_by) > 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("brings", UNENROLLED)
 def test_without_the_check_of_enrolments_it_is_in_the_roster(round_of, monkeypatch, brings):
     monkeypatch.setattr(admission, "check", lambda *_, **__: None)

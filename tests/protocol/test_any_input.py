@@ -403,6 +403,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("machine", CASES)
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(machine):
     machine.visited.clear()
@@ -412,6 +413,7 @@ def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(machine):
     assert machine.visited == CASES[machine]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("machine", CASES)
 def test_an_illegal_input_that_changes_anything_is_found(machine, monkeypatch):
     """Control."""
@@ -420,6 +422,7 @@ def test_an_illegal_input_that_changes_anything_is_found(machine, monkeypatch):
         run_state_machine_as_test(machine, settings=LONGER)
 
 
+@pytest.mark.slow
 def test_a_peer_that_answers_too_late_is_found(monkeypatch):
     """Control of the conditions that must hold."""
     answer = ExchangePhase.reply
@@ -446,6 +449,7 @@ def test_a_peer_that_reports_without_a_certificate_is_found(monkeypatch):
         run_state_machine_as_test(PeerWithAMaliciousLearner, settings=LONGER)
 
 
+@pytest.mark.slow
 def test_a_learner_that_accepts_a_report_before_the_certificate_is_found(monkeypatch):
     """Control."""
     monkeypatch.setattr(ClusterPool, "agreed", property(lambda self: bool(self._pool)))

@@ -34,6 +34,7 @@ def said(facts):
     return asked, sorted((event.peer, event.label) for event in facts if isinstance(event, events.Accepted))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seed", "sizes"), [*((seed, (3,)) for seed in range(9)), *((seed, SIZES) for seed in range(9))]
 )

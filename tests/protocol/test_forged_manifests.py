@@ -126,6 +126,7 @@ def test_every_peer_refuses_a_forged_round_and_no_label_is_released(round_of, mo
     assert not any(isinstance(send.message, Ask | Call) for _, send in scene.sends)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("why", FORGERIES)
 def test_a_forged_round_does_not_depend_on_the_labels(round_of, why):
     """All messages and events are compared. Without the check they differ, because the forger would see the labels."""
@@ -142,6 +143,7 @@ def test_a_forged_round_does_not_depend_on_the_labels(round_of, why):
     assert without[0][1] != without[1][1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("why", FORGERIES)
 def test_without_the_check_the_same_forgery_is_accepted(round_of, monkeypatch, why):
     unchecked(why, monkeypatch)
@@ -150,6 +152,7 @@ def test_without_the_check_the_same_forgery_is_accepted(round_of, monkeypatch, w
     assert len(scene.facts(Accepted)) == SIZE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ring", [transparent_keys, Keys])
 def test_an_honest_round_passes_all_checks(round_of, ring):
     scene = Scene(round_of(seed=3, sizes=(SIZE,), target_epsilon=1.0), ring=ring).play()

@@ -224,6 +224,7 @@ FORGED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("why", FORGED)
 def test_a_forged_record_is_refused_and_logged_without_an_exception(study, why):
     scene = told(study, lambda *there: [FORGED[why](*there)])

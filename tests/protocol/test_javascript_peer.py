@@ -14,6 +14,8 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
 
+pytestmark = pytest.mark.slow
+
 PROGRAMS = Path(__file__).parent / "javascript"
 VECTORS = Path(__file__).parents[2] / "docs" / "protocol-vectors.json"
 # Every phase ends when all four peers are done, so these deadlines cost no time.

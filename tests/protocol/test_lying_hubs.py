@@ -36,6 +36,7 @@ def reports_with_lying_hubs(study, says):
     return sum(ends[i] == (Outcome.REPORTED, None) for i, one in enumerate(scene.ids) if one not in liars)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("says", [nothing, one_record])
 @pytest.mark.parametrize(("seed", "adversary"), [*((1, rule) for rule in RULES), (2, "curious"), (2, None)])
 def test_a_hub_that_sends_few_records_does_not_prevent_reports(round_of, says, seed, adversary):

@@ -88,6 +88,7 @@ def believed(monkeypatch):
     monkeypatch.setattr(Collector, "receive", at_the_learner)
 
 
+@pytest.mark.slow
 def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered(study, monkeypatch):
     believed(monkeypatch)
     _, replies = replayed(study, NEXT_ROUND, late=0.3)

@@ -122,6 +122,7 @@ async def test_a_silent_request_for_the_manifest_is_repeated_while_earlier_tries
 
 
 # With the next load of `storms`, 25 ms or 2.25 ms, no peer of commit a86ebb7 reports.
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "seconds", "on_a86ebb7"), [("learner", 0.022, 420), ("computer", 0.0019, 455)])
 def test_in_a_storm_no_fewer_peers_report_than_before_and_a_short_pause_loses_them(
     model, seconds, on_a86ebb7, monkeypatch
@@ -132,12 +133,14 @@ def test_in_a_storm_no_fewer_peers_report_than_before_and_a_short_pause_loses_th
     assert retry_storms.Storm(demo, model, seconds).reports < on_a86ebb7 / 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "seconds"), [("learner", 0.016), ("computer", 0.0019)])
 def test_in_a_storm_all_peers_agree_on_their_pools_and_report(model, seconds):
     """Polls add to the learner's load, so it has to be faster than under the rule of 0.2.0."""
     assert retry_storms.Storm(retry_storms.study(), model, seconds, "curious").reports == 455
 
 
+@pytest.mark.slow
 def test_polls_wait_for_a_slow_learner_because_its_queue_would_otherwise_keep_all_reports_out(monkeypatch):
     demo = retry_storms.study()
     assert retry_storms.Storm(demo, "learner", 0.02, "curious").reports > 455 / 2

@@ -48,6 +48,7 @@ SAID = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("why", REFUSED)
 def test_a_peer_refuses_a_roster(why):
     make, expected = REFUSED[why]

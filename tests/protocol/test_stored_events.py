@@ -21,6 +21,7 @@ PUBLIC_FORMS = {
 EVENTS = pytest.mark.parametrize("event", PUBLIC_FORMS, ids=lambda event: type(event).__name__)
 
 
+@pytest.mark.slow
 @EVENTS
 def test_an_event_of_the_agreed_pool_is_read_back_and_exports_only_its_public_part(event):
     assert stored_events.decode(stored_events.encode(event)) == event

@@ -92,6 +92,7 @@ def test_arbitrary_bytes_are_a_message_or_malformed(data):
     assert isinstance(message, tuple(MESSAGES))
 
 
+@pytest.mark.slow
 @settings(max_examples=400)
 @given(ANY, st.data())
 def test_a_damaged_message_is_a_message_or_malformed(message, data):
@@ -210,6 +211,7 @@ PAYLOADS = st.one_of(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", sorted(OPENERS))
 @settings(max_examples=60, deadline=None)
 @given(payload=PAYLOADS)

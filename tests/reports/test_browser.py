@@ -11,7 +11,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.reports.html.markup import STYLE
 
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
-pytestmark = [pytest.mark.processes, pytest.mark.skipif(BROWSER is None, reason="no Chromium")]
+pytestmark = [pytest.mark.processes, pytest.mark.skipif(BROWSER is None, reason="no Chromium"), pytest.mark.slow]
 WIDTH, HEIGHT = 900, 5000
 SLOT = 600  # pixels of height for one figure
 LEARNER = [re.search(r"--learner: #(\w{6})", block)[1] for block in re.findall(r":root \{(.*?)\}", STYLE, re.DOTALL)]

@@ -53,6 +53,7 @@ def test_the_figure_without_flips_is_empty_and_raises_no_error():
     figure.draw_without_rendering()
 
 
+@pytest.mark.slow
 def test_the_same_numbers_give_the_same_files(tmp_path):
     written = [save(bands_against_size(BANDS, title="t"), tmp_path / name / "measure") for name in made(tmp_path)]
     assert [path.name for path in written[0]] == ["measure.png", "measure.svg", "measure.pdf"]

@@ -22,6 +22,7 @@ def failed(path):
     return [check.name for check in verify(path).checks if check.status == "failed"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("engine", "one_group"),
     [("virtual", "true"), ("virtual", "false"), pytest.param("processes", "true", marks=pytest.mark.processes)],
@@ -35,6 +36,7 @@ def test_peers_and_arrays_give_the_same_result_and_both_verify(tmp_path, engine,
     assert failed(tmp_path / engine) == failed(tmp_path / "population") == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "field", "check"),
     [("sums", 0, "sums"), ("clusters", "local_epsilon", "sums"), ("groups", "size", "result.json")],

@@ -28,6 +28,7 @@ def test_curves_agree_with_the_accountant():
     assert privacy_curves.classes_of(three) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("exchange", "size"), [("resample", 60), ("permute", 60), ("resample", privacy_curves.CLASS_ROSTER_SIZE + 1)]
 )

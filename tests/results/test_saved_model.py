@@ -28,6 +28,7 @@ def saved(directory, name, *, classes=("a", "b", "c"), reported=None):
     return model
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("classes", [("a", "b"), ("a", "b", "c")])
 @pytest.mark.parametrize("name", erm.MODELS)
 def test_saved_model_predicts_as_the_fitted_one(tmp_path, name, classes):

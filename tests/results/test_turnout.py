@@ -70,6 +70,7 @@ def test_a_lost_cluster_has_its_cause_and_the_least_tolerated_loss(state, option
         assert holding_minimum(SIZE, needed) <= state["best_pool"] < holding_minimum(SIZE, needed - 0.01)
 
 
+@pytest.mark.slow
 def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_members():
     events = [
         *cluster(0, reports=20, finished=20, agreed=True, best_pool=20),

@@ -97,6 +97,7 @@ def test_two_classes_are_rated_by_the_auc_and_the_number_of_cases(cases, auc, us
     assert verdict.usefulness.value == usefulness
 
 
+@pytest.mark.slow
 def test_the_intervals_of_true_risks_cover_the_truth():
     """Each interval should cover in 95 of 100 tables; fewer than 87 would have a probability below 1 in 1,000."""
     rng = np.random.default_rng(0)

@@ -103,6 +103,7 @@ class Scrambled(World):
         return cells, rng.permutation(clusters), labels
 
 
+@pytest.mark.slow
 def test_small_run_has_the_claimed_exponents_only_with_meaningful_clusters():
     """An exponent has a standard error of 0.05, and the tolerance is eight of them."""
     assert exponent(World, CLUSTER) == pytest.approx(-1, abs=0.4)

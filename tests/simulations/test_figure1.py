@@ -44,6 +44,7 @@ def whole(work):
     return table, header, ran
 
 
+@pytest.mark.slow
 def test_interrupted_run_repeats_no_cell(whole):
     _, _, ran = whole
     choices, drawn = (2 * len(curves.BOXES), 1 + 2 * (len(curves.CURVES) + len(figure1.BY_CLUSTERS)))

@@ -85,6 +85,7 @@ def test_progress_and_cpu_time_are_printed(path, capsys):
     assert capsys.readouterr().err.splitlines()[-1].startswith("squares: 4/4, ")
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_two_processes_give_the_same_results_as_one(path):
     from lib.figure1_curves import FlipCell, flips

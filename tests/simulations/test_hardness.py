@@ -93,6 +93,7 @@ def test_limit_holds_for_every_mechanism_of_small_clusters_and_is_reached(presen
     assert freed.fun == pytest.approx(-1)
 
 
+@pytest.mark.slow
 def test_small_run_stays_below_the_limit_and_its_controls_do_not():
     """Each of 6 and 15 private rows has a score above 5 with probability 3e-7."""
     for task in (ONE_MEMBER, SMALL):

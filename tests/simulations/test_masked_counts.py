@@ -32,6 +32,7 @@ def test_table_that_contradicts_a_claim_is_detected(table, epsilon, accuracy, co
     assert any(line.startswith(complaint) for line in script.failures(altered))
 
 
+@pytest.mark.slow
 def test_a_row_comes_from_trials_with_their_own_clusters_and_noise(tmp_path):
     *_, row = script.results(["breast-cancer"], trials=2, work=tmp_path)
     assert (row.data, row.clusters, row.epsilon) == ("breast-cancer", 15, 2.0)

@@ -119,6 +119,7 @@ def percent(accuracy: float) -> str:
     return f"{100 * accuracy:.0f}"
 
 
+@pytest.mark.slow
 def test_noise_rates_and_guarantees_of_the_table_are_those_of_the_accountant(about, table):
     """Without AVX-512, a processor gives sums of privacy losses that differ by one or two in a million."""
     plan = about.PLAN
@@ -202,11 +203,13 @@ class TestRounds:
     def _needs_jax(self):
         pytest.importorskip("jax")
 
+    @pytest.mark.slow
     def test_network_learns_without_privacy(self, data):
         rows = list(script.train(replace(PLAN, rounds=60), curve(NOT_PRIVATE, "clipped", 60), data))
         assert rows[-1].accuracy > rows[0].accuracy + 0.3
         assert (rows[-1].round, rows[-1].sigma, rows[-1].central_epsilon) == (60, 0.0, math.inf)
 
+    @pytest.mark.slow
     def test_honest_sigma_meets_the_target_and_the_reduced_one_states_its_epsilon(self, data):
         (honest, *_), (reduced, *_) = (list(script.train(PLAN, curve(noise), data)) for noise in (HONEST, REDUCED))
         assert honest.sigma == honest.honest_sigma > reduced.sigma
@@ -215,12 +218,14 @@ class TestRounds:
         assert reduced.sigma**2 * TINY.dimension == pytest.approx(projection**2 / PLAN.cohort)
         assert honest.rate < reduced.rate <= PLAN.rate
 
+    @pytest.mark.slow
     def test_all_curves_have_the_same_clients_and_name_their_mode(self, data):
         rows = [list(script.train(PLAN, curve(REDUCED, mode), data)) for mode in ("exact", "moments")]
         assert [r[-1].mode for r in rows] == ["exact", "moments"]
         assert rows[0][-1].reports == rows[1][-1].reports > 0
         assert rows[0][0].accuracy == rows[1][0].accuracy
 
+    @pytest.mark.slow
     def test_saved_curve_is_read_instead_of_run(self, data, tmp_path, monkeypatch):
         at = Simulation(name="tiny", quick=False, out=tmp_path, folders={"parts": tmp_path / "parts"})
         first = script.play(PLAN, [curve(REDUCED)], data, at)
@@ -229,6 +234,7 @@ class TestRounds:
         with pytest.raises(TypeError):
             script.play(PLAN, [curve(HONEST)], data, at)
 
+    @pytest.mark.slow
     def test_quick_run_writes_a_table_and_checks_only_the_number_of_parameters(self, data, tmp_path, capsys):
         at = Simulation(name="tiny", quick=True, out=tmp_path)
         wrong = replace(CLAIMS, parameters=1, not_private=1.0)

@@ -68,6 +68,7 @@ def test_formula_gives_the_signal_at_the_break_even():
     assert script.break_even(2.0) == np.inf
 
 
+@pytest.mark.slow
 def test_excess_risk_equals_that_of_a_sample_and_is_0_at_the_truth():
     """The tolerance for the mean of 40,000 loss differences is five standard errors (6e-7)."""
     rng = np.random.default_rng(3)
@@ -97,6 +98,7 @@ def spread(mode: str, level: str) -> tuple[float, float]:
     return float(np.mean(drawn)), sum(script.mechanism(level).variance(abs(gap)) for gap in gaps) / 400
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", [EXACT, MOMENTS])
 @pytest.mark.parametrize("level", ["d/16", "d"])
 def test_both_modes_have_the_exact_second_moment(mode, level):

@@ -55,6 +55,7 @@ class TestTable:
             kinds = {(r.noise, r.epsilon_direction, r.mode, r.expected_cohort) for r in table if r.task == name}
             assert len(kinds) == len(wanted)
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("task", [IMAGES, WORDS])
     @pytest.mark.parametrize("noise", [HONEST, REDUCED])
     def test_noise_and_guarantees_are_those_of_the_accountant(self, table, task, noise):
@@ -149,6 +150,7 @@ class TestLastLayer:
         assert accuracy == pytest.approx(2 / 3)
         assert loss == pytest.approx((2 * math.log1p(math.exp(-1)) + math.log1p(math.exp(2))) / 3, rel=1e-6)
 
+    @pytest.mark.slow
     def test_last_layer_learns_in_private_rounds_and_meets_its_target(self, rng):
         labels = rng.integers(3, size=(4000, 1))
         features = np.concatenate([np.eye(3)[labels[:, 0]], np.ones((4000, 1))], axis=1).astype(np.float32)
@@ -257,6 +259,7 @@ class TestImages:
         other = replace(seen, digits=seen.digits[::2])
         assert np.abs(other.data(5).clients[0] - seen.data(5).clients[0]).max() > 1e-2
 
+    @pytest.mark.slow
     def test_features_are_the_input_of_the_last_layer(self, rng):
         pytest.importorskip("jax")
         parameters = MNIST.initial(0)
@@ -267,6 +270,7 @@ class TestImages:
         np.testing.assert_allclose(logits, MNIST.logits(parameters, pixels / np.float32(255)), rtol=1e-3, atol=1e-3)
 
 
+@pytest.mark.slow
 def test_quick_run_saves_a_table_that_passes_its_checks(rng, tmp_path, capsys):
     layer = LastLayer(start=np.zeros((2, 3)))
     x = np.concatenate([rng.standard_normal((300, 2)), np.ones((300, 1))], axis=1).astype(np.float32)

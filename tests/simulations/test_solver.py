@@ -75,6 +75,7 @@ def test_standardised_pixels_must_have_a_ratio_of_at_least_ten(table):
     assert any(line.startswith(STANDARDISED) for line in complaints)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "solver"), [("plain", script.by_saga), ("corrected", script.by_own_saga)])
 def test_saga_and_the_packages_solver_end_at_the_same_minimum(kind, solver, request):
     problem = request.getfixturevalue(kind)

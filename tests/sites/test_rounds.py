@@ -51,6 +51,7 @@ def failing_to_store(kind, path=""):
         yield
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_without_a_fault_a_round_ends_long_before_its_first_phase_and_leaves_no_secret_behind():
     study = Small()
@@ -62,6 +63,7 @@ async def test_without_a_fault_a_round_ends_long_before_its_first_phase_and_leav
         assert [type(event) for event in log.facts()] == [LeftRound]
 
 
+@pytest.mark.slow
 def test_a_site_that_drops_out_within_the_tolerated_loss_does_not_void_the_round(frozen, monkeypatch, capsys):
     @on_own_clock
     async def play():
@@ -87,6 +89,7 @@ def test_a_site_that_drops_out_within_the_tolerated_loss_does_not_void_the_round
     assert json.loads(Path("heart/result.json").read_text())["outcomes"].keys() == {"reported", "abstained"}
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_site_learner_and_relay_can_restart_in_a_round(frozen):
     frozen.add("Porto")
@@ -100,6 +103,7 @@ async def test_site_learner_and_relay_can_restart_in_a_round(frozen):
     assert len(releases("Oslo")) == 1, study.lines
 
 
+@pytest.mark.slow
 def test_a_round_that_loses_too_many_rows_is_repeated_with_the_same_flips_and_epsilon(frozen, monkeypatch, capsys):
     @on_own_clock
     async def play():
@@ -119,6 +123,7 @@ def test_a_round_that_loses_too_many_rows_is_repeated_with_the_same_flips_and_ep
     assert "releases of this label" not in " ".join(capsys.readouterr().out.split())
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_the_learner_saves_its_reports_if_half_of_the_sites_never_finish(frozen):
     frozen.add("Oslo")
@@ -131,6 +136,7 @@ async def test_the_learner_saves_its_reports_if_half_of_the_sites_never_finish(f
     await study.crash("Oslo")
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_site_that_was_away_learns_from_a_later_round_that_its_own_is_void(frozen):
     frozen.add("Oslo")
@@ -143,6 +149,7 @@ async def test_a_site_that_was_away_learns_from_a_later_round_that_its_own_is_vo
     assert await study.statuses(NAMES[:4]) == [0] * 4
 
 
+@pytest.mark.slow
 @on_own_clock
 @pytest.mark.parametrize("kind", [GotSealedLabels, Voted, GotReceipts, LeftRound], ids=lambda kind: kind.__name__)
 async def test_a_site_with_a_full_disk_stops_and_reports_when_it_returns(kind, caplog):
@@ -158,6 +165,7 @@ async def test_a_site_with_a_full_disk_stops_and_reports_when_it_returns(kind, c
     assert not caplog.text
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_learner_that_cannot_store_its_pool_stops_and_costs_no_attempt(frozen, caplog):
     frozen.add("Oslo")
@@ -175,6 +183,7 @@ async def test_a_learner_that_cannot_store_its_pool_stops_and_costs_no_attempt(f
     await study.crash("learner")
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_label_is_in_no_more_rounds_than_the_study_allows(frozen):
     frozen.add("Lyon")
@@ -183,6 +192,7 @@ async def test_a_label_is_in_no_more_rounds_than_the_study_allows(frozen):
     assert await study.statuses(NAMES[:2]) == [4, 4]
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_site_does_not_enter_a_void_round_again(frozen, monkeypatch):
     frozen.add("Lyon")
@@ -219,6 +229,7 @@ async def test_a_site_that_has_lost_its_vote_does_not_continue(frozen):
     assert not releases("Graz")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("epsilon", "rows", "sizes"), [(0.01, 20, range(45, 101, 3)), (20, 200, (700, 850, 1000))])
 def test_the_flip_probability_covers_large_rosters_at_an_extreme_epsilon(epsilon, rows, sizes):
     made = invited(epsilon=epsilon, max_rows=rows)

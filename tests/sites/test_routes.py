@@ -39,6 +39,7 @@ def replying(reply):
     return SimpleNamespace(ask=lambda *_: asyncio.sleep(0, reply))
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_the_requests_probes_and_replies_of_an_earlier_invitation_travel_in_letters_of_one_size(monkeypatch):
     sizes, seal = defaultdict(set), letters.seal

@@ -20,6 +20,7 @@ from p2p_labeldp.sites import site_state
 from p2p_labeldp.sites.study import Study
 
 
+@pytest.mark.slow
 def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch, capsys):
     @on_own_clock
     async def play():

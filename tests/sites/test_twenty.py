@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from support.network.hosts import why_not
 
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 
 def twenty(tmp_path, *options):

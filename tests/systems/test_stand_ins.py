@@ -8,13 +8,25 @@ from pathlib import Path
 import pytest
 
 HERE = Path(__file__).parent
+ON_FILES = "one_user_at_a_time or lock_is_waited_for or spent_label or file_is_replaced or quoted"
+"""Selects the part of the tour that runs no round, and so takes little time."""
+
+pytestmark = [pytest.mark.processes, pytest.mark.parametrize("system", ["darwin", "win32"])]
 
 
-@pytest.mark.processes
-@pytest.mark.parametrize("system", ["darwin", "win32"])
-def test_every_command_works_under_the_stand_in(system, tmp_path):
+def run_tour(system, selection, folder):
     settings = {"STAND_IN": system, "PYTHONPATH": str(HERE / "stand_in"), "OMP_NUM_THREADS": "1"}
-    options = ["--noconftest", "-p", "no:cacheprovider", "-p", "no:hypothesispytest", f"--basetemp={tmp_path}"]
-    command = [sys.executable, "-m", "pytest", *options, str(HERE / "tour.py")]
-    done = subprocess.run(command, env=os.environ | settings, capture_output=True, text=True, check=False)
+    options = ["--noconftest", "-p", "no:cacheprovider", "-p", "no:hypothesispytest", f"--basetemp={folder}"]
+    command = [sys.executable, "-m", "pytest", *options, "-k", selection, str(HERE / "tour.py")]
+    return subprocess.run(command, env=os.environ | settings, capture_output=True, text=True, check=False)
+
+
+def test_files_and_locks_work_under_the_stand_in(system, tmp_path):
+    done = run_tour(system, ON_FILES, tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.slow
+def test_every_command_works_under_the_stand_in(system, tmp_path):
+    done = run_tour(system, f"not ({ON_FILES})", tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -27,6 +27,7 @@ def done(*changes, **terms):
     return conclude(one, play(one))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["updates", "digits-10", "iris"])
 def test_both_engines_train_the_same_model_from_one_seed(name):
     here, there = (done(name=name, engine=engine) for engine in ("population", "virtual"))
@@ -67,6 +68,7 @@ def test_no_peer_reports_if_the_budget_is_below_one_report(engine):
     assert sum(done("updates.budget=6", engine=engine).cohorts) > 0
 
 
+@pytest.mark.slow
 def test_a_diverging_model_is_the_same_on_both_engines():
     """Peers refuse a model with parameters above 1e100, and every round would then wait for them."""
     wild = ["updates.sigma=1e60", "updates.learning_rate=1e60"]
@@ -76,6 +78,7 @@ def test_a_diverging_model_is_the_same_on_both_engines():
     assert there.local == here.local
 
 
+@pytest.mark.slow
 def test_a_smaller_sigma_is_stated_with_its_actual_guarantee():
     one = prepared("updates.sigma=0.5")
     assert ["sigma 0.5 is below" in warning for warning in one.warnings] == [True]
@@ -103,6 +106,7 @@ def test_a_projection_that_shrinks_reports_is_warned_of_with_the_share():
     assert ["are clipped" in warning for warning in one.warnings] == [True]
 
 
+@pytest.mark.slow
 def test_much_privacy_costs_accuracy_and_little_costs_little():
     changes = ["data.peers=400", "updates.budget=none", "updates.learning_rate=1"]
     little = done(*changes, "updates.epsilon_direction=100", "updates.epsilon_magnitude=20", "updates.sigma=0.001")
@@ -135,6 +139,7 @@ def test_bulk_sampling_equals_the_choice_of_each_peer():
         assert bulk.tolist() == [manifest.takes_part(int(word)) for word in words]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changes", "terms", "field"),
     [

@@ -71,6 +71,7 @@ def assert_only_one_peer_differs(before, after, row):
     assert set(np.flatnonzero(differs).tolist()) <= {protected_positions().index(row)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", [min, max], ids=["first", "last"])
 def test_a_cell_changes_its_own_peer_only(place):
     before, row = split_of(patient_table.text(patient_table.rows(ROWS)).encode()), place(protected_positions())
@@ -78,6 +79,7 @@ def test_a_cell_changes_its_own_peer_only(place):
         assert_only_one_peer_differs(before, split_of(patient_table.text(changed(row, column, value)).encode()), row)
 
 
+@pytest.mark.slow
 @settings(max_examples=25, database=None)
 @given(
     st.integers(0, 159),
@@ -135,6 +137,7 @@ def output_of(table, capsys, *options):
     return files | dict(zip(("stdout", "stderr"), capsys.readouterr(), strict=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--json"], ["--public-table=public.csv"]], ids=["text", "json", "public"])
 def test_given_the_model_every_file_and_line_is_the_same(capsys, monkeypatch, caplog, recwarn, options):
     """The rounds are replaced by one fixed model, with cohorts and a duration that depend on the protected rows."""
@@ -175,6 +178,7 @@ def test_a_held_out_cell_does_show():
     assert after.public.shift != before.public.shift
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("as_frame", [False, True], ids=["array", "frame"])
 def test_a_cell_of_rows_that_a_program_gives(as_frame):
     pandas = pytest.importorskip("pandas")

@@ -1,12 +1,14 @@
 """The updates of real data are no uniform directions, so the bound on reconstruction is no guarantee of a run."""
 
 import numpy as np
+import pytest
 
 from p2p_labeldp import config
 from p2p_labeldp.updates import experiment
 from p2p_labeldp.updates.engines.interface import compute_of, model_of
 
 
+@pytest.mark.slow
 def test_one_guess_without_any_report_beats_the_bound_with_all_reports():
     """These are the numbers of docs/updates.md."""
     prepared = experiment.prepare(config.load("updates"), engine="population", seed=0)

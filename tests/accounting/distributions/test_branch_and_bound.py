@@ -64,6 +64,7 @@ def test_branch_and_bound_is_accurate_for_tiny_deltas(monkeypatch):
     assert bounded == pytest.approx(full, rel=1e-7)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("low", "high"), [(0, 5), (3, 20), (10, 49), (40, 89), (80, 119)])
 @pytest.mark.parametrize("reports", [120, 150, None])
 def test_the_bound_of_a_block_covers_each_of_its_counts(low, high, reports):
@@ -76,6 +77,7 @@ def test_the_bound_of_a_block_covers_each_of_its_counts(low, high, reports):
             assert delta_of(one, point, 0.0) <= bound
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "flip_probability", "expected"),
     [(10**4, 0.25, 0.0363), (10**4, 0.1, 0.0887), (10**4, 0.01, 0.3836), (10**6, 0.01, 0.0425)],
@@ -135,6 +137,7 @@ def alone(cluster, k, delta):
     return epsilon_of(mixture, delta, 1e-24)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flip_probability", [0.45, 0.49, 0.499])
 def test_near_one_half_the_result_is_a_tight_bound_for_every_count(flip_probability):
     size, delta = 2000, 1 / 2000**2

@@ -12,6 +12,7 @@ from p2p_labeldp.accounting.views import views
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "flip"), [(20_000, 0.1), (20_000, 0.3), (100_000, 0.05)])
 def test_the_bound_is_above_the_exact_epsilon_of_a_shuffle_and_of_a_round(size, flip):
     delta = 1 / size**2
@@ -42,6 +43,7 @@ def test_the_largest_clusters_get_a_bound_that_says_so():
     assert cluster.profile(cluster_size=10**9, flip_probability=0.1, epsilons=[learner.epsilon])[0].delta <= 1e-18
 
 
+@pytest.mark.slow
 def test_a_thousand_rounds_of_the_same_flips_cost_as_much_as_a_shuffle():
     thousand = Cluster(pool=1000, reports=10**6, flip_probability=0.1)
     assert not exact_loss.is_exact(thousand)

@@ -40,6 +40,7 @@ def test_without_sampling_it_equals_the_gaussian_mechanism():
     assert exact < bound < 1.1 * exact
 
 
+@pytest.mark.slow
 def test_tiny_epsilons_use_orders_up_to_a_million():
     def found(orders):
         with pytest.MonkeyPatch.context() as patch:
@@ -52,6 +53,7 @@ def test_tiny_epsilons_use_orders_up_to_a_million():
     assert short > 0.01
 
 
+@pytest.mark.slow
 def test_no_moment_is_negative_and_none_overflows():
     for noise in (1e-3, 1e3):
         for rate in (1e-9, 0.999999):
@@ -59,6 +61,7 @@ def test_no_moment_is_negative_and_none_overflows():
             assert 0 <= found < math.inf
 
 
+@pytest.mark.slow
 def test_noise_whose_square_is_out_of_range_counts_as_zero_or_as_the_maximum():
     def found(noise, rate=0.1):
         return renyi.epsilon(noise_multiplier=noise, sampling_probability=rate, steps=3, delta=1e-9)

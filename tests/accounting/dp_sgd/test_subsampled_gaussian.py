@@ -11,6 +11,7 @@ from p2p_labeldp.errors import ConfigurationError
 TRAINING = SubsampledGaussian(noise_multiplier=1.0, sampling_probability=0.01, steps=1000)
 
 
+@pytest.mark.slow
 def test_the_accountants_keep_their_order():
     removed = TRAINING.pld_epsilon(1e-5, relation="add_or_remove")
     replaced, renyi = TRAINING.pld_epsilon(1e-5), TRAINING.rdp_epsilon(1e-5)
@@ -22,6 +23,7 @@ def test_the_accountants_keep_their_order():
     assert replaced == pytest.approx(2.843445811703821, rel=1e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("relation", "distance"), [("replace", 2.0), ("add_or_remove", 1.0)])
 def test_without_sampling_it_is_the_gaussian_mechanism(relation, distance):
     whole = SubsampledGaussian(noise_multiplier=4.0, sampling_probability=1.0, steps=9)
@@ -31,6 +33,7 @@ def test_without_sampling_it_is_the_gaussian_mechanism(relation, distance):
     assert found == pytest.approx(exact, rel=2e-3)
 
 
+@pytest.mark.slow
 def test_planned_noise_meets_the_target():
     noise = noise_for(epsilon=2.0, delta=1e-5, sampling_probability=0.05, steps=5, relation="add_or_remove")
     planned = SubsampledGaussian(noise_multiplier=noise, sampling_probability=0.05, steps=5)
@@ -63,6 +66,7 @@ def test_deltas_beyond_the_accountants_reach_are_refused(delta):
         noise_for(epsilon=0.0, delta=1e-5, sampling_probability=0.1, steps=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delta", [1e-12, 1e-9])
 def test_epsilon_of_many_steps_is_at_least_the_exact_one(monkeypatch, delta):
     steps = SubsampledGaussian(noise_multiplier=500.0, sampling_probability=1.0, steps=100_000)

@@ -28,6 +28,7 @@ def by_key(found):
     return {row.key: row for row in found.rows}
 
 
+@pytest.mark.slow
 def test_every_guarantee_meets_the_target(found):
     for key, row in by_key(found).items():
         if key in ("none", "majority"):
@@ -55,6 +56,7 @@ def test_local_epsilon_is_infinite_if_a_trusted_party_sees_true_labels(found):
     assert rows["resampling"].local_epsilon > 1.5
 
 
+@pytest.mark.slow
 def test_trials_are_the_runs_of_the_same_seeds(found):
     """Computes the same numbers independently, with ``run`` for each seed."""
     chosen = IRIS if len(found.classes) == 3 else BREAST_CANCER
@@ -70,6 +72,7 @@ def test_trials_are_the_runs_of_the_same_seeds(found):
         assert rows[kind].epsilon == said[0].views[0].epsilon
 
 
+@pytest.mark.slow
 def test_the_second_seed_gives_other_trials(found):
     chosen = IRIS if len(found.classes) == 3 else BREAST_CANCER
     other = comparing.compare(chosen, seed=4, trials=2)
@@ -85,6 +88,7 @@ def write(path, labels):
     return str(path)
 
 
+@pytest.mark.slow
 def test_only_accuracies_depend_on_the_labels(tmp_path):
     labels = ["ill", "well", "well"] * 40
     said = []
@@ -99,6 +103,7 @@ def test_only_accuracies_depend_on_the_labels(tmp_path):
     assert said[0][1] != said[1][1]
 
 
+@pytest.mark.slow
 def test_a_users_table_has_public_splits_and_secret_randomness(tmp_path):
     csv = write(tmp_path / "t.csv", ["ill", "well", "well"] * 40)
     chosen = config.from_mapping({"data": {"csv": csv, "label": "outcome"}, "clusters": {"count": 3}})

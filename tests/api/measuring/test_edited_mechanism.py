@@ -46,6 +46,7 @@ def verdict(mechanism):
     return measure(sizes=[4], trials=100, steps=0, mechanism=mechanism, out=out, seed=1).rows[0].verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("reference", "parts", "helper"),
     [
@@ -66,6 +67,7 @@ def test_an_edit_of_another_file_is_measured(reference, parts, helper):
     assert verdict(reference) == "fail"
 
 
+@pytest.mark.slow
 def test_a_module_that_python_has_imported_is_read_again_and_its_class_is_refused():
     write()
     old = importlib.import_module("edited").Mine
@@ -98,5 +100,6 @@ def test_an_error_names_the_last_line_of_the_users_file(reference, parts, line):
         simulate(data="iris", mechanism=reference)
 
 
+@pytest.mark.slow
 def test_the_figure_shows_itself_in_a_notebook():
     assert measure(sizes=[8], trials=300, steps=0).figure()._repr_png_().startswith(b"\x89PNG")

@@ -35,6 +35,7 @@ def test_the_upper_bounds_are_those_of_the_accountant():
     assert row.accuracy is row.accuracy_non_private is row.accuracy_cluster_size is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "expected"), [(10, 0.8600), (100, 0.7299), (1000, 0.2488)])
 def test_the_exact_epsilon_is_the_tabulated_one(size, expected):
     row = measure(asked(FIXED, trials=200, accuracy=False), size)
@@ -67,6 +68,7 @@ def test_the_flip_is_the_given_one_or_planned_for_each_size():
     assert measure(by_target, 50).epsilon <= 1
 
 
+@pytest.mark.slow
 def test_accuracy_comes_from_runs_with_clusters_of_at_least_that_size():
     row = measure(asked(FIXED, trials=100), 30)
     assert 30 <= row.accuracy_cluster_size < 120
@@ -75,6 +77,7 @@ def test_accuracy_comes_from_runs_with_clusters_of_at_least_that_size():
     assert measure(asked(FIXED, "policy.minimum_size=9", trials=100), 8).accuracy is None  # no peer would take part
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("one_accuracy_run")
 def test_a_seed_gives_one_row_and_another_seed_another():
     first, again, other = (measure(asked(FIXED, trials=400, seed=seed), 12) for seed in (3, 3, 4))

@@ -132,6 +132,7 @@ def test_a_correct_mechanism_passes_and_faulty_ones_are_detected(capsys, mine):
     assert shuffled["epsilon_lower"] > 1.5
 
 
+@pytest.mark.slow
 def test_whole_rounds_show_faults_that_t_does_not(capsys, mine):
     assert audited(capsys, mine("Shows"))["verdict"] == "pass"
     found = audited(capsys, mine("SelfExcluded"))
@@ -140,6 +141,7 @@ def test_whole_rounds_show_faults_that_t_does_not(capsys, mine):
     assert found["contract"]["conformance"].startswith("failed: ")
 
 
+@pytest.mark.slow
 def test_any_other_mechanism_is_checked_against_its_stated_guarantee(capsys, mine):
     found = audited(capsys, mine("Response"))
     assert found["verdict"] == "pass"
@@ -160,6 +162,7 @@ def test_the_flip_is_passed_to_a_factory_and_compared_with_that_of_an_object(min
     assert own_mechanism.load(mine("made"), flip_probability=0.3).flip_probability == 0.2
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files")
 def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, mine, tmp_path):
     asked = ["measure", "--set", "mechanism.flip_probability=0.1", "--sizes", "16", "--trials", "20000", "--json"]
@@ -209,6 +212,7 @@ def test_an_invalid_mechanism_is_refused_in_one_line(capsys, mine, reference, li
     assert err.startswith("p2p-labeldp: --mechanism: " + line.replace("{}", path))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "verdict"), [("Local", "pass"), ("Triples", "fail")])
 @pytest.mark.usefixtures("one_accuracy_run")
 def test_any_other_mechanism_is_measured_against_its_stated_guarantee(mine, name, verdict):

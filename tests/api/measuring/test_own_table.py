@@ -33,6 +33,7 @@ def table(tmp_path, monkeypatch):
     return write
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("named", [["people.csv"], ["--csv", "people.csv"]])
 def test_the_command_takes_a_table_with_the_options_of_run(table, named, capsys, tmp_path):
     table()
@@ -78,6 +79,7 @@ def test_three_classes_have_two_bounds_and_an_accuracy_with_its_interval():
     assert "exact" not in str(found) + str([text.get_text() for text in found.figure().legends[0].get_texts()])
 
 
+@pytest.mark.slow
 def test_saved_rows_are_reused_only_for_the_same_arrays(tmp_path, monkeypatch):
     X, y = rows()
     first = p2p_labeldp.measure(X=X, y=y, out=tmp_path, **QUICK)
@@ -87,6 +89,7 @@ def test_saved_rows_are_reused_only_for_the_same_arrays(tmp_path, monkeypatch):
     assert p2p_labeldp.measure(X=X, y=y, out=tmp_path, **QUICK).rows == first.rows
 
 
+@pytest.mark.slow
 def test_a_result_prints_its_table_and_its_figure_has_error_bars_and_a_whole_legend():
     X, y = rows()
     found = p2p_labeldp.measure(X=X, y=y, **QUICK | {"steps": 20_000})
@@ -100,6 +103,7 @@ def test_a_result_prints_its_table_and_its_figure_has_error_bars_and_a_whole_leg
     assert bars["held-out AUC"] == pytest.approx([row.auc_low, row.auc_high])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", [{}, {"engine": "virtual", "peers": 72}])
 def test_with_peers_that_leave_epsilon_and_accuracy_are_those_of_the_pool(engine, monkeypatch):
     """1/4 leave, so 9/16 report. The tolerance is five standard errors: the test fails for 1 seed in 1e6."""

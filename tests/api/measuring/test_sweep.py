@@ -52,6 +52,7 @@ def test_saved_rows_are_not_measured_again(tmp_path, measured):
     assert announced == [8]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "changed",
     [
@@ -120,6 +121,7 @@ def test_a_file_as_directory_is_refused(tmp_path):
         pytest.fail("it was opened")
 
 
+@pytest.mark.slow
 def test_processes_give_the_same_rows(tmp_path):
     alone, together = swept(tmp_path / "a"), swept(tmp_path / "b", jobs=2)
     assert alone == together

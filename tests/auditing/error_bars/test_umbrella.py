@@ -42,6 +42,7 @@ def test_the_expected_attack_reaches_the_epsilon_of_the_accountant(size, flip):
     assert expected_attack(**at).expected_epsilon_lower == pytest.approx(cluster.epsilon(**at), abs=1e-5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "flip", "exact", "tail"),
     [(8, 0.1, 0.8712, "most"), (64, 0.02, 1.1952, "least")],
@@ -53,18 +54,21 @@ def test_the_interval_holds_the_exact_epsilon(size, flip, exact, tail):
     assert f"at {tail}" in found.attack
 
 
+@pytest.mark.slow
 def test_errors_are_as_large_as_the_intervals_say():
     found = [measured(engine(16, 0.1), 16, seed, confidence=0.675) for seed in range(4)]  # one standard error
     errors = [(one.epsilon_measured - 0.8415) / (one.epsilon_measured_high - one.epsilon_measured) for one in found]
     assert 0.06 < np.sum(np.square(errors)) < 20  # chi-squared with 4 degrees of freedom
 
 
+@pytest.mark.slow
 def test_a_shared_coin_reads_as_the_epsilon_of_its_pair():
     found = measured(planted_faults.PairsShareACoin())
     assert holds(found, 0.9262)  # computed for the event that no report is 1
     assert not holds(found, 0.793)
 
 
+@pytest.mark.slow
 def test_a_favoured_member_passes_the_conformance_tests_and_fails_the_verdict():
     found = p2p_labeldp.audit(mechanism=planted_faults.FavouredMember(), trials=2000, steps=60_000, confidence=0.999)
     assert holds(found, 1.440)
@@ -73,6 +77,7 @@ def test_a_favoured_member_passes_the_conformance_tests_and_fails_the_verdict():
     assert "the label of member 63 changes" in repr(found)
 
 
+@pytest.mark.slow
 def test_the_label_that_flips_less_is_attacked():
     def lopsided(labels, rng):
         flipped = labels ^ (rng.random(labels.shape) < np.where(labels, 0.02, 0.2))
@@ -81,6 +86,7 @@ def test_the_label_that_flips_less_is_attacked():
     assert "reports are 0" in measured(sampling(lopsided), 16).attack
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("module", "name", "faulty"),
     [
@@ -134,11 +140,13 @@ def test_without_an_interval_the_reason_is_given(mechanism, more, reason):
         measured(mechanism, 8, **more)
 
 
+@pytest.mark.slow
 def test_an_event_that_the_chains_do_not_reach_gives_no_interval():
     with pytest.raises(NoInterval, match="too few chains"):
         measured(engine(256, 0.3), 256, delta=1e-60)
 
 
+@pytest.mark.slow
 def test_an_upper_end_below_the_lower_bound_gives_no_interval():
     class Evasive(Correct):
         def sample(self, labels, rng):

@@ -103,6 +103,7 @@ def test_requests_for_a_users_table_are_drawn_only_in_a_seeded_run(capsys, monke
     assert ("peer/0" in cells) is drawn
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_in_a_terminal_the_page_stays_after_the_result_until_ctrl_c():
     pty = pytest.importorskip("pty")

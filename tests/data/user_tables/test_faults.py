@@ -196,6 +196,7 @@ def test_a_saved_reading_gives_new_rows_the_same_features_in_any_order(tmp_path)
         reading.apply(user_tables.read(written(tmp_path, {"crp": cells["crp"], "ward": cells["ward"]}, separator=";")))
 
 
+@pytest.mark.slow
 def test_two_thousand_columns_are_read(tmp_path):
     found = looked(tmp_path, {f"gene{k}": lambda i, k=k: (i * k) % 97 / 4 for k in range(2, 2002)})
     assert found.table.features.shape[1] > 1900

@@ -77,6 +77,7 @@ def test_the_user_is_told_if_hidden_cells_cannot_be_found(tmp_path):
     assert hidden_cells.hidden_in(b"\xd0\xcf\x11\xe0", "Data", height=2, width=2) is None
 
 
+@pytest.mark.slow
 def test_memory_does_not_grow_with_the_xml(tmp_path):
     with zipfile.ZipFile(tmp_path / "t.ods", "w", zipfile.ZIP_DEFLATED) as archive:
         rows = f"<table-row>{'x' * 1000}</table-row>" * 30_000

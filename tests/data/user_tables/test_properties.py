@@ -14,6 +14,8 @@ from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, TableReading, ready_command
 from p2p_labeldp.errors import ConfigurationError
 
+pytestmark = pytest.mark.slow
+
 ROWS, DAMAGES = 24, 40
 AGES = [30, 41, 41, 52, 63, 74, 35, 46, 57, 68, 79, 30]
 

@@ -58,6 +58,7 @@ def saved(path, lines):
     return table.notes, msgspec.json.encode(table.reading), choices, table_page.render("t.csv", shown, "", "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "columns",
     [

@@ -345,6 +345,7 @@ def test_a_frame_is_understood_as_a_file_is(tmp_path):
         user_tables.from_arrays(frame.assign(bmi=[None, 1.0] * 20), labels)
 
 
+@pytest.mark.slow
 def test_any_file_is_read_or_refused_in_one_sentence(tmp_path):
     """600 tables of awkward cells, some with a byte changed; warnings are errors."""
     random = Random(5)

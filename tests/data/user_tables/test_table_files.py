@@ -87,6 +87,7 @@ def test_files_of_other_programs_are_read(tmp_path, kind):
     check(path)
 
 
+@pytest.mark.slow
 def test_files_that_would_fill_memory_are_refused_early(tmp_path, monkeypatch):
     packed = io.BytesIO()
     with gzip.GzipFile(fileobj=packed, mode="wb") as file:

@@ -29,15 +29,18 @@ def hostile():
     return search.search(FIRST, "any", SCENARIOS)
 
 
+@pytest.mark.slow
 def test_scenarios_with_any_faults_violate_no_invariant(hostile):
     assert hostile.failures == []
     assert hostile.scenarios == SCENARIOS
 
 
+@pytest.mark.slow
 def test_scenarios_with_early_endings_violate_no_invariant():
     assert search.search(FIRST, "any", SCENARIOS // 3, early_endings=True).failures == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("early", [False, True])
 def test_the_released_rule_violates_no_invariant_unless_the_learner_tries_to_split_a_cluster(early):
     found = search.search(FIRST, "mixed", 40, adversary="released", early_endings=early)
@@ -45,6 +48,7 @@ def test_the_released_rule_violates_no_invariant_unless_the_learner_tries_to_spl
     assert found.reports > 100
 
 
+@pytest.mark.slow
 def test_wrong_clocks_split_a_cluster_under_the_released_rule_but_not_under_the_agreed_pool():
     (failure,) = search.search(0, "split", WITHIN, adversary="released", enough=1).failures
     assert failure.faults == (Lie(party=LEARNER, how="wrong_clocks"),)
@@ -81,6 +85,7 @@ def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
     assert 0.1 < hostile.outcomes["reported"] / sum(hostile.outcomes.values()) < 0.9
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preset", [*presets.PRESETS, presets.SPLIT])
 @pytest.mark.parametrize("early", [False, True])
 def test_each_preset_violates_no_invariant(preset, early):
@@ -89,6 +94,7 @@ def test_each_preset_violates_no_invariant(preset, early):
     assert preset != "none" or set(found.outcomes) == {"reported"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_each_seeded_bug_is_found(name, monkeypatch):
     """A violated invariant finds it. An exception does not count, because the patch itself could have raised it."""
@@ -101,6 +107,7 @@ def test_each_seeded_bug_is_found(name, monkeypatch):
     assert any(broken and not broken[0].startswith("raised") for broken in results)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", POOL_BUGS)
 def test_each_bug_of_the_agreed_pool_is_found_by_its_invariant(name, monkeypatch):
     plant, shows_as, first, adversary = POOL_BUGS[name]
@@ -112,6 +119,7 @@ def test_each_bug_of_the_agreed_pool_is_found_by_its_invariant(name, monkeypatch
     assert any(shows_as in line for broken in results for line in broken)
 
 
+@pytest.mark.slow
 def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_found(hostile, monkeypatch):
     """For uniform choices the test fails with probability 1e-9."""
     assert hostile.mates_drawn > 1000
@@ -139,6 +147,7 @@ def test_a_fault_index_outside_the_scenario_is_refused():
         search.only(drawn, [len(drawn.faults)])
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_trace_in_any_process_and_another_seed_another():
     seeds = range(20, 28)
     here = [scenario_run.play(scenario.draw(seed, "any")).trace_hash for seed in seeds]

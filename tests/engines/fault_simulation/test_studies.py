@@ -14,6 +14,7 @@ FIRST_SEED = {"only_the_selected_sites_must_be_reached": 60}
 """Where the search starts for a bug that few scenarios show. After a change to the scenarios, it takes longer."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preset", presets.NAMES)
 def test_every_invariant_holds(preset):
     found = search.search(0, preset, 25 if preset in (presets.ANY, presets.SPLIT) else 4, sites=5)
@@ -21,6 +22,7 @@ def test_every_invariant_holds(preset):
     assert found.reports
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_is_found_in_a_scenario_that_passes_without_it(name):
     plant, preset, shown_as = BUGS[name]

@@ -59,6 +59,7 @@ def test_fewer_cores_give_longer_rounds_but_not_fewer_peers():
     assert one.round_seconds > eight.round_seconds
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_a_real_round_needs_the_resources_that_were_estimated(round_of):
     """Memory of every process late in a round, its descriptors and threads. The number of peers that fit is too low by

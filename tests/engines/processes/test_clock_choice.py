@@ -48,6 +48,7 @@ class Started(BaseException):
     """Ends a command when its round would start."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("setting", [[], ["--set", "network.clock=real"]], ids=["default", "real"])
 def test_commands_take_the_simulated_clock_unless_told_otherwise(monkeypatch, tmp_path, command, setting):
@@ -72,6 +73,7 @@ def test_the_default_clock_is_not_part_of_the_hash():
     assert b"clock" in config.reading.canonical_json(config.load("breast-cancer", ["network.clock=real"]))
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("command", ["run", "federate"])
 def test_the_result_names_the_clock(capsys, command):
@@ -119,6 +121,7 @@ def test_a_deployed_learner_refuses_the_simulated_clock(clock, round_of):
         asyncio.run(run_learner(terms, LearnerSetup(keys=KEYS, host="127.0.0.1", port=0, clock=clock), asyncio.Event()))
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("flag", ["--quiet", "--json"])
 def test_a_round_in_which_all_miss_the_deadline_has_status_1(capsys, flag):
@@ -134,6 +137,7 @@ def test_a_round_in_which_all_miss_the_deadline_has_status_1(capsys, flag):
     assert flag == "--quiet" or "reported" not in json.loads(out)["outcomes"]
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize(
     ("setting", "engine"), [("policy.local_epsilon=0.1", "processes"), ("policy.minimum_size=13", "virtual")]

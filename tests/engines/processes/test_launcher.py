@@ -81,10 +81,12 @@ def test_every_peer_reports(rounds):
         assert collections.Counter(event.outcome for event in ends) == {Outcome.REPORTED: len(local)}
 
 
+@pytest.mark.slow
 def test_another_seed_gives_another_transcript(rounds):
     assert len({tuple(events.transcript(played.facts)) for _, played in rounds.values()}) == len(ROUNDS)
 
 
+@pytest.mark.slow
 def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(rounds):
     """Tests 520 selections of real peers: the rank of the selected member, and self-selections against 1/s.
 
@@ -115,6 +117,7 @@ def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(ro
     assert abs(selves - expected_selves) <= (2 * expected_selves * 15) ** 0.5 + 10
 
 
+@pytest.mark.slow
 def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fails(monkeypatch):
     def prepare(*_, **__):
         wait_for(lambda: len(processes_of(os.getpid())) == 2, seconds=300)  # a new process shows its command late
@@ -126,6 +129,7 @@ def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fa
     assert not processes_of(os.getpid())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize("moment", MOMENTS)
 def test_no_process_is_left_two_seconds_after_the_launcher_is_ended(number, moment, tmp_path):
@@ -158,6 +162,7 @@ def holds(pid):
     return {int.from_bytes(ordinal, "big") for ordinal in found}
 
 
+@pytest.mark.slow
 def test_a_peer_process_holds_only_its_own_example(round_of):
     """Searches the memory of the running processes, including freed memory that was not overwritten."""
     local = marked(simulated(round_of(seed=1, sizes=(5, 5), **EARLY | {"quorum": 10})))
@@ -177,6 +182,7 @@ def test_a_peer_process_holds_only_its_own_example(round_of):
     assert set.union(*held) == set(range(len(local)))
 
 
+@pytest.mark.slow
 def test_directories_converge_with_the_learner_stopped(round_of):
     deadlines = Deadlines(join=12.0, exchange=14.0, closing=15.0, report=16.0)
     local = round_of(seed=2, sizes=SIZES, deadlines=deadlines, gossip_period=0.4)
@@ -206,6 +212,7 @@ def test_directories_converge_with_the_learner_stopped(round_of):
     assert ends == {Outcome.UNREACHABLE: len(local)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("packed", [7, 64])
 def test_peers_packed_into_processes_have_the_same_transcript(round_of, packed):
     """26 peers in four processes of at most seven, or all in one."""
@@ -238,6 +245,7 @@ for _ in range(2):
 """
 
 
+@pytest.mark.slow
 def test_forked_processes_draw_different_ephemeral_keys():
     """Two forks of one warmed-up process seal the same content for the same key, and the results differ.
 

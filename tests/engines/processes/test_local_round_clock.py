@@ -25,7 +25,7 @@ from p2p_labeldp.errors import TransportError
 from p2p_labeldp.events import Asked, Ended, Joined, Outcome, Reported
 from p2p_labeldp.protocol.manifest import Deadlines
 
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 PEERS = 12
 FAULT = """

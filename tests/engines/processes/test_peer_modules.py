@@ -6,6 +6,7 @@ import sys
 import pytest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("zygote", "loads_updates"),
     [("p2p_labeldp.engines.processes.zygote", False), ("p2p_labeldp.updates.engines.zygote", True)],

@@ -66,6 +66,7 @@ async def test_a_body_has_a_timeout():
         assert server._buffered == 0
 
 
+@pytest.mark.slow
 async def test_an_idle_connection_is_closed_after_its_time():
     async with listening(read_timeout_seconds=3.0) as (server, ben):
         reader, writer = await asyncio.open_connection(ben.host, ben.port)

@@ -78,6 +78,7 @@ async def test_no_more_connections_are_open_than_allowed():
     assert most == 3
 
 
+@pytest.mark.slow
 async def test_hundreds_of_hosts_need_no_more_descriptors_than_connections():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     server = HttpServer(BEN, lambda sender, body: body, wall_clock=clock, sender_rate=usual(burst=300))

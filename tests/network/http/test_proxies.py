@@ -13,7 +13,7 @@ from p2p_labeldp.errors import MalformedMessage, PeerUnreachable
 from p2p_labeldp.network import http
 from p2p_labeldp.network.http import Refused
 
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 # $http_host is the field that the client sent. nginx would replace it by the address of the peer, and the signature
 # would not verify.

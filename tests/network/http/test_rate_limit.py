@@ -98,6 +98,7 @@ ROUNDS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("which", ROUNDS)
 def test_honest_rounds_with_default_phase_lengths_stay_within_the_rates(round_of, which):
     """The number of peers per process does not matter: each peer has its own server and its own key."""

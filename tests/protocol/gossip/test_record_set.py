@@ -172,6 +172,7 @@ def test_the_memory_for_refused_records_is_limited():
 # -- exchanging -----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @given(ENTRIES, ENTRIES)
 def test_one_push_pull_exchange_makes_two_honest_sets_equal(left, right):
     a, b = merged(left), merged(right)
@@ -348,6 +349,7 @@ def rounds_to_convergence(count, *, fan_out, loss, seed):
     return rounds
 
 
+@pytest.mark.slow
 def test_a_hundred_sets_converge_within_log2_and_four_rounds_at_fan_out_two_and_five_percent_loss():
     assert max(rounds_to_convergence(100, fan_out=2, loss=0.05, seed=seed) for seed in range(3)) <= math.log2(100) + 4
     assert rounds_to_convergence(100, fan_out=2, loss=0.9, seed=1) > math.log2(100) + 4  # the control

@@ -57,6 +57,7 @@ def with_records(scene):
     return {to for _, _, to, message, _ in scene.traffic if isinstance(message, RosterReply) and message.records}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("adversary", RULES)
 def test_all_peers_know_their_cluster_from_each_other_when_the_rosters_are_signed(adversary):
     scene = Scene(local(adversary=adversary), fan_out=1).play()
@@ -149,6 +150,7 @@ def test_a_peer_that_comes_after_the_quorum_is_told_that_joining_is_over():
     assert scene.collector.receive(GetManifest("peer-0", 1), scene.ids[0], 2.0).elapsed == 2.0  # after a restart
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quorum", [PEERS, 0])
 def test_the_learners_own_events_give_nearly_the_result_of_all_events(quorum):
     facts = Scene(local(quorum=quorum), fan_out=2).play().network.facts

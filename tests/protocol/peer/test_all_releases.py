@@ -38,6 +38,7 @@ def test_the_budget_limits_a_flip_in_another_roster_and_counts_it_once(outcomes,
     assert outcomes(tmp_path / "state", FLIP, label_budget=budget, another_roster=True) == [outcome]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("enough", [False, True])
 @pytest.mark.parametrize("position", range(3))
 @pytest.mark.parametrize("limit", ["budget", "local"])

@@ -53,6 +53,7 @@ def test_without_faults_all_peers_report_after_calls_to_the_members_that_the_rul
             assert called == {selected}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("adversary", ADVERSARIES)
 def test_only_peers_that_selected_a_crashed_member_abstain(round_of, adversary):
     study = round_of(seed=1, sizes=(20,), tolerated_loss=0.4, adversary=adversary)
@@ -74,6 +75,7 @@ def test_all_peers_abstain_below_the_holding_minimum(round_of, adversary):
     assert scene.facts(Accepted) == []
 
 
+@pytest.mark.slow
 def test_directories_converge_without_the_learner(round_of):
     """Gossip is random: in the seeds 0 to 13, one of 1,120 peers lacks records at the deadline. It is in seed 4."""
     for seed in (0, 1, 2, 3, 5):
@@ -98,6 +100,7 @@ def test_the_learner_never_sends_a_peer_record(round_of):
     assert all(message.records == () for message in sent)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_late_peer_ends_as_late_and_the_others_report(round_of, adversary):
     scene = Scene(
@@ -108,6 +111,7 @@ def test_a_late_peer_ends_as_late_and_the_others_report(round_of, adversary):
     assert {ends[i] for i in range(80) if i not in (11, 12)} == {REPORTED}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_cluster_below_the_minimum_abstains_and_the_others_report(round_of, adversary):
     study = round_of(seed=1, minimum_size=6, adversary=adversary)
@@ -129,6 +133,7 @@ def victim_and_its_member(round_of):
     return victim, usual.mates()[victim]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["none", "gone", "deaf", "small", "learner gone"])
 @pytest.mark.parametrize("adversary", RULES)
 def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member, fault, adversary):

@@ -102,6 +102,7 @@ OF_PEERS = (JoinedAs, GatheredThese, CommittedTo, *FROM_EXCHANGE)
 ALL_WAYS = [(before, away) for before in (True, False) for away in (IN_TIME, SLOW, NEXT_PHASE)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("before", "away"), ALL_WAYS)
 def test_after_a_crash_at_any_event_nothing_happens_twice_and_no_accepted_report_is_lost(deaths, before, away):
     for lives in deaths(before, away):
@@ -109,18 +110,21 @@ def test_after_a_crash_at_any_event_nothing_happens_twice_and_no_accepted_report
         assert set(lives.ends()) == set(range(PEERS))  # the round ends for every peer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", [True, False])
 def test_the_stored_events_are_enough_even_with_new_randomness_after_the_restart(deaths, before):
     for lives in deaths(before, IN_TIME, OF_PEERS, fresh_randomness=True):
         assert lives.violations() == [], (lives.victim, lives.fatal)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", [True, False])
 def test_the_randomness_alone_repeats_a_flip_and_a_selection_that_were_not_stored(deaths, before):
     for lives in deaths(before, IN_TIME, FROM_EXCHANGE, loses=(*DRAW, Flipped)):
         assert lives.violations() == [], (lives.victim, lives.fatal)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("loses", "found"),
     [
@@ -141,6 +145,7 @@ def test_lost_events_and_new_randomness_are_detected(study, deaths, loses, found
         assert "an ask left for a second member" in seen
 
 
+@pytest.mark.slow
 def test_a_party_that_restarts_at_once_resumes_the_round(study, deaths):
     """All peers whose selected member restarts in time report."""
     took_part = collections.defaultdict(collections.Counter)
@@ -162,6 +167,7 @@ def test_a_party_that_restarts_at_once_resumes_the_round(study, deaths):
         assert set(took_part[kind]) <= {REPORTED, CRASHED}
 
 
+@pytest.mark.slow
 def test_a_restarted_learner_completes_its_round(study, deaths):
     killed = [lives for lives in deaths(False, SLOW) if lives.victim == LEARNER]
     of_the_pool = {Introduced, Pooled, Settled}
@@ -172,6 +178,7 @@ def test_a_restarted_learner_completes_its_round(study, deaths):
         assert len(lives.collected.reports) == PEERS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("before", "fatal"), [(False, Rostered), (True, Rostered), (False, AcceptedFrom)])
 def test_a_restarted_learner_publishes_stored_rosters(deaths, before, fatal):
     """Once, or twice with the same content."""
@@ -185,6 +192,7 @@ def test_a_restarted_learner_publishes_stored_rosters(deaths, before, fatal):
         assert {(event.cluster, event.peer, event.at) for event in listed} == {(0, i, kept.at) for i in range(PEERS)}
 
 
+@pytest.mark.slow
 def test_a_peer_that_restarts_at_another_address_with_its_clock_set_back_still_gets_its_requests(deaths, undisturbed):
     asked = {event.mate for event in undisturbed.facts if isinstance(event, AskedFor)}
     moved = [lives for lives in deaths(False, IN_TIME, CommittedTo, moved=True) if lives.victim in asked]
@@ -292,6 +300,7 @@ def test_a_roster_without_a_member_that_was_known_before_the_restart_is_refused(
     assert short.end == (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
 
 
+@pytest.mark.slow
 def test_a_restarted_learner_can_publish_its_earlier_events_again(deaths, undisturbed):
     """Together with its later events, these are all events of the round."""
 

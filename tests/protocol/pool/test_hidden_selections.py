@@ -36,6 +36,7 @@ def views_differ(trouble):
     return any(view != views[0] for view in views)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("trouble", TROUBLES)
 def test_other_selections_and_labels_change_nothing_before_a_peer_is_cleared(trouble):
     assert not views_differ(trouble)
@@ -72,6 +73,7 @@ def gives_up_on_a_pool_without_its_member(patch):
     patch.setattr(PoolRule, "_hold", hold)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("leak", "trouble"),
     [

@@ -5,6 +5,7 @@ from collections import Counter
 
 import msgspec
 import numpy as np
+import pytest
 from support.rounds.one_cluster import TERMS
 
 from p2p_labeldp.data.clustering import Clustering
@@ -24,6 +25,8 @@ from p2p_labeldp.protocol.messages import STATE_BYTES
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, Rostered, SignedRoster
 from p2p_labeldp.randomness import Secret
+
+pytestmark = pytest.mark.slow
 
 SIZE = 4  # small, because the calls do not load the learner
 LEARNER, ROUND = virtual.transparent_keys(b"learner"), virtual.transparent_keys(b"round")

@@ -26,6 +26,7 @@ def pool_of(cluster):
     return {place for place in range(SIZE) if pooled.pool[0] >> place & 1}
 
 
+@pytest.mark.slow
 @BOTH
 @pytest.mark.parametrize("quorum", [0, SIZE])
 def test_each_peer_reports_the_label_of_its_selected_member(adversary, quorum):

@@ -57,11 +57,13 @@ def test_endorsements_of_five_of_eight_members_clear_everyone():
     assert peers_cleared_by(lambda digest: endorsements(digest, KEYS[:5])) == SIZE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flaw", CERTIFICATES)
 def test_a_flawed_certificate_clears_nobody(flaw):
     assert peers_cleared_by(CERTIFICATES[flaw]) == 0
 
 
+@pytest.mark.slow
 def test_counting_envelopes_instead_would_clear_everyone(monkeypatch):
     monkeypatch.setattr(pool, "is_certificate", lambda given, *_, **__: len(given) >= 4)
     assert {peers_cleared_by(certificate) for certificate in CERTIFICATES.values()} == {SIZE}
@@ -167,6 +169,7 @@ def crash_at(party, number, when):
 WRITES = range(6)  # record, known members, roster, flipped label, selection, pool
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", ["before", "after"])
 @pytest.mark.parametrize("write", WRITES)
 def test_after_a_crash_at_any_write_a_peer_endorses_one_pool(write, when):
@@ -243,6 +246,7 @@ def test_without_that_check_it_would_endorse_a_second_pool(change, monkeypatch):
     assert len(endorsed) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("adversary", ["curious", "malicious"])
 @pytest.mark.parametrize("when", ["before", "after"])
 def test_a_peer_that_crashes_at_its_pool_or_later_still_gets_its_receipt(adversary, when):

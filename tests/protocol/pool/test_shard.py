@@ -53,6 +53,7 @@ async def play(adversary, hear, selections=NEXT):
     return {IDS.index(report.reporter) for report in (await serving).reports}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("adversary", ["curious", "malicious"])
 @on_own_clock
 async def test_a_member_that_accepts_connections_and_never_replies_does_not_cost_the_others(adversary, monkeypatch):

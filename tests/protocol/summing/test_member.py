@@ -124,11 +124,13 @@ def check_missing(one, stops):
     return adder.failure
 
 
+@pytest.mark.slow
 def test_any_dropouts_among_four_give_the_sum_of_the_listed_members_or_no_sum():
     ends = {check_missing(Sum(4, 0.25, 0.25), stops) for stops in itertools.product(Step, repeat=4)}
     assert ends == {None, Reason.TOO_FEW_DEALT, Reason.TOO_FEW_SUMMED, Reason.NOT_CONFIRMED}
 
 
+@pytest.mark.slow
 def test_dropouts_in_groups_of_5_to_40_give_the_right_sum_or_no_sum():
     rng = random.Random(1)
     ends = [check_missing(Sum(s, 0.2, 0.05), rng.choices(list(Step), [1, 1, 1, 1, 9], k=s)) for s in range(5, 41, 5)]

@@ -58,12 +58,14 @@ def outcomes(played):
     return {(event.outcome, event.reason) for event in played.facts if isinstance(event, Ended)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("classes", [2, 3, 10])
 def test_a_seed_gives_the_same_sums_on_the_virtual_and_the_population_engine(masked, classes):
     studies = [masked(seed, classes, seed % 2 == 0, quorum=15 * (seed % 3 > 0)) for seed in range(20)]
     assert len({check_same_as_population(study, virtual.play(study).collected) for study in studies}) > 15
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("classes", [2, 3, 10])
 def test_processes_give_the_same_sums(masked, classes):
@@ -127,6 +129,7 @@ def crash(party, about, effect=0, *, before=False, away=0.2, moved=False):
     return Crash(party=party, effect=effect, about=about, before=before, away=away, moved=moved)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", [True, False])
 @pytest.mark.parametrize(
     "at",
@@ -200,6 +203,7 @@ def test_a_learner_that_forgot_its_steps_would_sign_a_second_list(monkeypatch):
     assert any("two different messages: Dealers" in line for line in crashed(*faults, loss=0.25).broken)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("early", [False, True])
 def test_invariants_hold_with_random_faults(early):
     found = search.search(0, "any", 40, mechanism="masked_counts", early_endings=early)

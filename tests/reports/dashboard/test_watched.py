@@ -24,6 +24,7 @@ from p2p_labeldp.reports.dashboard.board import BINS
 
 pytestmark = [
     pytest.mark.processes,
+    pytest.mark.slow,
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium is installed"),
 ]
 

@@ -71,6 +71,7 @@ def rendered(run):
     return page.render([run], [()])
 
 
+@pytest.mark.slow
 def test_the_page_is_complete_and_loads_no_other_files():
     text = rendered(kept())
     assert reaches_out(text) == []
@@ -291,6 +292,7 @@ def test_the_explained_bound_is_at_least_what_randomized_response_reaches():
     assert explanations.one_in(1 / 625) == "1\N{NO-BREAK SPACE}in\N{NO-BREAK SPACE}625"
 
 
+@pytest.mark.slow
 def test_a_run_with_more_than_two_classes_has_all_figures_and_mentions_the_upper_bound():
     one = cluster(size=60, flip_probability=0.05, epsilon=3.6, delta=1 / 3600, local_epsilon=math.log(0.95 * 2 / 0.05))
     text = rendered(kept(changed(clusters=[one]), happened=[]))
@@ -300,6 +302,7 @@ def test_a_run_with_more_than_two_classes_has_all_figures_and_mentions_the_upper
     assert "proven upper bound" not in rendered(kept())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mechanism", "exchange", "one"),
     [

@@ -52,6 +52,7 @@ def read_once(monkeypatch):
     monkeypatch.setattr(directory_checks, "read", functools.cache(directory_checks.read))
 
 
+@pytest.mark.slow
 def test_each_changed_field_fails(one, read_once):
     _, _, directory = one
     count = 0
@@ -67,6 +68,7 @@ def test_each_changed_field_fails(one, read_once):
     assert not refused(directory)
 
 
+@pytest.mark.slow
 def test_each_changed_field_fails_even_if_the_learner_signs_it(one, read_once):
     """The other files reveal the change, because a malicious learner can sign any statement."""
     scene, _, directory = one
@@ -88,6 +90,7 @@ def test_each_changed_field_fails_even_if_the_learner_signs_it(one, read_once):
     assert not refused(directory)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["virtual", "population", "cluster_rr", "without a seed"])
 def test_each_changed_field_of_an_unsigned_statement_fails(unsigned, tmp_path, name, read_once):
     directory = shutil.copytree(unsigned / name, tmp_path / "one")
@@ -104,6 +107,7 @@ def test_each_changed_field_of_an_unsigned_statement_fails(unsigned, tmp_path, n
     assert not refused(directory)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "failing"),
     [

@@ -93,6 +93,7 @@ def test_a_peer_can_check_that_its_receipt_is_counted(one, alone):
         assert statuses(verdict).get("cluster size") is (Status.UNCHECKED if alone else None)
 
 
+@pytest.mark.slow
 def test_a_false_size_fails_with_rosters_and_is_not_checked_without(one):
     """States a larger cluster than the learner signed, with all numbers that follow from its size."""
     scene, _, directory = one

@@ -40,6 +40,7 @@ def test_peers_without_a_report_need_no_receipt(round_of, tmp_path, lost):
         assert verdict.statement.reports == len(verdict.statement.receipts) < 13
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [

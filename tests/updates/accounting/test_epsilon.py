@@ -38,6 +38,7 @@ def rounds(**changes):
     return Rounds(**{"population": 1000, "sampling_rate": 0.1, "rounds": 20, "projection": 1.5, **changes})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("accountant", ["rdp", "pld"])
 @pytest.mark.parametrize(("epsilon", "steps", "rate", "by_rdp", "by_pld"), TABLE)
 def test_the_papers_targets_require_the_noise_in_the_table(epsilon, steps, rate, by_rdp, by_pld, accountant):
@@ -57,6 +58,7 @@ def test_sigma_is_the_multiplier_in_units_of_the_projection_over_the_expected_co
     assert rounds(projection=3.0).sigma(2.0) == 2 * SMALL.sigma(2.0)
 
 
+@pytest.mark.slow
 def test_the_tighter_accountant_is_named_and_both_are_upper_bounds():
     by = {name: SMALL.epsilon(sigma=0.03, delta=DELTA, accountant=name) for name in ("rdp", "pld", "tighter")}
     assert by["tighter"] == by["pld"] < by["rdp"]
@@ -64,6 +66,7 @@ def test_the_tighter_accountant_is_named_and_both_are_upper_bounds():
     assert (stated.epsilon, stated.method) == (by["pld"], "subsampled gaussian, pld")
 
 
+@pytest.mark.slow
 def test_a_sigma_for_a_target_meets_it_closely():
     sigma = SMALL.sigma_for(epsilon=2.0, delta=DELTA)
     assert 2.0 * (1 - 2e-3) <= SMALL.epsilon(sigma=sigma, delta=DELTA) <= 2.0
@@ -75,6 +78,7 @@ def test_rounds_without_sampling_equal_one_gaussian_mechanism():
     assert found == gaussian.epsilon(0.5, DELTA)
 
 
+@pytest.mark.slow
 def test_little_noise_gives_a_large_epsilon():
     one = rounds(rounds=1)
     found = [one.epsilon(sigma=one.sigma(z), delta=DELTA) for z in (0.01, 0.06, 0.3)]
@@ -98,6 +102,7 @@ def test_the_pld_accountant_is_skipped_after_too_many_rounds():
     assert many.epsilon(sigma=many.sigma(1000.0), delta=1e-12, accountant="pld") == math.inf
 
 
+@pytest.mark.slow
 def test_a_reduced_sigma_is_stated_with_its_larger_epsilon_and_the_required_sigma():
     both = side_by_side(SMALL, epsilon=2.0, delta=DELTA, sigma=0.02)
     assert both.reduced

@@ -137,6 +137,7 @@ def test_a_success_below_the_prior_is_refused(success):
         largest_epsilon(log_prior=0.0, success=0.9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("dimension", "epsilon"), [(1, 0.5), (2, 1.0), (3, 2.0), (10, 5.0), (60, 20.0)])
 def test_where_the_bound_is_tight_the_bayes_attack_succeeds_as_the_posterior_says_and_as_the_bound_allows(
     dimension, epsilon

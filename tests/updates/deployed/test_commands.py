@@ -63,6 +63,7 @@ def deployed(port):
         file.write_text(json.dumps(shard))
 
 
+@pytest.mark.slow
 def test_one_seed_gives_one_model_on_all_engines_and_with_deployed_parties_that_crash(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     Path("t.csv").write_text(unique_value_table.text())

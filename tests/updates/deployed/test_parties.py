@@ -67,6 +67,7 @@ async def test_peers_open_no_port_and_the_learner_saves_a_signed_model(monkeypat
     assert not names_a_peer("out", "0.key")
 
 
+@pytest.mark.slow
 async def test_the_total_limit_covers_all_runs_and_survives_restarts_of_the_peer():
     spent = []
     for _ in range(3):
@@ -138,6 +139,7 @@ async def test_a_learner_does_not_erase_an_interrupted_run_of_the_other_pipeline
             assert store.facts()
 
 
+@pytest.mark.slow
 async def test_a_peer_that_leaves_changes_no_guarantee():
     async with learner() as run:
         await asyncio.gather(peer(2, run.address), peer(3, run.address))

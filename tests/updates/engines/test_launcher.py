@@ -21,7 +21,7 @@ from p2p_labeldp.updates.engines.learner import Order
 from p2p_labeldp.updates.peer import run_contributors
 from p2p_labeldp.updates.protocol.manifest import open_federation
 
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 QUICK = msgspec.structs.replace(TERMS, round_seconds=60.0, poll_seconds=0.1)
 

@@ -33,6 +33,7 @@ def started(store, terms=TERMS):
     return aggregator
 
 
+@pytest.mark.slow
 def test_a_new_run_is_saved_with_its_key_before_it_is_announced(store):
     aggregator = started(store)
     opened, checkpoint = store.facts()

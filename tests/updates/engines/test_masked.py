@@ -28,6 +28,7 @@ def parties():
     return MaskedRun(run.study, run.masked).parties()
 
 
+@pytest.mark.slow
 def test_a_seed_gives_the_same_model_on_both_engines():
     models = [
         experiment.play(prepared(engine=e, seed=seed)).model for seed in (0, 1) for e in ("virtual", "population")
@@ -44,6 +45,7 @@ def test_the_shares_of_the_honest_summed_peers_alone_give_the_stated_epsilon():
     assert done.local is None
 
 
+@pytest.mark.slow
 def test_messages_do_not_show_who_was_sampled():
     half, everyone = (experiment.play(prepared(f"updates.sampling_rate={rate}")).facts for rate in (0.5, 1))
     assert any(isinstance(event, Exchanged) for event in half)

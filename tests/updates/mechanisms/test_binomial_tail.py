@@ -14,6 +14,7 @@ def exact_log(numerator, power):
     return math.log(numerator >> shift) + (shift - power) * math.log(2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("d", [1, 2, 3, 12, 15, 16, 17, 33, 100, 1001, 4000])
 def test_points_and_tails_agree_with_exact_integers(d):
     for k in {d // 2 + 1, d // 2 + max(1, math.isqrt(d)), (3 * d + 3) // 4, d}:

@@ -25,6 +25,7 @@ def points(kind, dimension):
     return corners if kind is PrivUnitInfinity else corners / math.sqrt(dimension)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", DIRECTIONS)
 @pytest.mark.parametrize("dimension", [3, 7, 30])
 def test_samples_have_the_stated_density_for_every_direction(kind, dimension):

@@ -40,6 +40,7 @@ def test_one_report_changes_the_sum_by_at_most_the_projection():
     assert (AVERAGE.shrink(report) == report).all()  # on the sphere: nothing is changed
 
 
+@pytest.mark.slow
 def test_noise_has_the_stated_standard_deviation_for_any_cohort():
     draws = np.array([AVERAGE.release([], np.random.default_rng(i)) for i in range(4000)])
     assert draws.mean(axis=0) == pytest.approx([0, 0, 0], abs=5 * 0.5 / 4000**0.5)

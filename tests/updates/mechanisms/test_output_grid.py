@@ -22,6 +22,7 @@ def share_of_round_numbers(draw, rng, draws=DRAWS):
     return [np.mean(trailing_zeros([draw(row, rng)[0] for _ in range(draws)]) >= 6) for row in np.eye(DIMENSION)[:2]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [PrivUnit2, PrivUnitG])
 def test_last_digits_do_not_show_which_entry_of_an_update_is_zero(monkeypatch, kind):
     mechanism = kind.calibrated(dimension=DIMENSION, epsilon=0.01)

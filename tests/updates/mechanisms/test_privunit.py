@@ -100,6 +100,7 @@ def test_a_stated_epsilon_below_the_exact_one_is_refused():
             PrivUnit2(epsilon=claim, **parameters)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("dimension", "epsilon"), SETTINGS)
 def test_it_is_unbiased(dimension, epsilon):
     """Largest z-score of the coordinates and of the component along u; fails with probability 1e-6."""
@@ -111,6 +112,7 @@ def test_it_is_unbiased(dimension, epsilon):
     assert np.abs(scores).max() < 6.0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("dimension", [1, 2, 3, 40])
 def test_single_and_bulk_draws_have_the_same_distribution(dimension):
     mechanism, u, n = PrivUnit2.calibrated(dimension=dimension, epsilon=3.0), unit(dimension), 6000
@@ -124,6 +126,7 @@ def test_single_and_bulk_draws_have_the_same_distribution(dimension):
     assert abs(hits - n * p) < 4.9 * math.sqrt(n * p * (1 - p))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("dimension", "epsilon"), SETTINGS)
 def test_the_exact_variance_is_the_sampled_one(dimension, epsilon):
     mechanism = PrivUnit2.calibrated(dimension=dimension, epsilon=epsilon)

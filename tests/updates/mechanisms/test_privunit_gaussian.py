@@ -112,6 +112,7 @@ def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(claim, 
     assert (seen > claim) is caught
 
 
+@pytest.mark.slow
 def test_single_and_bulk_draws_have_the_same_distribution_also_without_a_direction():
     mechanism, rng, n = PrivUnitG.calibrated(dimension=3, epsilon=2.0), np.random.default_rng(5), 5000
     for u in (np.array([0.6, 0.0, 0.8]), np.zeros(3)):

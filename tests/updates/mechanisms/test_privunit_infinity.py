@@ -121,6 +121,7 @@ def test_the_search_looks_at_no_more_thresholds_than_a_bisection(monkeypatch):
     assert looked <= 22
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("dimension", "k"), [(1, 1), (3, 2), (4, 3), (4, 4)])
 def test_samples_have_the_enumerated_distribution(dimension, k):
     mechanism = PrivUnitInfinity(dimension=dimension, epsilon=1.5, threshold_agreements=k, epsilon_exact=1.5)
@@ -137,6 +138,7 @@ def test_samples_have_the_enumerated_distribution(dimension, k):
         assert chisquare(counts, expected * len(z) / n).pvalue > 1e-6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("d", "size"), [(6, 3), (6, 1), (6, 5), (5, 0), (5, 5)])
 def test_a_subset_has_its_size_and_every_one_is_as_likely(d, size):
     n, rng = 20_000, np.random.default_rng(5)

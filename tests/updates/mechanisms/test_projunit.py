@@ -26,6 +26,7 @@ def test_c_agrees_with_50_digit_arithmetic(dimension, projected, rotation, gauss
     assert ProjUnit(dimension=dimension, inner=inner, projection="gaussian").c == pytest.approx(gaussian, rel=1e-12)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("projection", ["rotation", "gaussian"])
 @pytest.mark.parametrize("epsilon", [1.0, 6.0])
 def test_it_is_unbiased_with_its_exact_variance_over_matrix_and_report(projection, epsilon):

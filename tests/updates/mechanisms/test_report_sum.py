@@ -51,6 +51,7 @@ def gaussian():
     return drawn("moments", seed=4)
 
 
+@pytest.mark.slow
 def test_the_gaussian_has_the_first_two_moments_of_drawn_reports(exact, gaussian):
     assert furthest(exact, gaussian) < LIMIT
 
@@ -61,6 +62,7 @@ def test_the_comparison_detects_a_gaussian_with_a_fifth_less_noise(exact, gaussi
     assert furthest(exact, mean + 0.8 * (gaussian - mean)) > LIMIT
 
 
+@pytest.mark.slow
 def test_a_projection_that_shrinks_has_the_same_moments_in_both(gaussian):
     shrinking = 0.4 * RHO
     one = drawn("exact", projection=shrinking, draws=DRAWS)

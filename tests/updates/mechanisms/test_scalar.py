@@ -128,6 +128,7 @@ def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(kind, c
     assert (seen > claim) is caught
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 def test_the_worst_variance_is_the_largest_on_a_fine_grid(mechanism):
     grid = np.linspace(0, mechanism.max_radius, 4001)

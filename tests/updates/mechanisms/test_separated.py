@@ -25,6 +25,7 @@ def separated(direction, magnitude=ScalarDP, dimension=5, epsilon=3.0, max_radiu
 DIRECTIONS = [PrivUnit2, PrivUnitG, PrivUnitInfinity]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direction", DIRECTIONS)
 @pytest.mark.parametrize("magnitude", [ScalarDP, ScalarRelDP])
 @pytest.mark.parametrize("scale", [0.0, 0.2, 1.0])
@@ -44,6 +45,7 @@ def test_it_is_unbiased_with_its_exact_second_moment(direction, magnitude, scale
     assert abs(errors.mean() - expected) < 4.9 * errors.std() / math.sqrt(n)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direction", DIRECTIONS)
 def test_single_and_bulk_draws_have_the_same_distribution(direction):
     mechanism, n, rng = separated(direction), 5000, np.random.default_rng(2)

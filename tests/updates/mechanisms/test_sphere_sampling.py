@@ -24,6 +24,7 @@ def share_above(dimension, cosine):
 
 
 # thresholds in standard deviations on both sides of 0.613, where the cap's sampler changes
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("dimension", "deviations"),
     [
@@ -127,6 +128,7 @@ def test_one_dimension_is_placed_on_the_line():
     assert place_rows(np.array([[-1.0], [1.0]]), np.array([1.0, -1.0]), None, 3.0, rng).tolist() == [[-3.0], [-3.0]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("dimension", [2, 3])
 @pytest.mark.parametrize("dtype", [np.float64, np.float32, np.float16])
 def test_the_smallest_and_largest_numbers_of_every_width_are_placed_with_their_digits(dimension, dtype):

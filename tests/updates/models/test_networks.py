@@ -114,6 +114,7 @@ class TestWithJax:
     def _needs_jax(self):
         pytest.importorskip("jax")
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("network", [TINY, NORMALISED, DENSE])
     def test_logits_are_those_of_the_definition(self, network):
         features, _ = images(network, 6)
@@ -121,6 +122,7 @@ class TestWithJax:
         assert network.logits(parameters, features) == pytest.approx(by_hand(network, parameters, features), abs=1e-5)
         assert (network.predict(parameters, features) == by_hand(network, parameters, features).argmax(1)).all()
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("network", [TINY, NORMALISED, DENSE])
     def test_the_gradient_is_the_loss_by_differences(self, network):
         features, labels = images(network, 4)
@@ -134,6 +136,7 @@ class TestWithJax:
         assert gradient == pytest.approx(np.array(differences), abs=2e-6)
         assert np.linalg.norm(gradient) > 0.1
 
+    @pytest.mark.slow
     def test_single_and_bulk_gradients_are_equal(self):
         features, labels = images(TINY, 5, 4)
         parameters = moved(TINY)

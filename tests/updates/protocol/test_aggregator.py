@@ -281,6 +281,7 @@ WHOLE = Disk()
 UNHURT = play(disk=WHOLE)[0][-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("written", [True, False])
 @pytest.mark.parametrize("dies_at", range(12))
 def test_a_learner_killed_at_any_write_trains_the_same_model(dies_at, written):

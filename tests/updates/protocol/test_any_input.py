@@ -161,6 +161,7 @@ class AggregatorUnderAnyInput(AnyInput):
 CASES = {ContributorUnderAnyInput: contributor.ContributorState, AggregatorUnderAnyInput: aggregator.AggregatorState}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("machine", CASES)
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(machine):
     machine.visited.clear()

@@ -69,6 +69,7 @@ def test_a_selected_peer_saves_its_privatised_update_before_it_sends_it():
     assert (entry.epsilon, entry.box) == (6.0, message.sealed)
 
 
+@pytest.mark.slow
 def test_peers_take_part_with_the_probability_in_the_manifest():
     counts = 0
     for i in range(400):
@@ -117,6 +118,7 @@ def test_a_deployed_peer_refuses_many_local_steps():
     assert UpdatePolicy().against(opened(manifest(study=False, local_steps=100))[1], study=False) is None
 
 
+@pytest.mark.slow
 def test_a_zero_update_is_released_like_any_other():
     def box(compute):
         return content_of(first_contribution(contributor(of=EVERYBODY, compute=compute)), of=EVERYBODY)[1]
