@@ -311,8 +311,11 @@ def _note_losses(plan: Plan, chosen: Config) -> None:
         return
     shards, needed, mechanism = len(plan.shards), plan.shards_needed, chosen.mechanism
     cluster = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
+    deployed = preparation.for_real_parties(chosen)
+    if deployed.exchange.adversary is not None:  # against a malicious learner, a majority of the members must remain
+        cluster += ["--adversary", deployed.exchange.adversary]
     _note(next_commands.formatted({"find the tolerated loss if peers leave": ["plan", *cluster, "--leaving", "0.1"]}))
-    for note in config_checks.majority_notes(preparation.for_real_parties(chosen)):
+    for note in config_checks.majority_notes(deployed):
         _note(note)
     if needed is None or shards < needed:
         share = max(math.ceil(size / shards) / size for size in plan.cluster_sizes)

@@ -382,3 +382,10 @@ def test_the_pod_for_the_result_can_only_read_the_learners_claim(deployed):
     kubernetes_validate.validate(pod, kubernetes_validate.latest_version(), strict=True)
     (volume,) = pod["spec"]["volumes"]
     assert volume["persistentVolumeClaim"] == {"claimName": "p2p-learner", "readOnly": True}
+
+
+@pytest.mark.parametrize(("given", "planned"), [((), "malicious"), (("--set=exchange.adversary=curious",), "curious")])
+def test_the_hint_plans_for_the_adversary_of_the_deployed_round(tmp_path, capsys, given, planned):
+    assert main(["deploy", "k8s", *SMALL, *given, "--out", str(tmp_path / "round")]) == 0
+    (hint,) = [line for line in capsys.readouterr().err.splitlines() if "--leaving" in line]
+    assert f"--adversary {planned}" in hint
