@@ -18,7 +18,8 @@ Version 0.2.0 always lets the learner hand out the records, so it runs without t
 
 Targets on idle cores: wall time is at most 1.2 times the CPU time over the cores. Masked counts take at most twice the
 demo's CPU time. Three peers by hand need at most 2 s from joining to reporting. Beside 0.2.0, the ratios are at most
-1.0 for ``demo`` and ``packed``, 0.7 for these with ``learner``, and 0.6 for ``virtual``.
+1.0 for ``demo`` and ``packed``, 0.7 for these with ``learner``, and 0.6 for ``virtual``. Of these five ratios,
+only that of ``learner`` meets its target, because gossip adds about ten signed requests for each peer.
 """
 
 from __future__ import annotations

@@ -104,17 +104,15 @@ NAMES = {
     "UniformRR": "uniform_rr",
     "RRWithPrior, one stage (curator)": "one_stage",
     "RRWithPrior, two stages": "two_stage",
-    "DP-SGD, by subsampling (trusted trainer), δ = 1/n": "dp_sgd",
-    "DP-SGD, by iteration (trusted trainer, secret order), δ = 1/n": "iteration",
+    "DP-SGD, by subsampling (trusted trainer)": "dp_sgd",
+    "DP-SGD, by iteration (trusted trainer, secret order)": "iteration",
 }
 
 
-def test_documents_have_the_same_table(shape):
+def test_documents_have_the_same_tables(shape):
     text = DOCUMENT.read_text(encoding="utf-8")
     for name, curve in NAMES.items():
-        [line] = re.findall(rf"^\| {re.escape(name)} \|.*\|$", text, flags=re.MULTILINE)
-        cells = [cell.strip() for cell in line.strip("|").split("|")][-3:]
-        for dataset, cell in zip(PLAN.datasets, cells, strict=True):
-            stated = cell.replace("**", "").split()
-            found = [f"{shape.mean(dataset, curve, level).mean:.2f}".lstrip("0") for level in (0.5, 1.0, 2.0, 4.0)]
-            assert stated == found, (name, dataset)
+        lines = re.findall(rf"^\| {re.escape(name)} \|(.*)\|$", text, flags=re.MULTILINE)
+        for dataset, line in zip(PLAN.datasets, lines, strict=True):
+            found = [f"{shape.mean(dataset, curve, level).mean:.2f}" for level in (0.5, 1.0, 2.0, 4.0)]
+            assert [cell.strip() for cell in line.split("|")] == found, (name, dataset)
