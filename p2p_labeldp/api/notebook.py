@@ -309,6 +309,7 @@ def measure(
         mechanism=mechanism,
     )
     measuring.check(question, sizes=list(sizes), jobs=jobs, dask=dask)
+    array_warnings.warn(array_warnings.about_table(table or own_table(config)))
     with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
         rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)
         if out is not None:

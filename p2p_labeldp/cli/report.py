@@ -13,10 +13,12 @@ from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.plots import Band
+    from p2p_labeldp.reports.result_warnings import Caution
 
 HELP = """\
 DIR is a directory that `run --out`, `federate --out` or `learner --out` wrote. The report shows what was run, what each
-adversary can learn about a label, how the round went, the accuracy of the model, and warnings.
+adversary can learn about a label, how the round went, the accuracy of the model, and warnings. The command prints the
+path of the page, then the warnings with what you can do about each, then the limits that come with the mechanism.
 
 You can share the report. It contains only totals: no peer's label, and not who requested whose label. It is a single
 file that loads nothing from the network and can be printed.
@@ -57,16 +59,18 @@ def command(
     target = Path(directories[0]) / NAME if out is None else Path(out)
     _write(target, html)
     if as_json:
-        stated = [{"run": name, "code": code, "text": text} for name, code, text in warnings]
+        stated = [{"run": name, "code": one.code, "text": one.text, "remedy": one.remedy} for name, one in warnings]
         typer.echo(json.dumps({"page": str(target), "warnings": stated}))
         return
     typer.echo(str(target))
-    for warning in warnings:
-        typer.echo(": ".join(warning))
+    for name, one in sorted(warnings, key=lambda named: not named[1].remedy):
+        typer.echo(f"{name}: {'warning' if one.remedy else 'limit of the method'}: {one.text}")
+        if one.remedy:
+            typer.echo(f"  What to do{f' ({one.option})' if one.option else ''}: {one.remedy}")
 
 
-def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, str, str]]]:
-    """Returns the page of rounds of labels, and the run, code and text of each warning."""
+def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]]]:
+    """Returns the page of rounds of labels, and each warning with the name of its run."""
     from p2p_labeldp.reports import result_warnings
     from p2p_labeldp.reports.html import page
     from p2p_labeldp.results import saved_run
@@ -75,18 +79,23 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, str, st
     measured = [
         _measured(Path(directory), run.result.config_hash) for directory, run in zip(directories, runs, strict=True)
     ]
-    warnings = [(run.name, one.code, one.text) for run in runs for one in result_warnings.due(run.result)]
+    warnings = [(run.name, one) for run in runs for one in result_warnings.due(run.result)]
     return page.render(runs, measured), warnings
 
 
-def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, str, str]]]:
+def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]]]:
     """Like ``_of_labels``, for runs of private updates."""
     from p2p_labeldp.reports import updates_summary
     from p2p_labeldp.reports.html import updates_page
+    from p2p_labeldp.reports.result_warnings import Caution
     from p2p_labeldp.updates import statement
 
     runs = [(Path(directory).resolve().name, statement.result_in(directory)) for directory in directories]
-    warnings = [(name, *one) for name, result in runs for one in updates_summary.warnings(result).items()]
+    warnings = [
+        (name, Caution(code=code, text=text, remedy=updates_summary.REMEDIES[code]))
+        for name, result in runs
+        for code, text in updates_summary.warnings(result).items()
+    ]
     return updates_page.render(runs), warnings
 
 

@@ -22,8 +22,8 @@ NOT_CONVERGED = (
     " model to the same reports again costs no privacy, but a new round releases the labels again."
 )
 BASELINE_NOT_CONVERGED = (
-    "The fit of the model without privacy did not converge, so its accuracy may be too low. To compare the two, try"
-    " another model, such as random_forest."
+    "The fit of the model without privacy did not converge, so its accuracy may be too low. Try another model, such"
+    " as random_forest, to compare the two."
 )
 
 

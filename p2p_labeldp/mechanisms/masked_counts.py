@@ -343,7 +343,7 @@ KIND = Kind(
     explanation="Each participant adds random noise to its own label. Participants with similar features add up these"
     " values in such a way that only the sum becomes known: about how many of them have each label. The learner trains"
     " a model on these numbers.",
-    fits="at most 5 % of a group help the learner, none falsifies sums, and real peers take part",
+    fits="at most 5 % of a group help the learner and none sends false sums; real peers can run it",
     by_peers=True,
     masked=True,
     order=20,

@@ -102,7 +102,7 @@ KIND = Kind(
     explanation="Each participant writes its features under its own label and adds random noise. All participants add"
     " up these values in such a way that only the sum becomes known: about what is typical of the people with each"
     " label. The learner trains a model on this sum.",
-    fits="at most 5 % of the peers help the learner, none falsifies sums, and one computer plays all peers",
+    fits="at most 5 % of the peers help the learner and none sends false sums; it is for simulations only",
     masked=True,
     order=25,
 )

@@ -57,7 +57,7 @@ KIND = Kind(
     explanation="Each participant has one label and changes it with a small probability before it leaves their program."
     " Participants with similar features form a cluster. Each participant then forwards the changed label of one random"
     " member of the cluster, encrypted for the learner. The learner trains a model on these labels.",
-    fits="no peer helps the learner, but a peer may falsify its input",
+    fits="no peer helps the learner; it tolerates peers that send false labels",
     by_peers=True,
     order=10,
 )

@@ -116,6 +116,6 @@ KIND = Kind(
     method="exact: randomized response",
     explanation="Each participant's label is replaced, with some probability, by a random one. The learner trains a"
     " model on the result.",
-    fits="epsilon must hold against everyone",
+    fits="epsilon must hold whatever all others do",
     order=40,
 )

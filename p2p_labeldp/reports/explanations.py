@@ -63,14 +63,18 @@ def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:
     return min(1.0, rising, falling)
 
 
+def found_in_100(epsilon: float, delta: float) -> int:
+    """Returns the largest true positive rate of the explained test, in percent and rounded up."""
+    return math.ceil(100 * right_alarms(epsilon, delta, FALSE_ALARMS / 100) - 1e-9)
+
+
 def promise(view: ViewResult) -> str:
     """Explains a guarantee in a sentence: how often, at most, an adversary's test can detect a person's label."""
     if math.isinf(view.epsilon):
         return "No protection: this party can learn the labels."
     if view.epsilon == 0 and view.delta == 0:
         return "Unless the encryption is broken, they learn nothing about a label."
-    hits = math.ceil(100 * right_alarms(view.epsilon, view.delta, FALSE_ALARMS / 100) - 1e-9)
-    return f"The test correctly says “yes” at most {hits} times in 100."
+    return f"The test correctly says “yes” at most {found_in_100(view.epsilon, view.delta)} times in 100."
 
 
 def guarantee(epsilon: float, delta: float, *, against: str, neighbours: str) -> str:
@@ -81,10 +85,9 @@ def guarantee(epsilon: float, delta: float, *, against: str, neighbours: str) ->
     if math.isinf(epsilon):
         return "none: anyone who sees the released data can learn labels"
     at = "" if delta == 0 else f" at delta {digits_up(delta)} ({one_in(delta)})"
-    hits = math.ceil(100 * right_alarms(epsilon, delta, FALSE_ALARMS / 100) - 1e-9)
     return (
         f"epsilon {places_up(epsilon)}{at} for tables that {neighbours}, against {against}: a test of one label with"
-        f" {FALSE_ALARMS} % false positives has at most {hits} % true positives"
+        f" {FALSE_ALARMS} % false positives has at most {found_in_100(epsilon, delta)} % true positives"
     )
 
 

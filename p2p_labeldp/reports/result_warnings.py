@@ -1,96 +1,169 @@
-"""Warnings to show with a run's result, for example about a known seed, a large epsilon or small clusters."""
+"""What the reader of a run's result must not overlook, for example a known seed, a large epsilon or small clusters.
+
+There are two kinds. A *warning* is about this run, and says what the user can do about it. A *limit* comes with the
+mechanism, so nearly every run has it. Pages highlight only the warnings, because readers learn to skip a colour that
+they see every time.
+"""
 
 import math
+from collections.abc import Iterator
 from dataclasses import dataclass
 
-from p2p_labeldp.reports import summary
+from p2p_labeldp.reports import epsilon_scale, summary
 from p2p_labeldp.reports.explanations import one_in
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.result import Result, ViewResult
 
 SMALL_CLUSTER = 20
 """Number of members below which delta = 1/s^2 exceeds 1 in 400."""
-LARGE_EPSILON = 3.0
+LARGE_EPSILON = epsilon_scale.WEAK_ABOVE
 """Epsilon above which an observation can change the odds of a label by more than a factor of 20."""
+
+_AGAIN = " A further run on the same labels adds to epsilon if both results are shared."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Caution:
-    """A warning about a run's result: a machine-readable code, such as ``large-epsilon``, and a text for the user."""
+    """A warning about a run's result, or a limit of its mechanism.
+
+    Args:
+        code: A name for programs, such as ``large-epsilon``. It stays when the text is reworded.
+        text: What the reader must know.
+        remedy: What the user can do, in words that need no knowledge of the commands. Empty for a limit.
+        option: The command-line arguments that carry out the remedy, if there are any.
+    """
 
     code: str
     text: str
+    remedy: str = ""
+    option: str = ""
 
 
 def due(result: Result) -> list[Caution]:
-    """Returns the warnings of a result, the most serious first."""
+    """Returns the warnings and limits of a result. Those that cancel the guarantee come first."""
     views = {view.view: view for view in result.views}
-    learner, everyone = views.get("learner"), views.get("learner+all")
-    texts: dict[str, str] = {}
+    return [
+        *_about_the_guarantee(result, views.get("learner")),
+        *_about_cluster_sizes(result, views.get("learner")),
+        *_limits(views),
+        *_about_the_round(result),
+    ]
+
+
+def _about_the_guarantee(result: Result, learner: ViewResult | None) -> Iterator[Caution]:
     if result.claim:
-        texts["claimed"] = f"The guarantee is {result.claim}. noisy.csv can have true labels."
+        yield Caution(
+            code="claimed",
+            text=f"The guarantee is {result.claim}. The saved reports in noisy.csv can contain true labels.",
+            remedy="Use a built-in mechanism for real labels, or have the proof of this one checked.",
+        )
     if result.study:
-        texts["study"] = (
-            f"This run had a known seed ({result.seed}). Anyone who knows the seed can undo every random change,"
-            " so these labels have no privacy. The numbers below hold for the same run without a seed."
+        yield Caution(
+            code="study",
+            text=f"This run had a known seed ({result.seed}). Anyone who knows the seed can undo every random change,"
+            " so these labels have no privacy. The guarantees are those of the same run without a seed.",
+            remedy="Use a seed only for tests and public data. A run on your own table has none unless you give one.",
         )
     if learner is None:
-        texts["no-guarantee"] = "No cluster took part, so there is no guarantee."
+        yield Caution(
+            code="no-guarantee",
+            text="No cluster took part, so there is no guarantee.",
+            remedy="Find out why too few participants joined, and run the round again.",
+        )
     elif math.isinf(learner.epsilon):
-        texts["no-privacy"] = "There is no guarantee against the learner: the labels were not changed."
-    elif learner.epsilon > LARGE_EPSILON:
-        texts["large-epsilon"] = (
-            f"Epsilon against the learner is {places_up(learner.epsilon)}, above {LARGE_EPSILON:g}. This is a weak"
-            " guarantee."
+        yield Caution(
+            code="no-privacy",
+            text="There is no guarantee against the learner: the labels were not changed.",
+            remedy="Treat the saved files like the true labels. For privacy, use a mechanism that changes labels.",
+        )
+    elif epsilon_scale.is_weak(learner.epsilon):
+        yield Caution(
+            code="large-epsilon",
+            text=f"Epsilon against the learner is {places_up(learner.epsilon)}, above {LARGE_EPSILON:g}. This is weak"
+            " protection.",
+            remedy=f"Choose a smaller epsilon, which costs accuracy.{_AGAIN}",
+            option=f"--epsilon {epsilon_scale.STRONG_UP_TO:g}",
         )
     if result.conditions is not None and result.conditions.outside_proof:
-        texts["outside-proof"] = (
-            "Calls between members could fail in this run. The proof for a learner that follows the protocol does not"
-            " cover that, so rely only on the local epsilon."
+        yield Caution(
+            code="outside-proof",
+            text="Calls between members could fail in this run. The proof for a learner that follows the protocol does"
+            " not cover that, so rely only on the local epsilon.",
+            remedy="Use the rule for a malicious learner, whose proof holds on any network.",
+            option="--set exchange.adversary=malicious",
         )
+
+
+def _about_cluster_sizes(result: Result, learner: ViewResult | None) -> Iterator[Caution]:
+    flipping = [cluster for cluster in result.clusters if cluster.delta > 0 and cluster.flip_probability is not None]
     if learner is not None and result.peers and learner.delta >= 1 / result.peers:
-        texts["delta"] = (
-            f"Delta is {digits_up(learner.delta)} ({one_in(learner.delta)}), which is not below 1 in"
-            f" {result.peers:,}, the number of participants. A delta of this size would also allow a mechanism that"
-            " publishes one person's label. This mechanism does not do that. Larger clusters make delta smaller."
+        enough = math.isqrt(result.peers) + 1  # the smallest s with 1/s^2 < 1/peers
+        remedy = f"Use clusters of at least {enough:,} members." if flipping else "Choose a smaller delta."
+        yield Caution(
+            code="delta",
+            text=f"Delta is {digits_up(learner.delta)} ({one_in(learner.delta)}). It should be below 1 in"
+            f" {result.peers:,}, the number of participants, because a larger delta would also allow a mechanism that"
+            " publishes one person's label. This mechanism does not do that.",
+            remedy=remedy + _AGAIN,
+            option=f"--set clusters.minimum_size={enough}" if flipping else "",
         )
-    small = [cluster for cluster in result.clusters if cluster.size < SMALL_CLUSTER and cluster.delta > 0]
-    if any(cluster.flip_probability is not None for cluster in small):
+    if small := [cluster.size for cluster in flipping if cluster.size < SMALL_CLUSTER]:
         subject = "1 cluster has" if len(small) == 1 else f"{len(small):,} clusters have"
-        least = min(cluster.size for cluster in small)
-        texts["small-clusters"] = (
-            f"{subject} fewer than {SMALL_CLUSTER} members; the smallest has {least}. Small clusters protect less."
+        yield Caution(
+            code="small-clusters",
+            text=f"{subject} fewer than {SMALL_CLUSTER} members; the smallest has {min(small)}. Small clusters have a"
+            " large delta, so they protect less.",
+            remedy="Use fewer clusters or more participants.",
         )
-    weaker = [view for view in result.views if _weaker(view, learner)]
-    if weaker and "mates" not in views:  # masked sums, in which members forward no labels
-        texts["coalitions"] = (
-            "The noise allows for the number of malicious participants that the table states. With more of them,"
-            " or if anyone may join, only its last line holds. One malicious participant can falsify the sums."
+
+
+def _limits(views: dict[str, ViewResult]) -> Iterator[Caution]:
+    everyone = views.get("learner+all")
+    if any(_weaker(view, views.get("learner")) for view in views.values()):
+        text = (
+            "The guarantee against the learner alone does not hold if other participants or an observer of the network"
+            " help the learner. The table of who can learn what has the guarantees for these cases."
         )
-    elif weaker:
-        texts["coalitions"] = (
-            "The guarantee against the learner alone does not hold if other participants or an observer of the"
-            " network help the learner. For these cases, see the other lines."
-        )
-    if everyone is not None and LARGE_EPSILON < everyone.epsilon < math.inf:
-        texts["large-local"] = (
-            f"Against the learner with everyone else, epsilon is {places_up(everyone.epsilon)}, above"
-            f" {LARGE_EPSILON:g}. In this case little protection is left."
+        if "mates" not in views:  # masked sums, in which members forward no labels
+            text = (
+                "The noise allows for the number of malicious participants in the table of who can learn what. With"
+                " more of them, or if anyone may join, only the last line of that table holds. One malicious"
+                " participant can falsify the sums."
+            )
+        yield Caution(code="coalitions", text=text)
+    if everyone is not None and epsilon_scale.is_weak(everyone.epsilon) and math.isfinite(everyone.epsilon):
+        yield Caution(
+            code="large-local",
+            text=f"The local epsilon, which holds whatever all others do, is {places_up(everyone.epsilon)}, above"
+            f" {LARGE_EPSILON:g}. This leaves little protection if the other participants cannot be trusted.",
         )
     if "curator" in views:
-        texts["curator"] = "One trusted party sees all true labels."
+        yield Caution(code="curator", text="One trusted party, the curator, sees all true labels.")
+
+
+def _about_the_round(result: Result) -> Iterator[Caution]:
     if (lost := result.turnout or result.conditions) is not None and lost.lost_clusters:
-        texts["lost-clusters"] = (
-            f"Clusters without any report: {len(lost.lost_clusters):,}. The model has learned nothing about their"
-            " members, whose labels may be spent nevertheless."
+        yield Caution(
+            code="lost-clusters",
+            text=f"Clusters without any report: {len(lost.lost_clusters):,}. The model has learned nothing about their"
+            " members, whose labels may nevertheless count as released.",
+            remedy="Before the next round, read the lines on lost clusters in the result. They say what to try.",
         )
+    for sentences in summary.unconverged(result):
+        text, advice, rest = sentences.partition("Try another model")
+        yield Caution(code="not-converged", text=text.strip(), remedy=advice + rest)
     if not result.complete:
-        texts["incomplete"] = "The round was stopped early, so some reports are missing."
-    for text in summary.unconverged(result):
-        texts["not-converged"] = text
+        yield Caution(
+            code="incomplete",
+            text="The round was stopped early, so some reports are missing.",
+            remedy="Check that enough participants reported before you use the model.",
+        )
     if result.unverified:
-        texts["unverified"] = "The data differ from the published data set of this name."
-    return [Caution(code=code, text=text) for code, text in texts.items()]
+        yield Caution(
+            code="unverified",
+            text="The data differ from the published data set of this name.",
+            remedy="Do not compare this result with published ones, or fetch the data set again.",
+        )
 
 
 def _weaker(view: ViewResult, learner: ViewResult | None) -> bool:

@@ -7,10 +7,10 @@ import math
 from dataclasses import dataclass
 
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.reports import explanations, losses
+from p2p_labeldp.reports import epsilon_scale, explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import gossip_spread
-from p2p_labeldp.results.adversaries import LEARNER, RuleClaims, ordered, rule_of
+from p2p_labeldp.results.adversaries import LEARNER, RULES, RuleClaims, ordered, rule_of
 from p2p_labeldp.results.result import Result, ViewResult
 
 _METHODS = {
@@ -50,7 +50,7 @@ def plain_method(stored: str) -> str:
 
 def protections(result: Result) -> list[Protection]:
     """Returns the guarantee of the worst cluster against each adversary."""
-    found, mechanism, followed = [], _mechanism(result), rule(result)
+    found, mechanism, followed = [], mechanism_of(result), rule(result)
     for stored, shown in zip(result.views, ordered(result.views), strict=True):
         name, sees = explanations.adversary(stored.view, mechanism)
         if stored.view == LEARNER and followed is not None:
@@ -64,7 +64,9 @@ def protections(result: Result) -> list[Protection]:
 
 def rule(result: Result) -> RuleClaims | None:
     """Returns the rule that the guarantee of the whole round rests on; None unless peers exchanged their labels."""
-    return rule_of(*(cluster.adversary for cluster in result.clusters)) if _mechanism(result) == "resampling" else None
+    return (
+        rule_of(*(cluster.adversary for cluster in result.clusters)) if mechanism_of(result) == "resampling" else None
+    )
 
 
 def other_rules(result: Result) -> list[str]:
@@ -81,7 +83,7 @@ def other_rules(result: Result) -> list[str]:
     ]
 
 
-def _mechanism(result: Result) -> str:
+def mechanism_of(result: Result) -> str:
     """Returns a mechanism with the same adversaries as the run's. A result names only the methods of its guarantees."""
     methods = " ".join(view.method for view in result.views)
     if any(view.view == "mates" for view in result.views):
@@ -135,7 +137,7 @@ def risk_lines(result: Result) -> list[tuple[str, str]]:
 
 
 def privacy(result: Result) -> list[str]:
-    """States epsilon against the learner and the local epsilon, in one sentence each.
+    """States epsilon against the learner and the local epsilon, in one sentence each. Only a proved epsilon is rated.
 
     A seeded run has no privacy, so its sentences are about the same run without a seed.
     """
@@ -148,15 +150,18 @@ def privacy(result: Result) -> list[str]:
     the, verb = ("Without a seed, the", "would be") if result.study else ("The", "is")
     followed = rule(result)
     whom = "learner alone" if followed is None else f"{followed.learner},"
-    alone = f"{the} epsilon against the {whom} {verb} {_at_delta(learner)}."
+    unproved = result.conditions is not None and result.conditions.outside_proof
+    rated = not (result.claim or unproved or followed == RULES[None])
+    alone = f"{the} epsilon against the {whom} {verb} {_at_delta(learner, rated=rated)}."
     alone += f" Every epsilon here is {result.claim}." * bool(result.claim)
-    if result.conditions is not None and result.conditions.outside_proof:
+    if unproved:
         alone += " This is not proved for a network on which calls can fail."
     if "curator" in views:
         return [alone, "There is no local epsilon: a trusted curator sees the true labels."]
     if local is None or math.isinf(local.epsilon):
         return [alone, "There is no local epsilon: with the help of others, the learner can learn the labels."]
-    return [alone, f"{the} local epsilon, which holds whatever all others do, {verb} {_at_delta(local)}."]
+    stated = _at_delta(local, rated=not result.claim)
+    return [alone, f"{the} local epsilon, which holds whatever all others do, {verb} {stated}."]
 
 
 def gossip(result: Result) -> list[str]:
@@ -169,5 +174,6 @@ def conditions(result: Result) -> list[str]:
     return losses.lines(result)
 
 
-def _at_delta(view: ViewResult) -> str:
-    return f"{places_up(view.epsilon)} at delta {digits_up(view.delta)}"
+def _at_delta(view: ViewResult, *, rated: bool) -> str:
+    rating = f": {epsilon_scale.rating(view.epsilon, view.delta)} protection" if rated else ""
+    return f"{places_up(view.epsilon)} at delta {digits_up(view.delta)}{rating}"

@@ -2,10 +2,19 @@
 
 import math
 
+from p2p_labeldp.reports import epsilon_scale, privacy_answer
+from p2p_labeldp.reports.privacy_answer import Statement
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, SharedResult
 
-_WEAK = 5.0  # the epsilon above which the report page calls a guarantee weak
+REMEDIES = {
+    "seeded": "Use a seed only for tests and public data.",
+    "no-noise": "Set a central epsilon before you publish a model.",
+    "reduced-noise": "Rely on the central epsilon that the result states, and not on the target.",
+    "weak-local": "Let only a party that the peers trust be the learner. A smaller local epsilon costs accuracy.",
+    "incomplete": "Check the model's figures before you use it.",
+}
+"""What the user can do about each of the ``warnings``, by its code."""
 
 
 def usefulness(result: SharedResult) -> str:
@@ -41,6 +50,26 @@ def guarantees(result: SharedResult) -> list[tuple[str, str]]:
     ]
 
 
+def statements(result: SharedResult) -> list[Statement]:
+    """Answers "How private are features and labels?" in words, the most important statement first."""
+    central, local, seeded = result.central, result.local, result.seed is not None
+    subject, verb = ("Without a seed, the protection", "would be") if seeded else ("The protection", "is")
+    published = Statement(
+        f"{subject} {verb} {epsilon_scale.rating(central.epsilon, central.delta)} against readers of the models who do"
+        " not know which peers took part in a round",
+        f"the central epsilon is {places_up(central.epsilon)} at delta {digits_up(central.delta)}",
+    )
+    if math.isinf(central.epsilon):
+        published = Statement("There is no central guarantee", "the learner added no noise to the models")
+    else:
+        subject = "It"
+    against_learner = Statement(
+        f"{subject} {verb} {epsilon_scale.rating(local.epsilon)} against {LOCAL_ADVERSARY}",
+        f"the local epsilon is {places_up(local.epsilon)} at delta 0, for all reports of one peer together",
+    )
+    return [*[privacy_answer.seeded(result.seed, "features and labels")] * seeded, published, against_learner]
+
+
 def unprotected(result: SharedResult) -> str:
     """Says which rows the guarantees do not cover."""
     return f"The {result.unprotected:,} {result.source} are not protected."
@@ -58,7 +87,7 @@ def warnings(result: SharedResult) -> dict[str, str]:
         )
     elif central.reduced:
         found["reduced-noise"] = f"the noise is less than a central epsilon of {central.target_epsilon:g} requires"
-    if local.epsilon > _WEAK:
+    if epsilon_scale.is_weak(local.epsilon):
         found["weak-local"] = f"a local epsilon of {local.epsilon:g} is weak, so the peers have to trust the learner"
     if not result.complete:
         found["incomplete"] = f"the run ended early, after {result.rounds} rounds"

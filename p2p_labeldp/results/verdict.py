@@ -185,7 +185,7 @@ def _advice(rows: npt.NDArray[np.int64], flip: float, num_classes: int) -> list[
 def mechanisms_by_trust() -> list[str]:
     """Says which mechanism fits which trust. This depends on no label."""
     return [
-        f"if {kind.fits}: --mechanism {kind.key}{'' if kind.by_peers else ' --engine population'}"
+        f"--mechanism {kind.key}{'' if kind.by_peers else ' --engine population'} fits if {kind.fits}"
         for kind in kinds.table().values()
         if kind.fits
     ]

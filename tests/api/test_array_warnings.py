@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 from scipy import sparse
 
-from p2p_labeldp import Accountant, LabelDPClassifier, release_labels
+from p2p_labeldp import Accountant, LabelDPClassifier, measure, release_labels
 from p2p_labeldp.api.array_warnings import about_order
 from p2p_labeldp.errors import PrivacyWarning
 
@@ -34,6 +34,11 @@ def test_data_that_reveal_labels_get_one_warning_at_the_callers_line(call, featu
     with pytest.warns(PrivacyWarning, match=sentence) as caught:
         call(features, labels)
     assert [one.filename for one in caught] == [__file__]
+
+
+def test_measure_warns_of_a_column_that_reveals_the_label():
+    with pytest.warns(PrivacyWarning, match="'diagnosis' alone reveals the label"):
+        measure(X=pd.DataFrame({"age": X[:, 0], "diagnosis": Y % 2}), y=Y % 2, sizes=[8], trials=200, steps=0)
 
 
 def test_a_label_among_text_columns_is_found():

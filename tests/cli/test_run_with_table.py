@@ -153,6 +153,18 @@ def test_column_that_reveals_the_label_is_named_only_on_the_screen(capsys, tmp_p
     assert "code=B" not in told(capsys, *arguments, "--leave-out", "code").err
 
 
+@pytest.mark.parametrize("command", ["run", "measure"])
+def test_quiet_does_not_hide_a_column_that_reveals_the_label(capsys, tmp_path, command):
+    rows = [[*row[:-1], "AB"[row[-1] == "well"], row[-1]] for row in lines()]
+    csv = write(tmp_path / "t.csv", rows, header="age,bmi,sex,code,outcome")
+    little = ["--sizes", "8", "--trials", "200", "--steps", "0", "--out", str(tmp_path / "m")]
+    options = little if command == "measure" else ["--suggest"]
+    assert main([command, "--csv", csv, "--label", "outcome", "--quiet", "--json", *options]) == 0
+    out, err = capsys.readouterr()
+    assert "'code=B' alone reveals the label" in err
+    assert "reveals" not in out
+
+
 def test_flip_probability_is_suggested_only_for_resampling_with_a_target(capsys, csv):
     asked = ("--csv", csv, "--label", "outcome", "--quiet", "--suggest")
     assert "; flip " in told(capsys, *asked).out

@@ -25,7 +25,7 @@ _ROUTINE = (
 
 
 def read_aloud(config: Config, *, say: bool, brief: bool = False) -> UserTable:
-    """Reads the user's table, and prints the notes about it.
+    """Reads the user's table, and prints the notes about it. Columns that reveal labels are named even without ``say``.
 
     With ``brief``, many notes on how columns are read become one line. Notes on privacy and on labels always appear.
     """
@@ -40,6 +40,8 @@ def read_aloud(config: Config, *, say: bool, brief: bool = False) -> UserTable:
         where = "`p2p-labeldp look` with the same table and --label shows them"
         typer.echo(f"note: there are {len(routine)} notes on how the columns are read; {where}", err=True)
     _print_notes((one for one in table.findings if len(routine) <= _FEW_NOTES or one not in routine), local=say)
+    for line in diagnostics(table.features, table.names, table.labels):
+        typer.echo(f"{LOCAL}: {line}", err=True)
     return table
 
 
@@ -52,9 +54,6 @@ def chosen_clusters(
     """
     table = read_aloud(config, say=say, brief=brief)
     split = experiment.split_of(config, seed=seed)
-    if say:
-        for line in diagnostics(table.features, table.names, table.labels):
-            typer.echo(f"{LOCAL}: {line}", err=True)
     with progress.long_step("finding clusters and planning their noise", say=say):
         found = suggest(
             split.train_features,

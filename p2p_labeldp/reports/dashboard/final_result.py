@@ -3,7 +3,7 @@
 import math
 from typing import Any
 
-from p2p_labeldp.reports import summary
+from p2p_labeldp.reports import epsilon_scale, privacy_answer, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.result_table import HELD_OUT, SCOPE, STUDY, UNVERIFIED
 from p2p_labeldp.results.result import Result
@@ -12,7 +12,8 @@ from p2p_labeldp.results.result import Result
 def closing_of(result: Result) -> dict[str, Any]:
     """Formats the result of a round for the dashboard. Upper bounds are rounded up.
 
-    ``guarantee`` is a list of (adversary, epsilon, delta), and ``remarks`` are notes that must be shown with it.
+    ``privacy`` answers in words how private the labels are. ``guarantee`` is a list of (adversary, epsilon, delta), and
+    ``remarks`` are notes that must be shown with it. The page highlights the remarks that are also in ``warnings``.
     """
     remarks = []
     if result.study:
@@ -23,6 +24,8 @@ def closing_of(result: Result) -> dict[str, Any]:
         remarks.append(UNVERIFIED)
     if not result.views:
         remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
+    warnings = [*remarks, *[summary.OUTSIDE_PROOF] * (summary.OUTSIDE_PROOF in summary.other_rules(result))]
+    warnings += summary.unconverged(result)
     if (rule := summary.rule(result)) is not None:
         remarks += [str(rule), *summary.other_rules(result)]
     remarks += [*summary.gossip(result), *summary.conditions(result), *summary.unconverged(result)]
@@ -31,7 +34,10 @@ def closing_of(result: Result) -> dict[str, Any]:
     return {
         "outcomes": result.outcomes,
         "guarantee": [_row(protection) for protection in summary.protections(result)],
+        "privacy": [(one.claim, one.reason) for one in privacy_answer.statements(result)],
+        "scale": epsilon_scale.DESCRIPTION,
         "remarks": [*remarks, SCOPE],
+        "warnings": warnings,
         "accuracy": None if result.accuracy.private is None else f"{result.accuracy.private:.3f}",
         "seconds": result.seconds.get("total"),
     }

@@ -184,13 +184,17 @@ function drawResult() {
   const result = cells.get("result");
   byId("result").hidden = !result;
   if (!result) return;
-  byId("remarks").replaceChildren(...result.remarks.map((text) => make("p", { class: "note" }, text)));
+  byId("privacy").replaceChildren(...result.privacy.map(([claim, reason]) =>
+    make("p", {}, make("strong", {}, `${claim}:`), ` ${reason}.`)));
+  say("scale", result.scale);
+  byId("remarks").replaceChildren(...result.remarks.map((text) =>
+    make("p", result.warnings.includes(text) ? { class: "note" } : {}, text)));
   byId("guarantee").replaceChildren(...result.guarantee.map(([who, epsilon, delta]) => make("tr", {},
     make("th", { scope: "row" }, who), make("td", { class: "number" }, epsilon),
     make("td", { class: "number" }, delta))));
   byId("guarantee").closest(".scroll").hidden = !result.guarantee.length;
   say("accuracy", result.accuracy === null ? "No accuracy was measured: it needs reports and held-out rows."
-    : `The model labels a share of ${result.accuracy} of the held-out rows rightly.`);
+    : `The model has an accuracy of ${result.accuracy} on the held-out rows.`);
 }
 
 /* -- clusters -- */

@@ -6,8 +6,8 @@ from importlib import resources
 
 import jinja2
 
-from p2p_labeldp.reports import explanations
-from p2p_labeldp.reports.html import svg_charts
+from p2p_labeldp.reports import epsilon_scale, explanations
+from p2p_labeldp.reports.html import lay_text, svg_charts
 from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
@@ -37,6 +37,8 @@ _TEMPLATES = jinja2.Environment(
     keep_trailing_newline=True,
 )
 _TEMPLATES.filters.update(epsilon=epsilon, delta=delta, digits_up=digits_up, thousands="{:,}".format)
+_TEMPLATES.filters["lay"] = lay_text.for_lay_readers
+_TEMPLATES.globals["scale"] = epsilon_scale.DESCRIPTION
 
 
 def filled(template: str, **values: object) -> str:

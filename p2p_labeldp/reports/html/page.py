@@ -53,7 +53,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         ("Clusters", *(f"{len(of):,}" for of in sizes)),
         ("Smallest cluster", *(f"{min(of):,}" if of else "-" for of in sizes)),
         ("Label changed", *(sections.flips(run.result.clusters).split(",")[0] for run in runs)),
-        ("Warnings", *(str(len(result_warnings.due(run.result))) for run in runs)),
+        ("Warnings", *(str(sum(bool(one.remedy) for one in result_warnings.due(run.result))) for run in runs)),
     ]
     dots = [
         figures.dot(run.name, run.result.accuracy.private, run.result.accuracy.held_out)

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import PurePath
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import explanations, result_warnings, summary
+from p2p_labeldp.reports import explanations, privacy_answer, result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
 from p2p_labeldp.reports.plots import Band
@@ -59,7 +59,8 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         headed=headed,
         guaranteed=guaranteed,
         accuracies=_accuracies(run.result),
-        warnings=result_warnings.due(run.result),
+        privacy=privacy_answer.statements(run.result),
+        cautions=result_warnings.due(run.result),
         mechanism=MECHANISMS.get(run.mechanism, ""),
         masked=kinds.is_masked(run.mechanism),
         # The result of masked feature sums has one (epsilon, delta), which gives only a loose curve.

@@ -130,8 +130,10 @@ def test_the_page_begins_with_the_verdict_both_epsilons_and_one_figure():
     views = [view("learner", 0.3, 1e-4), view("learner+all", 1.5), view("mates", 0.0)]
     text = beginning(kept(changed(verdict=verdict, views=views)))
     assert "The model is useful at this epsilon:</strong> better than &#39;&lt;a&gt;" in text
-    assert "learner alone, if it follows the protocol, is 0.300 at delta 1.00e" in text
-    assert "whatever all others do, is 1.500 at delta 0." in text
+    assert "The protection is strong against the learner alone, if it follows the protocol" in text
+    assert "(epsilon 0.300 at delta 1.00e" in text
+    assert "It is moderate if the learner cheats" in text
+    assert "(local epsilon 1.500 at delta 0)." in text
     assert text.count("<figure>") == 1
     assert "most frequent label 0.600" in text
     assert "unprotected" not in text
@@ -139,8 +141,9 @@ def test_the_page_begins_with_the_verdict_both_epsilons_and_one_figure():
 
 def test_the_summary_of_a_seeded_run_says_that_it_is_not_private_before_any_epsilon():
     text = beginning(kept(changed(seed=7)))
-    assert text.index('class="unprotected"') < text.index("Not private") < text.index("would be 0.300")
-    assert " is 0.300" not in text
+    assert text.index('class="unprotected"') < text.index("are not private") < text.index("would be strong")
+    assert text.index("would be strong") < text.index("0.300")
+    assert " is strong" not in text
 
 
 def test_without_held_out_rows_the_summary_says_so_and_draws_epsilon():

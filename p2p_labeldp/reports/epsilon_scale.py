@@ -1,0 +1,33 @@
+"""The one scale by which every warning, page and dashboard calls a guarantee strong, moderate or weak.
+
+The scale is a convention. Its steps come from what a test of one label can achieve (see ``explanations``). Take a test
+with 5 % false positives. At epsilon 1 it has at most 14 % true positives, which is little more than guessing. At
+epsilon 3 it can have 95 %, so beyond that the guarantee excludes hardly anything.
+"""
+
+from typing import Literal
+
+STRONG_UP_TO = 1.0
+"""Largest epsilon that is called strong."""
+WEAK_ABOVE = 3.0
+"""Epsilon above which a guarantee is called weak."""
+_STRONG_ONE_IN = 400  # a delta above 1 in 400, which is that of a cluster of 20, is too large to be called strong
+
+DESCRIPTION = (
+    f"The protection is called strong up to an epsilon of {STRONG_UP_TO:g}, moderate up to {WEAK_ABOVE:g}, and weak"
+    f" above {WEAK_ABOVE:g}. With a delta above 1 in {_STRONG_ONE_IN}, it is at best moderate."
+)
+"""The scale in words, for the readers of a page."""
+
+
+def is_weak(epsilon: float) -> bool:
+    """Returns whether an epsilon is so large that it leaves little protection."""
+    return epsilon > WEAK_ABOVE
+
+
+def rating(epsilon: float, delta: float = 0.0) -> Literal["strong", "moderate", "weak"]:
+    """Returns the word for a guarantee."""
+    if is_weak(epsilon):
+        return "weak"
+    # The margin keeps a delta of 1/20^2 strong, however it was rounded.
+    return "strong" if epsilon <= STRONG_UP_TO and delta * _STRONG_ONE_IN <= 1 + 1e-9 else "moderate"

@@ -1,0 +1,127 @@
+"""The answer to "How private are the labels?" rates only what is proved, on the scale that the warnings use."""
+
+import html
+import math
+import re
+
+import msgspec
+import pytest
+from support.results.example_runs import changed, cluster, kept, view
+
+from p2p_labeldp.reports import epsilon_scale, privacy_answer, result_warnings, summary
+from p2p_labeldp.reports.dashboard.final_result import closing_of
+from p2p_labeldp.reports.html import page
+from p2p_labeldp.reports.html.lay_text import for_lay_readers
+from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict, mechanisms_by_trust
+
+
+def resampled(epsilon=1.0, local=3.47, adversary="curious", **changes):
+    views = [view("learner", epsilon, 1e-4), view("learner+all", local), view("mates", 0.0)]
+    return changed(views=views, clusters=[cluster(adversary=adversary)], **changes)
+
+
+def claims(result):
+    return [one.claim for one in privacy_answer.statements(result)]
+
+
+@pytest.mark.parametrize(
+    ("epsilon", "delta", "word"),
+    [
+        (1.0, 1 / 20**2, "strong"),
+        (1.0, 1 / 19**2, "moderate"),
+        (1.001, 0.0, "moderate"),
+        (3.0, 0.0, "moderate"),
+        (3.001, 0.0, "weak"),
+        (math.inf, 0.0, "weak"),
+    ],
+)
+def test_the_scale_has_three_steps_and_a_large_delta_is_never_strong(epsilon, delta, word):
+    assert epsilon_scale.rating(epsilon, delta) == word
+
+
+@pytest.mark.parametrize("epsilon", [0.5, 2.0, 3.0, 3.1, 4.9, 6.0])
+def test_page_terminal_dashboard_and_warning_agree_on_the_rating(epsilon):
+    result, word = resampled(epsilon, local=8.0), epsilon_scale.rating(epsilon)
+    assert f"The protection is {word} against the learner alone" in page.render([kept(result)], [()])
+    assert closing_of(result)["privacy"][0][0].startswith(f"The protection is {word} ")
+    assert summary.privacy(result)[0].endswith(f": {word} protection.")
+    assert ("large-epsilon" in [one.code for one in result_warnings.due(result)]) == (word == "weak")
+
+
+def test_the_answer_names_the_conditions_of_each_rule_and_the_weak_local_epsilon():
+    assert claims(resampled(adversary="malicious")) == [
+        "The protection is strong against the learner alone, even if it breaks the protocol",
+        "It is weak if a malicious participant or an observer of the network helps the learner",
+    ]
+    alone, helped = claims(resampled())
+    assert alone.endswith("if it follows the protocol")
+    assert helped.startswith("It is weak if the learner cheats or watches the network")
+    assert claims(resampled(adversary=None))[0].endswith("and no member is missing or late")
+
+
+def test_a_seeded_run_is_first_called_not_private():
+    first, *others = claims(resampled(seed=7))
+    assert first == "The labels are not private"
+    assert all("would be" in claim for claim in others)
+
+
+def test_a_claimed_guarantee_is_not_rated():
+    result = changed(views=[msgspec.structs.replace(view("learner", 1.0), method="claimed by Mine, not proved")])
+    assert claims(result) == ["No privacy is proved"]
+    assert "protection" not in " ".join(summary.privacy(result))
+
+
+def test_a_guarantee_that_trusts_a_curator_is_not_said_to_hold_against_everyone():
+    views = [view("learner", 1.0), view("learner+all", 1.0)]
+    assert claims(changed(views=views)) == ["The protection is strong, whatever all others do"]
+    assert claims(changed(views=[*views, view("curator", math.inf)])) == [
+        "The protection is strong against the learner alone",
+        "There is none against the curator",
+    ]
+
+
+def test_limits_of_the_method_are_listed_but_only_warnings_are_highlighted():
+    text = page.render([kept(resampled(seed=0))], [()])
+    assert re.findall(r'<li class="warning" data-code="([\w-]+)"', text) == ["study"]
+    assert re.findall(r'<li data-code="([\w-]+)"', text) == ["coalitions", "large-local"]
+    assert text.count("What to do:") == 1
+
+
+def test_the_warning_about_delta_names_the_smallest_sufficient_cluster():
+    result = changed(peers=400, views=[view("learner", 1.0, 1 / 400)])
+    (warning,) = result_warnings.due(result)
+    assert "at least 21 members" in warning.remedy
+    assert warning.option == "--set clusters.minimum_size=21"
+
+
+def test_the_page_names_no_option_of_a_command():
+    verdict = Verdict(
+        usefulness=Usefulness.HARDLY,
+        sentence="hardly useful at this epsilon: it is close to guessing",
+        classes=[ClassHits(label="a", rows=30, found=18), ClassHits(label="b", rows=20, found=11)],
+        commonest="a",
+        interval=(0.4, 0.7),
+        advice=mechanisms_by_trust(),
+    )
+    notes = ["'name' may identify a person, and features are public; --leave-out removes it"]
+    text = html.unescape(page.render([kept(resampled(4.0, 8.0, verdict=verdict, notes=notes))], [()]))
+    assert "'name' may identify a person, and features are public</li>" in text
+    assert "the mechanism “masked counts” fits if" in text
+    assert re.findall(r"--[a-z]+", text.partition("<main>")[2]) == []
+
+
+@pytest.mark.parametrize(
+    ("stored", "shown"),
+    [
+        ("'id' left out: an identifier (--keep id if it is not one)", "'id' left out: an identifier"),
+        ("'a--b' has 3 empty cells; they get the median", "'a--b' has 3 empty cells; they get the median"),
+        (
+            "if nobody cheats: --mechanism uniform_rr --engine population",
+            "if nobody cheats: the mechanism “uniform rr”",
+        ),
+        ("mechanism.tolerated_loss=0.3 would have saved it", "a tolerated loss of 0.3 would have saved it"),
+        ("it takes updates.central_epsilon=4; a run", "it takes a central epsilon of 4; a run"),
+    ],
+)
+def test_a_stored_sentence_keeps_its_facts_and_loses_its_options(stored, shown):
+    assert for_lay_readers(stored) == shown
