@@ -94,7 +94,7 @@ def _check_report(seen: Witnessed, peer: Name, roster: RosterSeen, bitmap: bytes
         needed = pool & {selected, *conduct.called}
         # A malicious peer can have itself excluded from the directories, and can then not be called.
         if selected == peer and not seen.liars and len(conduct.called) < math.ceil(math.log2(size)):
-            yield "reported its own label without calling its stand-ins"
+            yield "reported its own label without also calling random members"
     if not needed <= {peer, *conduct.reached}:
         yield "reported without an answer that it needs from its pool"
 

@@ -16,24 +16,27 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """\
-Shows the measured epsilon with a confidence interval, the exact value, and a lower bound from plain rounds. In half of
-these no member has label 1, in the other half one member has it. Delta is 1/s^2 unless given. The verdict is `fail` if
-the reports do not have the stated distribution, or if the measured epsilon is far above the exact one.
+The audit runs many plain rounds of one cluster. In half of them no member has label 1, and in the other half one member
+has it. An attack on the reports then has to distinguish the two cases. The output has the epsilon that the attack
+reaches, with a confidence interval, the exact epsilon, and a lower bound from the plain rounds alone. Delta is 1/s^2
+for s members, unless you give it. The verdict is `fail` if the reports do not have the stated distribution, or if the
+measured epsilon is far above the exact one.
 
-The population engine runs the rounds, and umbrella sampling over its random draws gives the interval. With --engine
-processes or virtual, communicating peers run them, and the interval is computed from their flip rate. Each round then
-has as many clusters as --peers allows, and in a third of the clusters all members have label 1.
+By default the rounds are computed with arrays. The outcomes that determine epsilon are too rare to occur in plain
+rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling). With --engine
+processes or virtual, real peers run the rounds, and the interval is computed from how often they flipped. Each round
+then has as many clusters as --peers allows, and in a third of the clusters all members have label 1.
 
-With --pool M, only M of the members stay and form the pool, and a member abstains if it has selected one of the others.
-The measured and the exact epsilon are then those of this pool. On the virtual engine, the other peers really leave.
+With --pool M, only M of the members stay, and a member sends no report if it has selected one of the others. The
+measured and the exact epsilon are then those of these M members. On the virtual engine, the other peers really leave.
 
---mechanism audits another mechanism, such as cluster_rr, or your own class with `release`, at --epsilon. The audit sees
-the labels of one cluster, and fails if its lower bound is above the stated epsilon. An object with `classes` and
-`sample(labels, rng)` is first tested for the requirements of all mechanisms. With a flip_probability it is then audited
-like resampling, otherwise at its own delta.
+--mechanism audits another mechanism at --epsilon: one such as cluster_rr, or your own class with a method `release`.
+The audit sees the labels that the mechanism releases for one cluster, and fails if its lower bound is above the stated
+epsilon. An object with `classes` and `sample(labels, rng)` is first tested for the requirements of all mechanisms. If
+it has a flip_probability, it is then audited like resampling, and otherwise at its own delta.
 
---mechanism masked_counts audits the noise of a count with the fewest honest members that the guarantee allows for, or
-with --honest of them. It fails if it measures more than --epsilon.
+--mechanism masked_counts audits the noise of a count. It uses the smallest number of honest members that the guarantee
+allows for, or the number in --honest. It fails if it measures more than --epsilon.
 
 Examples:
 
@@ -50,7 +53,7 @@ def command(
     cluster_size: Annotated[int, typer.Option(metavar="S", help="Number of members, 1 to 20,000.")] = 64,
     trials: Annotated[
         int | None,
-        typer.Option(metavar="N", help="Plain rounds, 2 to 10^8. Default: 100,000; fewer with peers or `release`."),
+        typer.Option(metavar="N", help="Rounds, 2 to 10^8. Default: 100,000; fewer with peers or `release`."),
     ] = None,
     flip: Annotated[
         float | None,

@@ -25,8 +25,9 @@ def _described(chosen: config.Config) -> str:
     mechanism, clusters, updates = chosen.mechanism, chosen.clusters, chosen.updates
     peers = "a peer for each training row" if chosen.data.peers is None else f"{chosen.data.peers} peers"
     if updates != config.Updates():
+        kind = "masked updates" if updates.masked else "updates"
         return (
-            f"{chosen.data.name}, {peers}; for `federate`: {updates.rounds} rounds of updates, central epsilon"
+            f"{chosen.data.name}, {peers}; for `federate`: {updates.rounds} rounds of {kind}, central epsilon"
             f" {updates.central_epsilon:g} at delta = {updates.delta:g}"
         )
     noise = (
@@ -35,4 +36,4 @@ def _described(chosen: config.Config) -> str:
         else f"epsilon {mechanism.target_epsilon:g} at delta = 1/size^2"
     )
     count = f"{clusters.count} cluster{'s' * (clusters.count != 1)}"
-    return f"{chosen.data.name}, {peers}; {count} merged to {clusters.minimum_size} members or more; {noise}"
+    return f"{chosen.data.name}, {peers}; {count}, merged until each has {clusters.minimum_size} members; {noise}"

@@ -70,7 +70,7 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
     from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 
     def line(resource: str, amount: int | None, text: Callable[[int], str]) -> str:
-        peers = f"for {fits.by[resource]:,} peers" if resource in fits.by else "enough for any number"
+        peers = f"enough for {fits.by[resource]:,} peers" if resource in fits.by else "enough for any number"
         return f"{resource:<12} {'unknown' if amount is None else f'{text(amount)}: {peers}'}"
 
     clock = "not synchronised" if sys.platform == "linux" else "accuracy unknown"
@@ -84,8 +84,8 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
     return [
         line("memory", limits.memory, lambda left: f"{left / 1e9:.2f} GB left ({limits.memory_of})"),
         line("processes", limits.processes, lambda left: f"{left:,} left ({limits.processes_of})"),
-        line("descriptors", limits.descriptors, lambda most: f"{most:,} a process"),
-        line("addresses", limits.addresses, lambda count: f"{count:,} on loopback"),
+        line("descriptors", limits.descriptors, lambda most: f"{most:,} open files for each process"),
+        line("addresses", limits.addresses, lambda count: f"{count:,} local network addresses"),
         f"clock        {clock}; a peer whose clock is more than {ALLOWED_SKEW_SECONDS:g} s off cannot take part",
         f"cores        {limits.cores:g}",
         f"largest      {largest}",
@@ -100,5 +100,5 @@ def _deploy_line(limits: MachineLimits, peers: int) -> str:
     mib, files = needs.total_mib(peers=peers, shards=shards), needs.most_files(peers=peers, shards=shards)
     resources = (("memory", mib << 20, limits.memory), ("open files", files, limits.descriptors))
     short = " and ".join(name for name, needed, left in resources if left is not None and needed > left)
-    need = f"{peers:,} peers in {shards} shards need {mib:,} MiB, and {files:,} open files a container"
+    need = f"{peers:,} peers in {shards} containers need {mib:,} MiB in all, and {files:,} open files in each"
     return f"deploy       {need}{f'; this machine is short of {short}' if short else ''}"

@@ -12,22 +12,41 @@ from p2p_labeldp.errors import ConfigurationError, check_integer, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.engines.fault_simulation.scenario import ScenarioResult
     from p2p_labeldp.engines.fault_simulation.search import Failure, Summary
+    from p2p_labeldp.engines.faults import AnyFault
+
+_PLAIN_WORDS = {"lie": "malicious", "how": "attack", "law": "distribution", "skew": "wrong clock", "stop": "suspended"}
+"""Printed words for the tags and fields of faults that ``--json`` has."""
 
 HELP = """\
-Each scenario is a round of 5 to 15 peers and has one seed. The same seed always gives the same faults and the same
-trace hash. After each round the protocol's invariants are checked. If one is violated, the command looks for the few
-faults that suffice, prints the command that repeats them, and ends with exit status 1.
+Each scenario is a round of 5 to 15 peers, whose faults are drawn from one seed. The same seed always gives the same
+faults and the same trace, a hash of everything that happened. After each round the command checks the protocol's
+invariants, for example that no peer reported twice. If one is violated, the command looks for the few faults that cause
+this, prints the command that repeats them, and ends with exit status 1.
 
---faults is one of none, network, partitions, crashes, stops, byzantine, learner, split, mixed, any. With split, the
-learner sets clocks, blocks and replays messages, restarts peers, and sends different rosters, pools and certificates.
-mixed draws from all other kinds, and any from all.
+\b
+--faults chooses what goes wrong:
+  none        nothing
+  network     messages are delayed, lost, repeated or reordered
+  partitions  groups of parties cannot reach each other
+  crashes     parties crash, and may restart
+  stops       processes are suspended, clocks are wrong, or disks are slow
+  byzantine   peers break the protocol
+  learner     the learner signs wrong rosters or receipts
+  split       the learner tries to make the members of a cluster disagree
+  mixed       any of the above except split
+  any         any of the above
 
---adversary chooses the rule of the rounds. A curious learner never has the faults of split. released is the rule of
-version 0.2.0, which fails against them: its peers can be made to count different members.
+With split, the learner sets clocks, blocks and replays messages, restarts peers, and sends different rosters, pools and
+certificates to different members.
 
-With --sites, each scenario is a study among so many sites with 1 to 12 rows each, and with up to three attempts. Its
+--adversary chooses the rule by which peers decide to report. Rounds for a curious learner never get the faults of
+split, because that rule assumes a learner that follows the protocol. released is the rule of version 0.2.0. It fails
+against the faults of split, because its peers can be made to count different members.
+
+With --sites N, each scenario is a study among N sites with 1 to 12 rows each, and with up to three attempts. Its
 learner can also forge votes and open further rounds, and byzantine stands for a malicious relay. Each study runs a
-second time with other labels and selections, to check that the learner sees no difference before a certificate.
+second time with other labels and selections, to check that the learner sees no difference until the sites have agreed
+to report.
 
 Examples:
 
@@ -133,13 +152,28 @@ def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
         *([f"adversary   {verdict.adversary}"] if verdict.adversary else []),
         f"trace       {verdict.trace_hash}",
         f"messages    {verdict.messages:,}",
-        *(f"fault {i:<5} {fault}" for i, fault in enumerate(verdict.faults)),
+        *(f"fault {i:<5} {_described(fault)}" for i, fault in enumerate(verdict.faults)),
         *(f"outcome     {count} {outcome}" for outcome, count in verdict.outcomes.items()),
         *(f"BROKEN      {line}" for line in verdict.broken),
     ]
     if failure is None:
         return [*lines, "every invariant holds"]
     return [*lines, f"sufficient  faults {', '.join(map(str, failure.kept)) or 'none'} of these"]
+
+
+def _described(fault: AnyFault) -> str:
+    """Returns the kind of a fault and its values, such as ``malicious: the learner, attack other_votes``."""
+    import msgspec
+
+    from p2p_labeldp.engines import faults
+
+    values = msgspec.to_builtins(fault)
+    kind, parts = values.pop("fault"), []
+    if (party := values.pop("party", None)) is not None:
+        roles = {faults.LEARNER: "the learner", faults.STRANGER: "an outsider", faults.RELAY: "the relay"}
+        parts.append(roles.get(party, f"party {party}"))
+    parts += [f"{_PLAIN_WORDS.get(name, name.replace('_', ' '))} {value}" for name, value in values.items()]
+    return f"{_PLAIN_WORDS.get(kind, kind)}: {', '.join(parts)}"
 
 
 def _summary(found: Summary, *, mechanism: str, early_endings: bool) -> list[str]:

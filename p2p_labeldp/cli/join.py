@@ -34,8 +34,8 @@ Exit status:
     0    reported
     1    local fault; repair it and run the same command
     2    invalid input
-    3    no report, labels free
-    4    no report, labels spent
+    3    no report; the labels are free, because they were not released
+    4    no report; the labels are spent, so they count as released
     5    refused by this site's limits, ledger or checks
     143  stopped by a signal; the same command continues
 

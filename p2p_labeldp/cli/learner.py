@@ -33,13 +33,15 @@ which members fell silent, which clusters were lost and what would have saved th
 
 With --key the learner saves its round in a state file. After a crash, start the same command again: the round goes on,
 and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete.
-With --exit-status the same command continues instead, and a round without reports gives 3, or 4 if labels are spent.
+With --exit-status, SIGTERM only interrupts the round, and the same command continues it. A round without reports then
+ends with status 3, or with status 4 if labels are spent, which means that they count as released.
 
 If the configuration or --set has a key of `updates`, the learner runs private updates, for peers with --updates. Its
 TABLE then gives only columns and scales, data.peers is the number of peers, and --epsilon is the central epsilon.
 
-With an invitation (NAME.invite) it is the learner of a study among organisations: it keeps the lobby, starts by the
-invitation's rule and repeats void rounds. That needs --key and --out. After SIGTERM the same command continues.
+With an invitation (NAME.invite) it is the learner of a study among organisations: it waits for the sites, and starts a
+round when the invitation's start rule is met. If the sites vote that round void, which cancels it before any report is
+sent, the learner starts another. A study needs --key and --out. After SIGTERM the same command continues.
 
 Examples:
 

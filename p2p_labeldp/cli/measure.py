@@ -20,30 +20,36 @@ if TYPE_CHECKING:
     from p2p_labeldp.api.measuring import MeasureSettings, Row
 
 HELP = """\
+The command runs many plain rounds, and attacks their reports to measure how much they reveal. A measured epsilon is a
+check on the exact one, and is not itself a guarantee.
+
 \b
-The result has for each size
-  - the exact epsilon at delta = 1/size^2 against the learner
-  - the measured epsilon with a confidence interval; it is no guarantee
-  - a lower bound from plain rounds, and whether the reports have the
-    stated distribution
-  - for comparison: epsilon with a trusted shuffler, with 1 colluder, the
-    local epsilon, and the paper's order of magnitude
-  - the accuracy of models trained on the data in clusters of at least this
-    size, and for two classes their AUC, with confidence intervals
+For each cluster size, the result has
+  - the exact epsilon against the learner, at delta = 1/size^2
+  - the measured epsilon, with a confidence interval
+  - a lower bound on epsilon from plain rounds ("at least"), and whether
+    the reports have the stated distribution ("conforms")
+  - for comparison: epsilon with a trusted shuffler, epsilon with 1 colluding
+    member, the local epsilon, and the order of magnitude in the paper
+  - the accuracy of models trained in clusters of at least this size, and for
+    two classes their AUC, with confidence intervals
 
-The data are those of a configuration, or your own TABLE with --label and the other table options of `run`. The
-accuracy is computed from the true labels, so only measure data that you may see. With more than two classes, epsilon
-has an upper and a lower bound, but no estimate. With --set conditions.leaving=0.25, a quarter of each cluster leaves,
-and epsilon and accuracy are those of the pool that remains.
+The data are those of a configuration, or your own TABLE with --label and the other table options of `run`. The accuracy
+is computed from the true labels, so only measure data that you may see. With more than two classes, epsilon gets an
+upper and a lower bound, but no estimate. With --set conditions.leaving=0.25, a quarter of each cluster leaves, and
+epsilon and accuracy are those of the members that remain.
 
-The population engine runs the rounds, and umbrella sampling over its random draws gives the interval. With --engine
-processes or virtual, communicating peers run them. Each round then has as many clusters as --peers allows, and the
-interval comes from the flip rate. The option --mechanism names another mechanism, such as cluster_rr, or your class. It
-gets a lower bound from 20,000 trials, and fails if that is above its stated epsilon. With classes = 2, a
-flip_probability and sample(labels, rng), it is measured like resampling.
+By default the rounds are computed with arrays. The outcomes that determine epsilon are too rare to occur in plain
+rounds, so the estimate steers the random draws towards them and corrects for that (umbrella sampling). With --engine
+processes or virtual, real peers run the rounds. Each round then has as many clusters as --peers allows, and the
+interval is computed from how often the peers flipped.
 
-The directory DIR gets measure.jsonl, measure.csv and the figure as measure.png, .svg and .pdf. After an interruption,
-start the same command again: it skips the sizes that measure.jsonl has for the same settings.
+--mechanism names another mechanism, such as cluster_rr, or your own class. Such a mechanism gets a lower bound from
+20,000 trials, and fails if that bound is above its stated epsilon. A class that has classes = 2, a flip_probability and
+sample(labels, rng) is measured like resampling.
+
+The command writes measure.jsonl, measure.csv and a figure (measure.png, .svg and .pdf) to the directory DIR. After an
+interruption, start the same command again: it skips the sizes that measure.jsonl already has for the same settings.
 
 Examples:
 
@@ -76,7 +82,7 @@ def command(
         int | None,
         typer.Option(
             metavar="N",
-            help="Plain rounds of a cluster for each lower bound. Default: 1,000,000; with peers, those of one round.",
+            help="Rounds of a cluster for each lower bound. Default: 1,000,000; with peers, those of one round.",
         ),
     ] = None,
     engine: measuring.Engine = "population",

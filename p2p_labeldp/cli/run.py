@@ -30,17 +30,20 @@ _NO_UPDATES = (
 )
 
 HELP = """\
-Every peer holds one example of the data set. By default each peer is a process. The other engines run the same round in
-memory or as arrays; the same seed gives the same reports. The processes share a simulated clock, so a busy computer
-costs time but no reports; --set network.clock=real uses real time. The exit status is 1 if peers missed deadlines and
-none reported.
+Each row of the data becomes a peer. The peers flip and exchange their labels, and a learner trains a model on their
+reports. The result says whether the model is of use, and how private the labels are.
 
-The configuration is a name (see `p2p-labeldp configs`) or the path of a TOML file. For your own table use --csv:
-a text file with a header line and one row per person. --label names the column to protect. The number of clusters is
-then suggested from the features alone.
+To run your own table, give its file and name the column to protect with --label; `look` first shows how the table is
+read. The number of clusters is then suggested from the features alone. Otherwise give a configuration: one of the names
+that `p2p-labeldp configs` lists, or the path of a TOML file.
 
-With --csv, random choices come from the operating system unless you give --seed. A seed is for tests: anyone who knows
-it can compute every flip, so it protects no label.
+A run on your own table takes its random choices from the operating system, and a bundled data set uses seed 0. A seed
+is for tests: anyone who knows it can compute every flip, so it protects no label.
+
+By default each peer is a process. `--engine virtual` runs the same peers on a network in memory, and `--engine
+population`, the fastest, computes the round with arrays. The same seed gives the same reports on all three. The
+processes share a simulated clock, so a busy computer makes the round slower but loses no reports; --set
+network.clock=real uses real time. The exit status is 1 if peers missed deadlines and none reported.
 
 Examples:
 
@@ -50,8 +53,8 @@ Examples:
     p2p-labeldp run digits --engine population --seed 7 --json
     p2p-labeldp run --set mechanism.target_epsilon=0.5 --set data.peers=200 --out runs/half
     p2p-labeldp run digits --engine population --mechanism cluster_rr
-    p2p-labeldp run --csv patients.csv --label diagnosis --epsilon 1 --suggest
-    p2p-labeldp run --csv patients.csv --label diagnosis --epsilon 1 --out runs/patients
+    p2p-labeldp run patients.csv --label diagnosis --epsilon 1 --suggest
+    p2p-labeldp run patients.csv --label diagnosis --epsilon 1 --out runs/patients
 """
 
 

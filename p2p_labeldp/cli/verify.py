@@ -40,6 +40,15 @@ Examples:
     p2p-labeldp verify guarantee.json --receipt alice.key.state --learner-key ID
 """
 
+_PRINTED_NAMES = {
+    "terms": "settings",
+    "holding minima": "fewest members",
+    "views": "adversaries",
+    "facts": "events",
+    "coins": "randomness",
+}
+"""Plain names of checks, by the names that ``--json`` has kept for programs since the first release."""
+
 
 def command(
     directory: Annotated[str, typer.Argument(metavar="DIR", help="Directory of a run, or its guarantee.json.")],
@@ -69,8 +78,9 @@ def command(
         found = {"holds": verdict.holds, "learner": verdict.statement.learner, "checks": checks}
         typer.echo(json.dumps(found | {"private": verdict.private}))
     else:
-        width = max(len(check.name) for check in verdict.checks)
-        for check in verdict.checks:
+        names = [_PRINTED_NAMES.get(check.name, check.name) for check in verdict.checks]
+        width = max(map(len, names))
+        for name, check in zip(names, verdict.checks, strict=True):
             status = "FAILED" if check.status is statement.Status.FAILED else check.status.value
-            typer.echo(printable(f"{check.name:<{width}}  {status:<11}  {check.text}"))
+            typer.echo(printable(f"{name:<{width}}  {status:<11}  {check.text}"))
     return 0 if verdict.holds else 1

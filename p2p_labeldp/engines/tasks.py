@@ -93,7 +93,7 @@ def _on_dask(
             try:
                 found, python, result = future.result()
             except distributed.KilledWorker as exc:
-                raise TransportError("Dask's workers died repeatedly during one task; give them more memory") from exc
+                raise TransportError("Dask's workers kept crashing during one task; give them more memory") from exc
             except CancelledError as exc:
                 raise TransportError(f"the scheduler at {address} has gone") from exc
             except ModuleNotFoundError as exc:

@@ -47,7 +47,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Name, members_in
 
 LEARNER: Name = "learner"
-PARTIES = "learner, mates:NAME,NAME, observer, or several of them with + between"
+PARTIES = "learner, mates:NAME,NAME (members by number or id), observer, or several of them joined by +"
 
 Line = dict[str, Any]
 

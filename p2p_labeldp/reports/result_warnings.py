@@ -54,7 +54,7 @@ def _about_the_guarantee(result: Result, learner: ViewResult | None) -> Iterator
     if result.claim:
         yield Caution(
             code="claimed",
-            text=f"The guarantee is {result.claim}. The saved reports in noisy.csv can contain true labels.",
+            text=f"The guarantee is {result.claim}. The saved file noisy.csv can have true labels.",
             remedy="Use a built-in mechanism for real labels, or have the proof of this one checked.",
         )
     if result.study:

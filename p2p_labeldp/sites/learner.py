@@ -165,7 +165,7 @@ class Learner:
         self._store.forget()
         self.round = None
         self.lobby.repeat(now)
-        self._show("the sites voted the round void; those with an attempt left return to the lobby")
+        self._show("the sites voted the round void, which cancels it; those with an attempt left wait for the next")
 
     # -- requests --------------------------------------------------------------------------------------------------
 

@@ -107,10 +107,10 @@ class Site:
         """Returns a sentence on whether the site's labels are spent. Set ``final`` once the round's vote is over."""
         state = self._state
         if state.progress.now.opening is not None and not final:
-            return "Labels stay in the current round"
+            return "The labels remain bound to the current round"
         if spent := state.spent():
             return f"{spent} of {counted(len(state.rows), 'label')} spent"
-        return "Labels free for this study" if state.attempts() else "Labels free"
+        return "Labels free for another round of this study only" if state.attempts() else "Labels free: none was used"
 
     async def run(self) -> Ending:
         """Takes part in rounds until the sites vote to send their reports, or no further round is possible."""
@@ -127,7 +127,7 @@ class Site:
                     "sites voted to cancel that round"
                 )
             elif state.attempts() >= self._study.attempts:
-                void = counted(state.attempts(), "void round")
+                void = counted(state.attempts(), "cancelled round")
                 return Ending(Exit.SPENT, f"no report after {void}, the most that the study allows. Labels spent")
             elif (why := await self._lobby.wait()) is not None:
                 return Ending(Exit.FREE, f"no report: {why}. {self.labels()}")
@@ -139,7 +139,7 @@ class Site:
         state, progress, labels = self._state, self._state.progress, self.labels(final=True)
         if end.void:
             progress.change(opening=None, vote=b"", attempts=state.attempts())
-            self._say(f"the sites voted the round void: the learner has no report. {labels}")
+            self._say(f"the sites voted the round void, which cancels it: the learner has no report. {labels}")
         elif end.reported:
             line = f"reported {end.reported} of {counted(len(state.rows), 'row')}, with receipts. {labels}"
             others = f". The other rows have no report: {end.why}" if end.why else ""

@@ -71,7 +71,10 @@ async def lead(
         limits = f"--max-epsilon {report:.12g} --max-local-epsilon {min(total, parameters.rounds * report):.12g}"
         say(f"private updates; these options of a peer fit the run: --updates {limits}")
         if parameters.enrolment_key is None:
-            say(f"the first {parameters.population:,} keys get the places, whoever has them; enrolments prevent that")
+            say(
+                f"the first {parameters.population:,} keys to apply become the peers, no matter who owns them;"
+                " enrolments prevent that"
+            )
         if setup.announce is not None:
             setup.announce(address)
 

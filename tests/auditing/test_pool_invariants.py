@@ -94,7 +94,7 @@ NO_CERTIFICATE, NO_ANSWER = (
         (round_with(adversary="curious", selected=0, called={1, 2}, reached={1}), NO_ANSWER),
         (
             round_with(adversary="curious", selected=0, called={1}),
-            "0 reported its own label without calling its stand-ins",
+            "0 reported its own label without also calling random members",
         ),
         (round_with(labels={0}), "0 sent a report without the flipped label of its selected member"),
         (round_with(labels={None}), "0 sent a report without the flipped label of its selected member"),

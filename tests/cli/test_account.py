@@ -81,6 +81,11 @@ def test_rounds_without_fresh_flips_count_as_more_reports(capsys):
     assert (record["worst_ones"], record["direction"]) == (0, "add")
 
 
+def test_a_smaller_epsilon_with_a_colluding_member_is_explained(capsys):
+    assert main(["account", "resampling", "--cluster-size", "100", "--flip", "0.1"]) == 0
+    assert "their smaller epsilon comes with a larger delta" in capsys.readouterr().out
+
+
 def test_fewer_reports_give_a_smaller_epsilon(capsys):
     record = resampling(capsys, 4, 0.1, "--reports", "1", "--epsilon", "0.5")
     assert record["epsilon"] == pytest.approx(0.8649974374866045, abs=1e-8)

@@ -36,6 +36,12 @@ def test_json_counts_every_outcome_and_the_text_only_those_that_occurred(capsys,
     assert faults(capsys, *asked)[1].count("\noutcome ") == 1
 
 
+def test_faults_are_printed_in_words(capsys):
+    out = faults(capsys, "--seed", "7")[1]
+    assert "latency: distribution uniform, seconds 0.05\n" in out
+    assert "malicious: the learner, attack other_votes\n" in out
+
+
 def test_the_former_name_of_the_command_gives_the_same_output(capsys):
     assert main(["simulate", "--seed", "7"]) == 0
     assert capsys.readouterr().out == faults(capsys, "--seed", "7")[1]

@@ -124,7 +124,7 @@ def test_suggestion_does_not_change_if_labels_are_permuted(capsys, tmp_path):
             said.add((form, out, err))
     assert len(said) == 2
     text = next(out for form, out, _ in said if not form)
-    assert text.startswith("suggestion, made without looking at labels: --clusters 10, merged to ")
+    assert text.startswith("suggestion, made without looking at labels: --clusters 10; merging small ones leaves ")
     moved = [[str(int(row[0]) // 30 * 30), *row[1:]] for row in rows]
     csv = write(tmp_path / "t.csv", moved)
     assert (

@@ -34,7 +34,7 @@ def test_each_check_has_one_line(one, capsys):
     status, out, err = asked(capsys, one)
     lines = [line.split("  ") for line in out.splitlines()]
     assert (status, err) == (0, "")
-    assert [line[0].strip() for line in lines][:4] == ["signature", "terms", "deltas", "holding minima"]
+    assert [line[0].strip() for line in lines][:4] == ["signature", "settings", "deltas", "fewest members"]
     assert len(lines) == 18
     assert "FAILED" not in out
     assert out.startswith("signature       not checked  unsigned: run on an in-memory network")
@@ -64,9 +64,17 @@ def test_json_has_the_same_checks(one, capsys):
     assert status == 0
     assert list(verdict) == ["holds", "learner", "checks", "private"]
     assert (verdict["holds"], verdict["learner"]) == (True, None)
-    assert [[check["check"], check["status"], check["text"]] for check in verdict["checks"]] == [
-        [line[:14].strip(), line[16:27].strip(), line[29:]] for line in out.splitlines()
+    assert [[check["status"], check["text"]] for check in verdict["checks"]] == [
+        [line[16:27].strip(), line[29:]] for line in out.splitlines()
     ]
+    names = zip((check["check"] for check in verdict["checks"]), out.splitlines(), strict=True)
+    assert {name: line[:14].strip() for name, line in names if name != line[:14].strip()} == {
+        "terms": "settings",
+        "holding minima": "fewest members",
+        "views": "adversaries",
+        "facts": "events",
+        "coins": "randomness",
+    }
 
 
 @pytest.mark.parametrize("as_json", [True, False])

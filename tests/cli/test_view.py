@@ -44,7 +44,10 @@ def spoilt(directory, name, change):
     ("arguments", "complaint"),
     [
         (["nowhere", "--as", "learner"], "RUN: 'nowhere' is not the directory of a saved run"),
-        (["nowhere", "--as", "me"], "--as: 'me' given; it must be learner, mates:NAME,NAME, observer"),
+        (
+            ["nowhere", "--as", "me"],
+            "--as: 'me' given; it must be learner, mates:NAME,NAME (members by number or id), observer",
+        ),
         (["nowhere"], "Missing option '--as'"),
     ],
 )

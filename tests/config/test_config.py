@@ -111,6 +111,7 @@ def test_path_is_read_and_its_faults_are_named(tmp_path):
     [
         ("mechanism.flip_probabilty", "mechanism.flip_probability"),
         ("mechanism.epsilon_target", "mechanism.target_epsilon"),
+        ("mechanism.epsilon", "mechanism.target_epsilon"),
         ("clusters.degree", "topology.degree"),
         ("exchange.deadlines.joining", "exchange.deadlines.join"),
         ("mechanisms.flip", "mechanism"),

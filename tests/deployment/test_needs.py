@@ -45,7 +45,7 @@ def test_the_default_fits_a_hard_limit_of_20000_files_and_doctor_names_the_same_
     (files,) = {service["ulimits"]["nofile"]["hard"] for service in services().values()}
     assert files <= 20_000
     assert main(["doctor", "--peers", "455"]) in (0, 1)
-    assert f"and {files:,} open files a container\n" in capsys.readouterr().out
+    assert f"and {files:,} open files in each\n" in capsys.readouterr().out
 
 
 def test_a_lower_hard_limit_is_named_last_and_also_by_doctor(deploy, capsys):

@@ -103,7 +103,7 @@ def test_commands_show_the_figures_and_predict_names_its_threshold(file, tmp_pat
     assert all(text in shown for text in (auc, "observed / expected", f"flagged above {percent}"))
     assert main(["report", out]) == 0
     page = (tmp_path / "run/report.html").read_text(encoding="utf-8")
-    assert all(text in page for text in (auc, 'id="r1-calibration"', "--mechanism uniform_rr"))
+    assert all(text in page for text in (auc, 'id="r1-calibration"', "the mechanism “uniform rr” fits"))
     capsys.readouterr()
     assert main(["predict", out, str(file)]) == 0
     scored, said = capsys.readouterr()

@@ -9,8 +9,8 @@ from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN
 
 READS = (
-    "this comparison reads the true labels, of every row and many times over: do it only with data you may look at, and"
-    " publish neither these accuracies nor what you chose by them as if they were private"
+    "this comparison reads the true labels of all rows many times, so run it only on data that you may see; its"
+    " accuracies are not private, and neither is a choice that you base on them"
 )
 """Warnings that belong to every comparison."""
 

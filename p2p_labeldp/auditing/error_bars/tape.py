@@ -76,7 +76,7 @@ class Tape:
         except NoInterval:
             raise
         except Exception as exc:  # whatever the user's code raises; it has passed the plain rounds
-            raise NoInterval(f"with a stand-in for rng, the mechanism raised {type(exc).__name__}") from exc
+            raise NoInterval(f"with a substitute for rng, the mechanism raised {type(exc).__name__}") from exc
 
     def _draw(self, name: str, /, *positional: Any, **keywords: Any) -> Array:
         arguments = dict(zip(_PARAMETERS[name], positional, strict=False), **keywords)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 import typer
 
 from p2p_labeldp.network.options import policy_of as policy_of
+from p2p_labeldp.reports.epsilon_scale import NEGLIGIBLE_ABOVE
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.peer.policy import Policy
@@ -64,7 +65,6 @@ TrustLearner: TypeAlias = Annotated[
 
 NUMBERS = "max_epsilon max_local_epsilon colluders max_colluder_epsilon minimum_size"
 """The ``Limits`` but for ``trust_learner``, which comes last in a command so that its other arguments do not move."""
-_LARGEST_LIMIT = 10.0  # at a larger epsilon, randomized response flips fewer than 1 in 22,000 labels
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,7 +100,7 @@ def warn_without_limit(
         warn("--trust-learner has no effect without --max-epsilon or --max-colluder-epsilon", log_json)
     given = (policy.epsilon, policy.local_epsilon, policy.colluder_epsilon, budget)
     least = min((limit for limit in given if limit is not None), default=None)
-    if least is not None and least <= _LARGEST_LIMIT:
+    if least is not None and least <= NEGLIGIBLE_ABOVE:
         return
     found = "no limit on epsilon is set" if least is None else f"a limit of epsilon {least:g} protects hardly at all"
     text = f"{found}, so the learner alone chooses how much is revealed, up to the true label; set {option}, such as 1"

@@ -12,7 +12,7 @@ def of(ended: Ended | None, *, spent: bool, stopped: bool) -> tuple[Exit, str]:
     """
     if ended is not None and ended.outcome is Outcome.REPORTED:
         return Exit.REPORTED, "reported"
-    label = "Label spent" if spent else "Label free: the same command joins the next round"
+    label = "Label spent: it counts as released" if spent else "Label free: the same command joins the next round"
     if stopped or ended is None:
         return Exit.STOPPED, f"stopped by a signal. {label}"
     status = Exit.SPENT if spent else Exit.FREE

@@ -102,8 +102,8 @@ def sentence(found: Suggestion, *, noise: bool) -> str:
     members = f"{least}" if least == most else f"{least} to {most}"
     flips = " to ".join(f"{flip:.5g}" for flip in sorted(set(found.flips)))
     text = (
-        f"suggestion, made without looking at labels: --clusters {found.count}, merged to {len(found.sizes)}"
-        f" cluster{'s' * (len(found.sizes) != 1)} of {members} members"
+        f"suggestion, made without looking at labels: --clusters {found.count}; merging small ones leaves"
+        f" {len(found.sizes)} cluster{'s' * (len(found.sizes) != 1)} of {members} members"
     )
     if not noise:
         return text

@@ -71,7 +71,7 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Fo
             options = f"{quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
             notes.append(column.note(f"{text}; {options}", kind="identifier"))
     if gaps:
-        text = f"{name!r}: {gaps} gap{'s' if gaps > 1 else ''} filled with the median, and marked in a column"
+        text = f"{name!r}: the median fills {gaps} gap{'s' if gaps > 1 else ''}, and an extra feature marks such rows"
         notes.append(column.note(text, kind="gaps"))
     by_row = values[column.cells.codes]
     reading = msgspec.structs.replace(

@@ -175,7 +175,9 @@ class Calls:
         sealed_label = self._channel(member).open_reply(reply)
         # Every reply is checked, because the reach must not show which one was wanted.
         if len(sealed_label) != self._sealed_label_length:
-            raise MalformedMessage(f"its box has {len(sealed_label)} bytes instead of {self._sealed_label_length}")
+            raise MalformedMessage(
+                f"its sealed label has {len(sealed_label)} bytes instead of {self._sealed_label_length}"
+            )
         return sealed_label
 
     def _note_answer(self, member: bytes, now: float) -> None:

@@ -58,7 +58,7 @@ class RowMember:
             return "the roster was made for another state of this site, which may have voted already"
         allowed = {round_id.hex() for round_id in (*void, *[self._opened.round_id] * self.released_here)}
         if self._row.ledger.rounds(self._label_id) - allowed:
-            return "this site has exchanged labels in another round, and has no proof that the sites voted it void"
+            return "this site has exchanged labels in another round, and has no proof that the sites voted to cancel it"
         return None
 
     def release(self, now: float, *, void: Collection[bytes]) -> Iterator[Event]:

@@ -150,7 +150,7 @@ class SiteMachine(StateMachine):
         if not entered and any(member.released_here for member in self._members):
             return "this site's state is older than the ledgers of its rows, so it may have voted already"
         if entered - {self.rosters.digest}:
-            return "this site is in a round with other rosters, and has no proof that the sites voted it void"
+            return "this site is in a round with other rosters, and has no proof that the sites voted to cancel it"
         void = void_rounds(log)
         return next(filter(None, (one.objection(void=void, state_id=self._state_id) for one in self._members)), None)
 

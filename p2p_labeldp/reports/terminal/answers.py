@@ -22,6 +22,19 @@ _ALL_TAKE_PART = (
     "This epsilon is proved for a cluster in which all members take part and the learner follows the protocol. For a"
     " round in which members may fail, give --cluster-size and --adversary."
 )
+_LARGER_DELTA = "Members that help the learner do not improve privacy: their smaller epsilon comes with a larger delta."
+_BINDING = {
+    "learner": "the target against the learner alone",
+    "local": "the target for the local epsilon",
+    "coalition": "the target against the learner with colluding members",
+}
+_PLAIN_NAMES = {
+    "num_classes": "classes",
+    "projection_safe": "projection that shrinks none",
+    "central honest_sigma": "central sigma for the target",
+    "central reduced": "central sigma is too small",
+}
+"""Printed names of the keys of ``--json`` that do not explain themselves."""
 
 
 def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> list[RenderableType]:
@@ -37,7 +50,10 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> li
             f"at least {record['holding_minimum']} members, at a tolerated loss of {record['tolerated_loss']:g}"
         )
     if record["worst_ones"] is not None:
-        rows["worst data"] = f"{record['worst_ones']} ones among the others, direction {record['direction']}"
+        rows["worst data"] = (
+            f"epsilon is largest if {record['worst_ones']} of the other members have label 1"
+            f" (direction {record['direction']})"
+        )
     profile = columns("epsilon", f"delta {alone}")
     for point in record["profile"]:
         profile.add_row(f"{point['epsilon']:g}", digits_up(point["delta"]))
@@ -49,6 +65,8 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> li
     if record["profile"]:
         parts += [Text(), profile]
     parts += [Text(), views]
+    if any(view["view"].startswith("learner+") and view["epsilon"] < record["epsilon"] for view in record["views"]):
+        parts += [Text(), Text(_LARGER_DELTA)]
     if mechanism == "resampling":
         parts += [Text(), _conditions(rule)]
     if math.isinf(record["local_epsilon"]):
@@ -61,6 +79,9 @@ def planned(record: Mapping[str, Any], *, delta: float, colluders: int = 0) -> l
     rows = {name.replace("_", " "): _plain(value) for name, value in record.items()}
     against = _against(f"learner+{colluders}" if colluders else "learner", "resampling", _rule(record))
     rows["epsilon"] = f"{places_up(record['epsilon'])} at delta {digits_up(delta)}, {against}"
+    rows["binding"] += f": {_BINDING[record['binding']]} determines the result"
+    if "holding minimum" in rows:
+        rows["holding minimum"] += " members must remain; otherwise the cluster sends no report"
     return [paired(rows), Text(), _conditions(_rule(record))]
 
 
@@ -102,7 +123,7 @@ def stated(record: Mapping[str, Any], against: Mapping[str, str] | None = None) 
     flat: dict[str, Any] = {}
     for name, value in record.items():
         flat |= {f"{name} {key}": part for key, part in value.items()} if isinstance(value, Mapping) else {name: value}
-    rows = {name.replace("_", " "): _plain(value) for name, value in flat.items()}
+    rows = {_PLAIN_NAMES.get(name, name).replace("_", " "): _plain(value) for name, value in flat.items()}
     return [paired(rows | {name: f"{rows[name]}, against {whom}" for name, whom in (against or {}).items()})]
 
 
@@ -144,6 +165,8 @@ def small(delta: float) -> str:
 
 
 def _plain(value: Any) -> str:
+    if value is None or isinstance(value, bool):
+        return {None: "none", True: "yes", False: "no"}[value]
     return f"{value:.10g}" if isinstance(value, float) else str(value)
 
 

@@ -6,12 +6,12 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 
-from p2p_labeldp.mechanisms.kinds import OWN
+from p2p_labeldp.mechanisms.kinds import OWN, RESAMPLING
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.answers import aligned
 
 CENTRAL = "inf: a trusted party sees the true labels"
-_BY_AUC = "compare by the AUC: a model that flags rows of a rare class pays for them with accuracy"
+_BY_AUC = "compare by the AUC, because a model that finds the rows of a rare class can have a lower accuracy"
 
 
 def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
@@ -39,6 +39,8 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
     trusts = [("mechanism", "who sees true labels", "what it releases", "method")]
     trusts += [(row["name"], row["trusted"], row["releases"], row.get("method") or "-") for row in rows]
     sentences = [f"{row['name']}: {row['guarantee']}" for row in rows]
+    if any(row["key"] == RESAMPLING for row in rows):
+        sentences.append("The paper's Algorithm 2 is resampling, the mechanism that `run` uses by default.")
     sentences += [f"left out: {reason}" for reason in record.get("left_out", ())]
     return [
         Text(about, style="bold"),

@@ -439,7 +439,7 @@ def call_for_another_roster_answered(patch):
     patch.setattr(Channel, "_info", lambda self, purpose, *parts: box_info(purpose, *parts))
 
 
-@pool_bug("without calling its stand-ins", adversary="curious")
+@pool_bug("without also calling random members", adversary="curious")
 def no_stand_ins(patch):
     whom = calls.Calls._whom_to_call
     patch.setattr(
