@@ -151,7 +151,7 @@ class World:
             rng=random.Random(seed + 1),  # noqa: S311  the same pulls again
         )
         where = Address(learner.peer_id, "127.0.0.2", 7400)
-        self._network.add(Tap(self._collector, learner.peer_id, self), where.address())
+        self._network.add(Tap(self._collector, learner.peer_id, self), where)
         self._rings = [Counted(randomness.replay(seed, i).identity()) for i in range(self.peers)]
         places = [(f"127.1.{i // 250}.{i % 250}", 7400) for i in range(self.peers)]
         ids = [ring.peer_id for ring in self._rings]
@@ -167,7 +167,7 @@ class World:
         self.record_bytes += len(own.envelope)
         self._seen[ring.peer_id].add(own.envelope)
         self._collector.receive(GetManifest(spec.host, spec.port), ring.peer_id, self._network.now)
-        self._network.add(Tap(peer, ring.peer_id, self), Address(ring.peer_id, spec.host, spec.port).address())
+        self._network.add(Tap(peer, ring.peer_id, self), Address(ring.peer_id, spec.host, spec.port))
 
     def count(self, request: AnyMessage, message: Message, sender: bytes, receiver: bytes, now: float) -> None:
         if not isinstance(request, Digest | Push):

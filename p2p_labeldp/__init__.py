@@ -28,8 +28,8 @@ from __future__ import annotations
 
 from importlib import import_module
 
-from p2p_labeldp import _old_names as _old_names  # lets old import paths work
 from p2p_labeldp._version import __version__
+from p2p_labeldp.legacy import import_hook as _import_hook  # noqa: F401  # legacy: lets old import paths work
 
 TYPE_CHECKING = False  # importing `typing` would take longer than importing this package
 if TYPE_CHECKING:

@@ -30,4 +30,5 @@ def added_delta(
     bias = numbers * INDEX_BIAS * (1 + math.exp(min(epsilon, MAX_EXPONENT)))
     if case is Case.POOL:  # a peer that is cut off does not report, whatever it selected
         return bias
+    # legacy: under the rule of 0.2.0, a learner gains by cutting peers off
     return bias + cut_off_delta(size, holding_minimum, flip_probability, epsilon, num_classes, case=case)

@@ -25,9 +25,10 @@ from p2p_labeldp.config.public_features import asks_for_updates, given_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Adversary, Event
-from p2p_labeldp.experiment import deployed_learner, public_round, signed_round, training
+from p2p_labeldp.experiment import deployed_learner, public_round, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.legacy import signed_rounds
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
 from p2p_labeldp.protocol.address import Address
@@ -154,7 +155,7 @@ async def open_round(
                 lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)
             else:
                 assert prepared is not None
-                prepared = signed_round.with_earlier_defaults(
+                prepared = signed_rounds.as_signed(  # legacy: an earlier version may have begun this round
                     prepared,
                     public,
                     signed_manifest(setup),

@@ -18,7 +18,6 @@ mechanism          interface of users' mechanisms, and a lower bound for any mec
 contract           tests that every mechanism should pass
 invariants         rules that hold after every round, whatever faults occurred
 pool_invariants    those that belong to the agreed pool
-earlier_invariants those that belong to the rule of 0.2.0
 witnessed          what a simulation observes in a round, as data for these rules
 no_repeats         searches the events of a round for actions that happened twice
 noisy_counts       lower bound on the epsilon of a noisy count

@@ -3,7 +3,7 @@
 This module has the rules of every round: it ended; each accepted report has a receipt and a place in the roster; and
 the stated guarantee is that of the roster. ``no_repeats`` checks that nothing happened twice. When a peer may answer
 and report depends on the rule of the round, so ``pool_invariants`` checks that for the agreed pool, and
-``earlier_invariants`` for the rule of 0.2.0. Each rule is written from the description of the protocol. It uses neither
+``legacy.invariants`` for the rule of 0.2.0. Each rule is written from the description of the protocol. It uses neither
 the state machines nor the accountant.
 """
 
@@ -12,9 +12,10 @@ from collections.abc import Iterable, Mapping
 
 import numpy as np
 
-from p2p_labeldp.auditing import earlier_invariants, no_repeats, p_values, pool_invariants
+from p2p_labeldp.auditing import no_repeats, p_values, pool_invariants
 from p2p_labeldp.auditing.witnessed import Given, RosterSeen, Rules, Witnessed, holding_minimum
 from p2p_labeldp.events import Accepted, Asked, Committed, Ended, Flipped, Name, Outcome, Reason, Signed
+from p2p_labeldp.legacy import invariants as earlier_invariants
 
 __all__ = [
     "AFTER_ACCEPTANCE",
@@ -36,6 +37,7 @@ AFTER_ACCEPTANCE = (None, Reason.NO_RECEIPT, Reason.CRASHED)  # possible for a p
 
 def broken(seen: Witnessed) -> list[str]:
     """Returns one line for each violated rule and party. The list is empty after a correct round."""
+    # legacy: the rule of 0.2.0 has invariants of its own
     of_its_rule = earlier_invariants if seen.rules.adversary is None else pool_invariants
     violations = {
         *no_repeats.violations(seen.facts, reports=seen.reports, liars=seen.liars),

@@ -3,16 +3,6 @@
 from p2p_labeldp.errors import check_integer, check_number
 
 
-def whole(field: str, value: int, *, least: int, most: int | None = None) -> int:
-    """Calls ``check_integer``. It exists for programs that were written for version 0.1."""
-    return check_integer(value, field, least=least, most=most)
-
-
-def real(field: str, value: float, possible: str, *, least: float, most: float) -> float:
-    """Calls ``check_number`` and ignores ``possible``. It exists for programs that were written for version 0.1."""
-    return check_number(value, field, least=least, most=most)
-
-
 def delta(value: float) -> float:
     """Returns ``value`` if it is in [0, 1)."""
     return check_number(value, "delta", least=0, below=1)

@@ -105,7 +105,7 @@ def create(
     chosen = round_source.chosen(configuration, overrides, table, lambda line: typer.echo(printable(line), err=True))
 
     from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.experiment import config_checks, signed_round
+    from p2p_labeldp.experiment import config_checks, public_round
     from p2p_labeldp.protocol import manifest as manifests
 
     keys = keys_in(key)
@@ -113,7 +113,7 @@ def create(
     for name in (out, secret_file):
         if Path(name).exists():
             raise ConfigurationError(f"{name!r} exists already; choose a new file", field="--out")
-    prepared = signed_round.prepared(chosen)
+    prepared = public_round.prepare_deployed(chosen)
     config_checks.check_deployable(prepared.config)
     for note in config_checks.majority_notes(prepared.config):
         typer.echo(f"note: {note}", err=True)

@@ -18,7 +18,6 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.experiment import Run
 
-YOUNG_OBJECTS = garbage_collection.YOUNG_OBJECTS  # programs import it from here
 FEW_REPORTS = (
     "note: most peers did not report. If other programs kept this computer busy, peers missed their deadlines;"
     " --set network.clock=simulated runs the same round at any load"

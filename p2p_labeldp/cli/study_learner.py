@@ -12,7 +12,6 @@ from p2p_labeldp.cli.options.study import Lines, keys_in, listener
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import save_run
-from p2p_labeldp.legacy.sites.learner_round import VotingRound
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
@@ -22,8 +21,7 @@ from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.sites import guarantee, result
 from p2p_labeldp.sites.endings import Ending, Exit, counted, first_of
 from p2p_labeldp.sites.invitation import Invitation, read
-from p2p_labeldp.sites.learner import Learner
-from p2p_labeldp.sites.learner_round import HostedRound
+from p2p_labeldp.sites.learner import AnyRound, Learner
 
 
 def start(
@@ -55,14 +53,14 @@ def run(
     for sentence in guarantee.sentences(invited) if invited.adversary is None else ():
         lines.say(sentence)
 
-    async def serve() -> HostedRound | VotingRound | None:
+    async def serve() -> AnyRound | None:
         await learner.server.start(at[0], at[1], tls=at[2])
         try:
             return await first_of(learner.run(), stopping.event().wait())
         finally:
             await learner.server.close()
 
-    def save(last: HostedRound | VotingRound, directory: RunDirectory) -> Ending:
+    def save(last: AnyRound, directory: RunDirectory) -> Ending:
         collected, events = last.close()
         if not collected.reports:
             return Ending(Exit.SPENT, "no result: a round began, and no site sent a report")

@@ -30,7 +30,7 @@ from p2p_labeldp.deployment.needs import SHARD_MIB as SHARD_MIB
 from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import config_checks, public_round, signed_round, tolerated_colluders
+from p2p_labeldp.experiment import config_checks, public_round, tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol.address import Address
@@ -43,7 +43,6 @@ BRIDGE_PORTS = 1023  # ports of a Linux bridge: BR_MAX_PORTS - 1
 COMPOSE_CONTAINERS = 100  # with more containers, Compose stalls
 INDEXES = 100_000  # maximum completions of an Indexed Job
 SECRET_BYTES = 1 << 20  # maximum size of a Kubernetes Secret, and of a ConfigMap
-OPEN_FILES = 1 << 20  # maximum open files of a process, unless fs.nr_open was raised
 
 ALLOWANCE = 2.0
 """Memory limit of a container, as a multiple of the measured memory."""
@@ -213,7 +212,7 @@ def make(
     config_checks.check_deployable(chosen)
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))
-    prepared = signed_round.prepared(chosen)
+    prepared = public_round.prepare_deployed(chosen)
     local, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())
     if least < parameters.minimum_size:

@@ -53,6 +53,7 @@ def _needed(prepared: PreparedRun, played: EngineResult, lost: list[int], left: 
 
 def _needed_without_pool(prepared: PreparedRun, played: EngineResult, lost: list[int], left: set[Name]) -> float | None:
     """Does the same for masked sums and the rule of 0.2.0, where only the events of the peers show what was missing."""
+    # legacy: the prediction for the rule of 0.2.0, which masked sums use too
     from p2p_labeldp.legacy import leaving  # imports scipy.stats, which takes half a second
 
     parameters, mechanism = prepared.study.terms, prepared.mechanism

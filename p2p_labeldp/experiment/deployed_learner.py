@@ -21,14 +21,14 @@ from p2p_labeldp.experiment import (
     deployed_result,
     preparation,
     public_round,
-    signed_round,
     tolerated_colluders,
 )
 from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
+from p2p_labeldp.legacy import signed_rounds
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol.address import Address
@@ -195,23 +195,14 @@ def prepared_for(
 ) -> PreparedRun:
     """Prepares the round. The labels of a configuration's data are used only to evaluate the model.
 
-    If version 0.1.0 has signed its clusters, the table keeps the split of that version. ``signed_round`` says which
-    other defaults are kept; the tolerated loss is one of them unless ``loss_is_given``.
+    A round that an earlier version has signed keeps that version's defaults. The tolerated loss is one of them, unless
+    ``loss_is_given``.
     """
     from p2p_labeldp.network import learner
 
-    signed, prepared, seed = learner.signed_manifest(setup), signed_round.prepared(config), None
-    has_table = isinstance(config, Config) and config.data.csv is not None
-    if has_table and signed is not None and signed.clustering != prepared.study.terms.clustering:
-        earlier = signed_round.prepared(config, seed=preparation.PUBLIC_SEED)
-        if earlier.study.terms.clustering != signed.clustering:
-            return prepared  # the learner refuses the round, and says why
-        say(
-            "warning: version 0.1.0 began this round, so its clusters and held-out rows depend on the order of the rows"
-            f" in {prepared.config.data.csv!r}; if that order follows the labels, it can show them"
-        )
-        prepared, seed = replace(earlier, study=replace(earlier.study, seed=None)), preparation.PUBLIC_SEED
-    return signed_round.with_earlier_defaults(prepared, config, signed, loss_is_given=loss_is_given, say=say, seed=seed)
+    signed, planned = learner.signed_manifest(setup), prepare_deployed(config)
+    # legacy: an earlier version may have begun this round
+    return signed_rounds.as_signed(planned, config, signed, loss_is_given=loss_is_given, say=say)
 
 
 def learn_from_peers(

@@ -191,3 +191,10 @@ def _without_data(config: Config) -> Config:
     """Keeps only the name of the data. Paths and the options of the label column are not for the learner."""
     name = config.data.name or Path(config.data.csv or "").name
     return msgspec.structs.replace(config, data=configs.Data(name=name, test_share=0.0), topology=configs.Topology())
+
+
+def prepare_deployed(source: Config | PublicRound, *, seed: int | None = None) -> PreparedRun:
+    """Prepares a new round of real parties. ``seed`` is for the split of a configuration's data."""
+    if isinstance(source, PublicRound):
+        return source.prepared()
+    return preparation.prepare(preparation.for_real_parties(source), engine="processes", seed=seed)

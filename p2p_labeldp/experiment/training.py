@@ -30,8 +30,6 @@ from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
 from p2p_labeldp.results.verdict import Verdict, commonest_class, verdict_of
 
-TRIED_ROWS = 20_000  # unused, but a released name
-
 
 def has_risks(prepared: PreparedRun) -> bool:
     """Returns whether the learner uses the method ``risk``, provided that it knows the mechanism's noise.

@@ -1,18 +1,75 @@
-"""The rule of versions 0.1.0 and 0.2.0, by which each peer decided alone which members count.
+"""Code that only earlier versions need. You can understand today's protocol without reading this folder.
 
-Its epsilon holds only against a learner that follows the protocol: by telling peers different times, a learner can make
-them count different members. The agreed pool (``protocol.pool``) replaces it. The code here runs only for a roster
-without ``adversary``: if a learner or some members are of an earlier version, and in their studies (``sites/``).
+Programs, files and running parties of every release have to keep working. That takes a fair amount of code, which would
+hide the algorithm if it stood in the middle of it. So it is collected here, and the main code calls it only at the
+points that are listed at the end. There are three kinds of it.
 
-earlier_rule.py         connects the following modules to a peer
-exchange_phase.py       answers label requests, and signs the ready record
-probes.py               sends the label request and the probes
-ready_records.py        the records from which a peer counts the members
-report_phase.py         decides whether the peer reports
-roster_comparison.py    detects a learner that signs two rosters
-part.py                 the data that these share
+**Parties of an earlier version.** In versions 0.1.0 and 0.2.0, each peer decided alone which members count. We call
+this *the rule of 0.2.0*. Its epsilon holds only against a learner that follows the protocol, because a learner that
+tells peers different times can make them count different members. The agreed pool (``protocol.pool``) has replaced it.
+But if the learner or some members of a cluster have not been updated, the roster names no ``adversary``, and all its
+members follow the old rule:
 
-cut_off.py              the part of delta for peers that a learner cuts off
-leaving.py              predicts the share of reports if members leave
-earlier_events.py       events of this rule, for programs that read seeded runs of the agreed pool
+    earlier_rule.py         connects the next eight modules to a peer; read it first
+    label_requests.py       the request for a label, and its answer
+    probes.py               sends the label request, and probes that hide it
+    exchange_phase.py       answers label requests, and signs the ready record
+    ready_records.py        the records from which a peer counts the members
+    closing_gossip.py       spreads these records
+    report_phase.py         decides whether the peer reports
+    roster_comparison.py    detects a learner that signs two rosters
+    part.py                 the data that these modules share
+
+    cut_off.py              the part of delta for peers that a learner cuts off
+    leaving.py              predicts the share of reports if members leave
+    invariants.py           what the fault simulation checks under this rule
+    first_release.py        recognises the manifests and rosters of version 0.1.0
+    first_release_http.py   recognises its requests
+    sites/                  studies whose invitation an earlier version has signed
+
+**Files of an earlier version.**
+
+    state_files.py          upgrades the state file of a peer or learner
+    signed_rounds.py        lets a learner finish a round that it began before an update
+    statements.py           what ``verify`` accepts in an old ``guarantee.json``
+
+**Programs that were written for an earlier version.**
+
+    old_names.py            tables of moved and renamed modules and definitions
+    import_hook.py          makes the old paths and names work
+    unused_names.py, unused_methods.py, unused_learner_functions.py
+                            released definitions that the main code no longer uses
+    earlier_events.py       events of the old rule that programs expect in every seeded run
+
+**Where the main code calls this folder.** Each point has a comment that begins with ``# legacy:``, so a search finds
+them all. The import contract in ``pyproject.toml`` allows no other import of this folder, and a test compares the
+comments, the contract and this list:
+
+    __init__.py                                 installs the import hook
+    protocol/peer/peer.py                       chooses the old rule for a roster without ``adversary``, and its gossip
+    protocol/peer/resampling.py                 gives ``Exchange`` the old label requests
+    protocol/peer/join_phase.py                 states no epsilon that a roster of 0.1.0 misses
+    protocol/peer/pool_rule.py                  records the old events in a seeded run
+    accounting/added_delta.py                   adds the old rule's part of delta
+    auditing/invariants.py                      checks a round under the old rule
+    network/store.py                            upgrades a state file
+    network/learner.py                          asks whether 0.1.0 began the round
+    network/http/server.py                      refuses a peer of 0.1.0 otherwise
+    engines/fault_simulation/misbehaviour.py    forges a ready record
+    results/statement/recalculation.py          checks the numbers of an old statement
+    results/statement/verification.py           accepts the wording of an old statement
+    experiment/conditions.py                    predicts the share of reports
+    experiment/deployed_learner.py              resumes an old round for the command ``learner``
+    api/learner_round.py                        resumes an old round for ``open_round``
+    sites/messages.py                           decodes the messages of an old study
+    sites/site.py                               runs a site in an old study
+    sites/learner.py                            runs the learner of an old study
+    sites/guarantee.py                          computes the guarantee of an old study
+    sites/site_state.py                         warns a site that applied with 0.1.0
+    sites/table.py                              reads a site's table as it was read before an update
+
+**What is not here.** A format is defined in one place, together with its old variants. So the messages and stored
+events of the old rule stay in ``protocol.messages`` and ``protocol.stored_events``, and a field that old versions lack
+is left out where it is encoded. The old formulas for delta are cases of the same numerical search as today's, so they
+stay in ``accounting`` (``roster_cases``). ``protocol.learner.rule_choice`` chooses between the two rules.
 """

@@ -1,12 +1,12 @@
 """Connects the phases of the rule of 0.2.0 to a peer whose roster has no ``adversary``."""
 
 from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.legacy.closing_gossip import Dissemination
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
 from p2p_labeldp.legacy.part import Part, part_of
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.legacy.report_phase import ReportPhase
 from p2p_labeldp.legacy.roster_comparison import RosterComparison
-from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase

@@ -1,12 +1,12 @@
 """Exchange phase under the rule of 0.2.0: a peer answers label requests, requests one, and signs a ready record."""
 
+from p2p_labeldp.legacy.closing_gossip import Dissemination
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.legacy.probes import Calls
-from p2p_labeldp.protocol.gossip.dissemination import Dissemination
+from p2p_labeldp.legacy.unused_methods import SLOWEST_AGAIN
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
-from p2p_labeldp.protocol.peer.timeouts import SLOWEST_AGAIN
 from p2p_labeldp.protocol.stored_events import AnsweredWith, ReadyWith, SealedFor
 
 ASK_SHARES = 0.5, 0.75  # part of the exchange phase in which peers send their first request; all have a roster by then

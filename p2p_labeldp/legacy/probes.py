@@ -26,13 +26,13 @@ from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Probe
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
-from p2p_labeldp.protocol.peer.timeouts import BEATS
 from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import AskedFor, HeldBox
 from p2p_labeldp.randomness import Randomness, probes
 
 ALARM = "calls"
+BEATS = 32  # of the calls in an exchange phase; at 20 % loss, the last call to begin needs about eight tries
 
 
 def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness, selected: bytes | None = None) -> list[bytes]:

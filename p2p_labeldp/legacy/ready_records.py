@@ -11,6 +11,7 @@ arrived. If only p of s members answer, at least h members hold an answer with p
 of members that are not ready also count toward h. ``accounting.planning`` has the roster's delta for both cases.
 """
 
+import hashlib
 from collections.abc import Collection
 from contextlib import suppress
 
@@ -23,7 +24,6 @@ from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, Hash
 from p2p_labeldp.protocol.roster import OpenedRoster
-from p2p_labeldp.protocol.timetable import followed
 
 KIND = "ready"
 MAX_ELSEWHERE = MAX_CLUSTER_SIZE  # enough for all members, so that malicious ones cannot displace an honest one
@@ -33,7 +33,7 @@ class ReadyRecord(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_f
     """A member's statement, signed at the exchange deadline, that it was able to answer all label requests.
 
     A member that signs two different records is excluded. ``holding`` says whether the member has the answer to its own
-    label request. ``roster`` identifies its roster and, if it follows one, its timetable (``timetable.followed``).
+    label request. ``roster`` identifies its roster and, if it follows one, its timetable (``followed``).
     """
 
     round_id: Hash
@@ -47,6 +47,11 @@ class ReadyRecord(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_f
 
 
 _decoder = msgspec.msgpack.Decoder(ReadyRecord)
+
+
+def followed(roster: bytes, timetable: bytes) -> bytes:
+    """Returns the hash by which a ready record names its signer's roster and, if there is one, its timetable."""
+    return hashlib.sha256(roster + timetable).digest() if timetable else roster
 
 
 class ReadyRecords:

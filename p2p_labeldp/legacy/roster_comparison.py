@@ -1,12 +1,43 @@
 """Detects a learner that signs two rosters for one cluster, or two timetables, and spreads the proof."""
 
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Reason
-from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol import timetable as timetables
-from p2p_labeldp.protocol.gossip.dissemination import Dissemination
+from p2p_labeldp.legacy.closing_gossip import Dissemination
+from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contradiction, GetRoster, Message
 from p2p_labeldp.protocol.peer.early_phases import shown_roster
 from p2p_labeldp.protocol.peer.state import Participant
+from p2p_labeldp.protocol.roster import open_roster
+from p2p_labeldp.protocol.timetable import open_timetable
+
+
+def rosters_contradict(first: bytes, second: bytes, *, keys: KeyRing, opened: OpenedManifest, cluster: int) -> bool:
+    """Whether two envelopes prove that the learner signed two rosters for one cluster of this round.
+
+    Two different envelopes with the same content count too. Only the learner can create them, and they split the
+    cluster, because label requests and reports contain the digest of the envelope.
+    """
+    if first == second:
+        return False
+    try:
+        for envelope in (first, second):
+            open_roster(envelope, keys=keys, opened=opened, cluster=cluster)
+    except ProtocolError:
+        return False
+    return True
+
+
+def timetables_contradict(first: bytes, second: bytes, *, keys: KeyRing, opened: OpenedManifest) -> bool:
+    """Whether two envelopes prove that the learner signed two timetables for this round."""
+    if first == second:
+        return False
+    try:
+        for envelope in (first, second):
+            open_timetable(envelope, keys=keys, opened=opened)
+    except ProtocolError:
+        return False
+    return True
 
 
 class RosterComparison:
@@ -37,9 +68,9 @@ class RosterComparison:
         peer, first, second = self._peer, proof.first, proof.second
         if self._proven:
             return
-        if roster.contradict(first, second, keys=peer.keys, opened=peer.opened, cluster=peer.cluster):
+        if rosters_contradict(first, second, keys=peer.keys, opened=peer.opened, cluster=peer.cluster):
             about = "the learner signed two rosters for one cluster"
-        elif timetables.contradict(first, second, keys=peer.keys, opened=peer.opened):
+        elif timetables_contradict(first, second, keys=peer.keys, opened=peer.opened):
             about = "the learner signed two timetables"
         else:
             return

@@ -30,8 +30,6 @@ from p2p_labeldp.mechanisms.interface import Labels, Words
 from p2p_labeldp.mechanisms.randomized_response import WORDS, check_classes
 from p2p_labeldp.mechanisms.uniform_rr import check_level
 
-Prior = npt.NDArray[np.float64]
-
 _ROUNDING = Fraction(1, 10**15)  # upper bound on the relative error of 1/(e^eps + k - 1) in doubles
 
 

@@ -26,6 +26,7 @@ import msgspec
 from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.events import Event, Flipped
+from p2p_labeldp.legacy.state_files import MIGRATIONS
 from p2p_labeldp.network import open_files
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
@@ -47,42 +48,29 @@ from p2p_labeldp.protocol.stored_events import (
 
 APPLICATION_ID = 0x70326C64  # "p2ld"
 
-_MIGRATIONS = (
-    """
+_SCHEMA = """
 CREATE TABLE owner (peer_id TEXT NOT NULL, state_id TEXT NOT NULL);
+CREATE TABLE log (n INTEGER PRIMARY KEY, kind TEXT NOT NULL, fact BLOB NOT NULL);
 CREATE TABLE releases (
     label_id TEXT NOT NULL, round_id TEXT NOT NULL, roster TEXT NOT NULL,
     flip_probability REAL NOT NULL, flipped_label INTEGER NOT NULL, peer TEXT NOT NULL, at REAL NOT NULL,
+    label_space TEXT NOT NULL DEFAULT '',
     PRIMARY KEY (label_id, round_id, roster)
 ) WITHOUT ROWID;
-""",
-    """
-CREATE TABLE log (n INTEGER PRIMARY KEY, kind TEXT NOT NULL, fact BLOB NOT NULL);
-""",
-    """
-ALTER TABLE releases ADD COLUMN label_space TEXT NOT NULL DEFAULT '';
-""",
-    """
+CREATE TABLE sums (
+    label_id TEXT NOT NULL, round_id TEXT NOT NULL, roster TEXT NOT NULL, epsilon REAL NOT NULL,
+    label_space TEXT NOT NULL, num_classes INTEGER NOT NULL, peer TEXT NOT NULL, at REAL NOT NULL, local_epsilon REAL,
+    PRIMARY KEY (label_id, round_id, roster)
+) WITHOUT ROWID;
 CREATE TABLE contributions (
     run_id BLOB NOT NULL, round INTEGER NOT NULL, round_id BLOB NOT NULL, data_id TEXT NOT NULL,
     epsilon REAL NOT NULL, box BLOB NOT NULL, peer TEXT NOT NULL, at REAL NOT NULL,
     PRIMARY KEY (run_id, round)
 ) WITHOUT ROWID;
-""",
-    """
-CREATE TABLE sums (
-    label_id TEXT NOT NULL, round_id TEXT NOT NULL, roster TEXT NOT NULL, epsilon REAL NOT NULL,
-    label_space TEXT NOT NULL, num_classes INTEGER NOT NULL, peer TEXT NOT NULL, at REAL NOT NULL,
-    PRIMARY KEY (label_id, round_id, roster)
-) WITHOUT ROWID;
-""",
-    """
-ALTER TABLE sums ADD COLUMN local_epsilon REAL;
-""",
-)
-SCHEMA_VERSION = len(_MIGRATIONS)
-"""Script n upgrades version n - 1 to version n. An older file is upgraded in one transaction when it is opened. A newer
-file is refused."""
+"""
+SCHEMA_VERSION = 6
+"""Version of the tables. An older file is upgraded in one transaction when it is opened, and a newer file is refused.
+A change of the tables needs a new version, and a script in ``legacy.state_files``."""
 
 Entry = TypeVar("Entry", bound=Event)
 _LEDGERS: dict[type[Event], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
@@ -150,7 +138,7 @@ class Store:
             if version > SCHEMA_VERSION:
                 readable = f"this program reads versions up to {SCHEMA_VERSION}"
                 raise _unusable(self.path, f"has version {version}; {readable}; update p2p-labeldp")
-            for script in _MIGRATIONS[version:]:
+            for script in MIGRATIONS[version:] if version else [_SCHEMA]:  # legacy: upgrades an older file
                 for statement in filter(str.strip, script.split(";")):
                     db.execute(statement)
             db.execute(f"PRAGMA user_version={SCHEMA_VERSION}")

@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from functools import lru_cache
-from typing import Protocol, TypeAlias
+from typing import TypeAlias
 
 import msgspec
 
@@ -39,10 +39,6 @@ class Address(msgspec.Struct, frozen=True, array_like=True):
     def parse(cls, text: str) -> Address:
         """Reads ``id@host:port``, as ``parse_address`` does."""
         return cls(*parse_address(text))
-
-    def address(self) -> Address:
-        """Returns this address unchanged. Kept for older programs, which call it on the addresses of a local run."""
-        return self
 
 
 @lru_cache(maxsize=KEPT_AUTHORITIES, typed=True)  # ``typed`` because True equals 1, but is not a port
@@ -106,14 +102,3 @@ def parse_place(text: str, *, field: str = "address") -> tuple[str, int]:
         raise ConfigurationError(f"{text[:200]!r} given; host:port is needed, with a port from 1 to 65535", field=field)
     authority(host, int(port))
     return host, int(port)
-
-
-class Destination(Protocol):
-    """Attributes of an ``Address``. Only older programs use this type, in annotations and as a base class."""
-
-    @property
-    def peer_id(self) -> bytes: ...
-    @property
-    def host(self) -> str: ...
-    @property
-    def port(self) -> int: ...

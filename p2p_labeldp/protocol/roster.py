@@ -28,7 +28,6 @@ from p2p_labeldp.errors import (
     ConfigurationError,
     MalformedMessage,
     PrivacyError,
-    ProtocolError,
     RosterMismatch,
 )
 from p2p_labeldp.events import Adversary
@@ -256,22 +255,6 @@ def reopen(envelope: bytes, *, keys: KeyRing) -> OpenedRoster:
     return _read(envelope, keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES))
 
 
-def contradict(first: bytes, second: bytes, *, keys: KeyRing, opened: OpenedManifest, cluster: int) -> bool:
-    """Whether two envelopes prove that the learner signed two rosters for one cluster of this round.
-
-    Two different envelopes with the same content count too. Only the learner can create them, and they split the
-    cluster, because label requests and reports contain the digest of the envelope.
-    """
-    if first == second:
-        return False
-    try:
-        for envelope in (first, second):
-            open_roster(envelope, keys=keys, opened=opened, cluster=cluster)
-    except ProtocolError:
-        return False
-    return True
-
-
 def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
     """Checks the parameters of a roster by computing them again from its size and flip probability.
 
@@ -302,15 +285,6 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
         classes, pool = len(opened.label_space), roster.adversary is not None
         if not fits(size, roster.holding_minimum, roster.flip_probability, target, classes, pool):
             raise PrivacyError("the roster's flip probability is too small for the target epsilon")
-
-
-def met_target(accepted: OpenedRoster, opened: OpenedManifest) -> float | None:
-    """Returns the manifest's target epsilon if an accepted roster meets it also with late members, otherwise None."""
-    signed, target = accepted.roster, opened.manifest.target_epsilon
-    if target is None or signed.is_for_sum or signed.adversary is not None:
-        return target
-    roster = (len(accepted.members), signed.holding_minimum, signed.flip_probability)
-    return target if planning.roster_fits(*roster, target, signed.delta, num_classes=len(opened.label_space)) else None
 
 
 @lru_cache(maxsize=4096)

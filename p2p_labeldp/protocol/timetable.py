@@ -4,16 +4,13 @@ The manifest's deadlines are the latest possible ends. In a round with a ``quoru
 soon as all peers are there. When their members have accepted them, it signs a timetable. At that time no peer has
 selected a member, so the timetable cannot depend on a selection. A peer without a timetable follows the manifest.
 
-Peers whose roster is for a malicious learner take no timetable, because they call at once. Under the rule of 0.2.0, a
-ready record names the timetable that its signer follows, and only ready records with the same timetable count.
+Peers whose roster is for a malicious learner take no timetable, because they call at once.
 """
-
-import hashlib
 
 import msgspec
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage, ProtocolError
+from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
 from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
@@ -106,20 +103,3 @@ def open_timetable(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest) ->
     if ends.exchange > latest.exchange or ends.closing > latest.closing or ends.report > latest.report:
         raise MalformedMessage("the timetable ends a phase later than the manifest does")
     return ends
-
-
-def contradict(first: bytes, second: bytes, *, keys: KeyRing, opened: OpenedManifest) -> bool:
-    """Whether two envelopes prove that the learner signed two timetables for this round."""
-    if first == second:
-        return False
-    try:
-        for envelope in (first, second):
-            open_timetable(envelope, keys=keys, opened=opened)
-    except ProtocolError:
-        return False
-    return True
-
-
-def followed(roster: bytes, timetable: bytes) -> bytes:
-    """Returns the hash by which a ready record names its signer's roster and, if there is one, its timetable."""
-    return hashlib.sha256(roster + timetable).digest() if timetable else roster

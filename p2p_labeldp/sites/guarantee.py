@@ -48,6 +48,7 @@ def covers(invitation: Invitation, size: int) -> bool:
     """Returns whether a roster of ``size`` rows meets the study's epsilon with the invitation's flip probability."""
     study, flip = invitation.study, invitation.flip_probability
     if invitation.adversary is None:
+        # legacy: an earlier invitation has another formula
         return votes.covers_all_attempts(study, size, flip, late_members=not invitation.earlier)
     return _fits(study, size, flip)
 
@@ -56,6 +57,7 @@ def epsilon(invitation: Invitation, sizes: Collection[int] = ()) -> float:
     """Returns the epsilon against the learner alone. For an earlier invitation it can exceed the study's own, and is
     calculated for the planned sizes of rosters and for ``sizes``."""
     study = invitation.study
+    # legacy: an invitation of 0.1.0 can miss its own epsilon
     return votes.epsilon_at(study, invitation.flip_probability, sizes) if invitation.earlier else study.epsilon
 
 

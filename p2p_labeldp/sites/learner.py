@@ -5,6 +5,7 @@ import math
 import os
 import time
 from pathlib import Path
+from typing import TypeAlias
 
 import msgspec
 
@@ -12,6 +13,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage
 from p2p_labeldp.events import Accepted
 from p2p_labeldp.legacy.sites.learner_round import VotingRound, void_proof
+from p2p_labeldp.legacy.sites.messages import Carry, Cast
 from p2p_labeldp.network.http import HttpServer
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import wire
@@ -21,7 +23,7 @@ from p2p_labeldp.sites.endings import Changes, Say
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.learner_round import HostedRound
 from p2p_labeldp.sites.lobby import Lobby, absent_after, moment
-from p2p_labeldp.sites.messages import Apply, Cast, Data, Hello, InRound, Listed, No, Opening, Record, Status
+from p2p_labeldp.sites.messages import Apply, Data, Hello, InRound, Listed, No, Opening, Record, Status
 from p2p_labeldp.sites.roll_call import LineUp
 from p2p_labeldp.sites.saved import Saved
 from p2p_labeldp.sites.site_list import ForkedList, SiteList, open_application
@@ -29,6 +31,8 @@ from p2p_labeldp.sites.site_list import ForkedList, SiteList, open_application
 LATE_PHASES = 6  # phase lengths that the learner waits for the reports of the last sites; an hour by default
 LONG_PHASES = 24 * LATE_PHASES  # if most sites are missing, which can be an outage of its own network; a day by default
 MAX_APPLICATIONS = 1024  # anyone with the invitation can apply; the oldest is dropped, and sites repeat theirs
+
+AnyRound: TypeAlias = HostedRound | VotingRound
 
 
 class Progress(msgspec.Struct, frozen=True, kw_only=True):
@@ -58,7 +62,7 @@ class Learner:
         path = Path(f"{store.path}.{invitation.digest.hex()[:8]}.json")
         self.progress = Saved(path, saved.read(path, Progress()))
         self.lobby = Lobby(SiteList(invitation).newest(self.progress.now.sites))
-        self.round: HostedRound | VotingRound | None = None
+        self.round: AnyRound | None = None
         self._invitation, self._study = invitation, invitation.study
         self._keys = keys
         self._store = store
@@ -80,7 +84,7 @@ class Learner:
         if before.void:
             self.lobby.repeat(time.time())
 
-    async def run(self) -> HostedRound | VotingRound | None:
+    async def run(self) -> AnyRound | None:
         """Returns the round when no further report is expected, or None if the study ends without one.
 
         Once most sites of the pool have reported, the remaining sites have ``LATE_PHASES`` phase lengths to report, or
@@ -132,7 +136,7 @@ class Learner:
                     return
             await asyncio.sleep(study.pulse / 2)
 
-    def _headline(self, running: HostedRound | VotingRound) -> str:
+    def _headline(self, running: AnyRound) -> str:
         line_up, manifest = running.agreed.line_up, running.agreed.opened.manifest
         missing = line_up.sites.names(running.without())
         if running.decision:
@@ -143,8 +147,9 @@ class Learner:
         line = f"a round of {len(line_up.members)} sites and {rows} rows began at {moment(manifest.opened)}"
         return line + (missing and f"; missing: {missing}")
 
-    def _stored_round(self, signed: Opening, agreed: opening.Round) -> HostedRound | VotingRound:
+    def _stored_round(self, signed: Opening, agreed: opening.Round) -> AnyRound:
         if agreed.sites is None:
+            # legacy: the sites of an earlier invitation vote, and agree on no pool
             return VotingRound(signed, agreed, self._keys, self._store, self.progress)
         last = len(self.progress.now.void) + 1 >= self._study.attempts
         return HostedRound(signed, agreed, self._keys, self._store, last_attempt=last)
@@ -158,7 +163,7 @@ class Learner:
         self.round = self._stored_round(signed, agreed)
         self.round.start()
 
-    async def _void(self, lost: HostedRound | VotingRound, now: float) -> None:
+    async def _void(self, lost: AnyRound, now: float) -> None:
         await lost.stop()
         proof = {lost.agreed.opened.round_id.hex(): tuple(lost.votes.values())}
         self.progress.change(opening=None, votes=(), void=self.progress.now.void | proof)
@@ -199,9 +204,10 @@ class Learner:
                 return Status((), sites.number, ahead=message.clock - time.time())
             case InRound() if proof := self.progress.now.void.get(message.round_id.hex()):
                 return Data(wire.encode(PoolReply(0.0, b"", proof)))
+            # legacy: only the studies of earlier invitations send ``Cast`` and ``Carry``
             case Cast() if decision := void_proof(message, self.progress.now.void):
                 return decision
-            case InRound() | Cast() | messages.Carry():
+            case InRound() | Cast() | Carry():
                 return No("it does not know this round") if running is None else running.reply(sender, message)
             case messages.Leave() if member and running is not None and running.decision:
                 self.progress.change(left=self.progress.now.left | {sender})

@@ -12,7 +12,7 @@
     Fetch       Mail            site -> relay
     any         No
 
-Between sites, they travel in ``letters``. ``Cast``, ``Carry`` and ``GetPeers`` serve only earlier invitations.
+Between sites, they travel in ``letters``.
 """
 
 from __future__ import annotations
@@ -25,9 +25,11 @@ from msgspec import Meta
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import MalformedMessage, RemoteProtocolError
-from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, Cluster, Hash, RecordBytes, Seconds
+from p2p_labeldp.legacy.sites.messages import Carry, Cast, Decision, GetPeers, Peers
+from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, Hash, RecordBytes, Seconds
 from p2p_labeldp.protocol.wire import decode_payload
-from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_ROWS, MAX_SITES
+from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_SITES
+from p2p_labeldp.sites.record import Record as Record
 
 MAX_BATCH = 256  # letters in one message of a relay
 MAX_FOUND = 8  # applications that claim one code; the office computes the code of each
@@ -41,10 +43,6 @@ Time = Annotated[float, Meta(ge=0, le=1e11)]
 Small = Annotated[bytes, Meta(max_length=8192)]  # an application with the most rows fits
 BySite = Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_SITES)]
 Batch = Annotated[tuple[tuple[Nonce, bytes], ...], Meta(max_length=MAX_BATCH)]
-
-
-class Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=True):
-    """Base class of messages and signed records. The name of a class is part of its format."""
 
 
 class Opening(Record, frozen=True):
@@ -111,26 +109,6 @@ class InRound(Record, frozen=True):
     body: bytes
 
 
-class Cast(Record, frozen=True):
-    """A site's signed vote on whether to send the reports of a round."""
-
-    vote: RecordBytes
-
-
-class Decision(Record, frozen=True):
-    """The signed votes of a round so far."""
-
-    votes: BySite
-
-
-class Carry(Record, frozen=True):
-    """Wraps a peer's message to another peer or the learner, with the ids of sender and recipient."""
-
-    sender: Hash
-    recipient: Hash
-    body: bytes
-
-
 class Leave(Record, frozen=True):
     """Tells the learner that this site has finished and will send nothing more."""
 
@@ -146,18 +124,6 @@ class Pong(Record, frozen=True):
 
     waiting: bool
     sites: bytes
-
-
-class GetPeers(Record, frozen=True):
-    """Requests the records of a site's peers in a round."""
-
-    round_id: Hash
-
-
-class Peers(Record, frozen=True):
-    """Reply to ``GetPeers``: the cluster and the signed record of each peer of the site."""
-
-    records: Annotated[tuple[tuple[Cluster, RecordBytes], ...], Meta(max_length=MAX_ROWS)]
 
 
 class Forward(Record, frozen=True):
@@ -193,8 +159,8 @@ class No(Record, frozen=True):
 
 
 Message: TypeAlias = (
-    Apply | Find | Found | Listed | Hello | Status | InRound | Cast | Decision | Carry | Leave
-    | Ping | Pong | GetPeers | Peers | Forward | Fetch | Mail | Data | No
+    Apply | Find | Found | Listed | Hello | Status | InRound | Leave | Ping | Pong | Forward | Fetch | Mail | Data | No
+    | Cast | Decision | Carry | GetPeers | Peers  # legacy: only the studies of earlier invitations send these
 )  # fmt: skip
 R = TypeVar("R", bound=Record)
 

@@ -118,6 +118,7 @@ class Site:
         while progress.now.ending is None:
             if progress.now.opening is not None:
                 agreed = opening.verify(progress.now.opening, state.sites, state.keys)
+                # legacy: the sites of an earlier invitation vote, and agree on no pool
                 kind = VotingSite if agreed.sites is None else SiteHost
                 self._round = kind(state, agreed, self.routes, self._learner, self._say)
                 self._leave(await self._round.run())

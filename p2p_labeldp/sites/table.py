@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from itertools import product
 
 import numpy as np
 import numpy.typing as npt
@@ -14,23 +13,18 @@ import numpy.typing as npt
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable, disclosure_warnings
-from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import UNLABELLED_ROWS, ColumnChoice, check_column, chosen_rows
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.feature_columns import Features
 from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, table_error
 from p2p_labeldp.data.user_tables.label_column import labelled_rows
-from p2p_labeldp.data.user_tables.other_lines import total_word
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
-from p2p_labeldp.data.user_tables.table_layout import ROW_NAMES
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.sites.endings import counted
 from p2p_labeldp.sites.study import Study
 
 _REMEDY = "the study asks for it, so talk to the office before you take part"
-_BOUND = "this site has entered a round, so it finishes with the table as it was read then"
-_MOST_DROPPED = 10  # last rows that version 0.1.0 could take for totals
 
 
 def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
@@ -69,10 +63,11 @@ def _examined(rows: Rows, study: Study, decimal: str | None) -> NewRows:
 
 def examples_of(rows: Rows, study: Study, decimal: str | None = None) -> list[Example]:
     """Returns one example for each row, or raises ``ConfigurationError``."""
-    return _examples(rows, study, features_of(rows, study, decimal))
+    return labelled_examples(rows, study, features_of(rows, study, decimal))
 
 
-def _examples(rows: Rows, study: Study, features: npt.NDArray[np.float64]) -> list[Example]:
+def labelled_examples(rows: Rows, study: Study, features: npt.NDArray[np.float64]) -> list[Example]:
+    """Returns one example for each row, from the given features and the row's label."""
     if not 1 <= len(rows) <= study.max_rows:
         raise table_error(f"{len(rows)} rows given; the invitation allows 1 to {study.max_rows}")
     exact, loose = ({form(name): i for i, name in enumerate(study.classes)} for form in (str.casefold, normalised))
@@ -107,13 +102,15 @@ def read_examples(
         with suppress(ConfigurationError):
             if used(examples := examples_of(rows, study, choices.decimal)):
                 return examples, []
-        for examples, how in _earlier_readings(rows, path, study, choices):
-            if used(examples):
-                return examples, [f"warning: {_BOUND}: {how}"]
+        # legacy: an earlier version may have read the table differently when the site entered its round
+        from p2p_labeldp.legacy.sites.table_readings import as_read_before  # it imports this module
+
+        if (before := as_read_before(rows, path, study, choices, used=used)) is not None:
+            return before
     if any(finding.open for finding in about_rows):
         raise UnsettledTable(about_rows)
     found = _examined(rows, study, choices.decimal)
-    examples = _examples(rows, study, found.features)
+    examples = labelled_examples(rows, study, found.features)
     ranges = (
         f"{name} {column.min():.6g} to {column.max():.6g} {feature.unit}".rstrip()
         for (name, feature), column in zip(study.features.items(), found.features.T, strict=True)
@@ -139,37 +136,7 @@ def _labelled(rows: Rows, study: Study, choices: Choices) -> tuple[Rows, list[Fi
     return rows, [Finding(text=f"{text}; {remedy}", open=True, kind="no label")]
 
 
-def _earlier_readings(rows: Rows, path: str, study: Study, choices: Choices) -> Iterator[tuple[list[Example], str]]:
-    """Yields the examples that earlier versions can have read from the file, each with what is wrong about them.
-
-    They ignored units, guessed the decimal sign, read 35% in a workbook as 0.35, and took last rows for totals.
-    """
-    whole = user_tables.read(path, choices=choices, label=study.label)
-    tables = [(rows, ""), (whole, "with its hidden rows" if whole.hidden_rows else "some rows are left out")]
-    # A separator at the end of each row moved the names. Such a site must not finish if its labels became a feature.
-    names = [ROW_NAMES, *whole.names]
-    if study.label in whole.names and names[whole.names.index(study.label)] not in _sent(whole, study):
-        moved = replace(whole, names=names, columns=[*whole.columns, Cells.of([""] * len(whole))])
-        tables.append((moved, "each name has the values of the next column, which is wrong; tell the office"))
-    for table, how in tables:
-        totals = [row for row in range(len(table))[1:][-_MOST_DROPPED:] if total_word(table.columns, row)]
-        for count, sign in product([len(table), *totals], ".,"):
-            wrong = "its last rows are left out" if count < len(table) else "a unit or decimal sign may be misread"
-            first = replace(table, columns=[cells[:count] for cells in table.columns])
-            with suppress(ConfigurationError):
-                yield _examples(first, study, _unexamined(first, study, sign)), how or f"{wrong}; tell the office"
-
-
-def _unexamined(rows: Rows, study: Study, decimal: str) -> npt.NDArray[np.float64]:
-    columns = []
-    for name, feature in study.features.items():
-        gap = math.nan if feature.missing is None else feature.missing
-        rules = NumberColumn(name=name, decimal=decimal, median=gap)
-        columns += rules.columns(rows.column(check_column(name, rows, FIELD)))
-    return np.stack(columns, axis=1)
-
-
-def _sent(rows: Rows, study: Study) -> list[str]:
+def sent_columns(rows: Rows, study: Study) -> list[str]:
     """Returns the study's features, as the table spells them."""
     return [name for name in map(rows.find, study.features) if name]
 
@@ -177,7 +144,7 @@ def _sent(rows: Rows, study: Study) -> list[str]:
 def _warnings(rows: Rows, study: Study, examples: list[Example]) -> list[str]:
     """Returns the warnings of ``look`` for the columns that the site sends."""
     features, labels = np.array([one.features for one in examples]), np.array([one.label for one in examples])
-    sent = Features(source=_sent(rows, study), columns=list(features.T))
+    sent = Features(source=sent_columns(rows, study), columns=list(features.T))
     return [
         *(f"{name!r} is hidden in the workbook; {_REMEDY}" for name in sent.source if name in rows.hidden_columns),
         *disclosure_warnings.warnings(rows, sent, label=check_column(study.label, rows, FIELD), remedy=_REMEDY),

@@ -13,7 +13,7 @@ import pytest
 from support import public_names as names
 
 import p2p_labeldp
-from p2p_labeldp import _old_names
+from p2p_labeldp.legacy import import_hook
 
 RELEASED = [line for path in sorted(Path(__file__).parent.glob("released-*")) for line in path.read_text().splitlines()]
 
@@ -133,7 +133,7 @@ def test_every_module_of_a_package_that_replaced_a_module_can_be_imported_first(
 def test_only_modules_with_old_names_have_another_loader_than_pythons():
     modules = [one.name for one in pkgutil.walk_packages(p2p_labeldp.__path__, "p2p_labeldp.")]
     wrapped = {name for name in modules if type(importlib.util.find_spec(name).loader) is not SourceFileLoader}
-    assert wrapped == {f"p2p_labeldp.{name}" for name in _old_names._with_old_names}
+    assert wrapped == {f"p2p_labeldp.{name}" for name in import_hook._with_old_names}
     assert len(wrapped) < len(modules) / 4
 
 

@@ -28,6 +28,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import effects, stored_events, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.sites import messages as site_messages
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -36,6 +37,7 @@ def _directory(tmp_path_factory):
 
 
 PARTS = (m.Place, m.Contact)  # inside Digest and Offer
+OF_STUDIES = set(typing.get_args(site_messages.Message))  # see sites/messages.py in READ_ELSEWHERE
 NOT_READ = (m.Message,)  # a base
 KEPT = {
     one for one in vars(stored_events).values() if isinstance(one, type) and one.__module__ == stored_events.__name__
@@ -68,6 +70,7 @@ READ_ELSEWHERE = {
     "updates/engines/zygote.py": "the launcher's specs, from a pipe of its own",
     "engines/processes/learner.py": "the launcher's terms, from a pipe of its own",
     "engines/processes/zygote.py": "the launcher's specs, from a pipe of its own",
+    "legacy/first_release.py": "the learner's own manifest; tests/compatibility/",
     "network/key_state.py": "the peer's own state; tests/network/store/",
     "protocol/stored_events.py": "the party's own log; tests/network/store/",
     "reports/adversary_view.py": "a run's own directory; tests/cli/test_view.py",
@@ -111,7 +114,7 @@ def struct_types():
             members = vars(importlib.import_module(module.name)).values()
             found |= {one for one in members if isinstance(one, type) and issubclass(one, msgspec.Struct)}
     ours = (protocol.__name__, legacy.__name__, updates.protocol.__name__)
-    return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS - PIPED
+    return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS - PIPED - OF_STUDIES
 
 
 def test_every_type_that_is_sent_has_a_decoder_tested_here():

@@ -15,7 +15,7 @@ from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.learning import dp_sgd
 from p2p_labeldp.learning.dp_sgd import DPSGD
-from p2p_labeldp.mechanisms import kinds, staged_rr
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 
 STEPS, CLIP, LEARNING_RATE = 20, 1.0, 1.0
@@ -41,11 +41,6 @@ MAJORITY = Kind(
 )
 ORDER = tuple(sorted((*kinds.table().values(), DP_SGD, MAJORITY), key=lambda kind: kind.order))
 """Rows of a comparison: the table of mechanisms, and two that release no labels."""
-STAGED = {
-    kind.key: lambda num_classes, epsilon, create=kind.create: create(num_classes=num_classes, epsilon=epsilon)
-    for kind in (staged_rr.TWO_STAGE, staged_rr.ONE_STAGE)
-}
-"""Creates RRWithPrior from the number of classes and epsilon."""
 
 
 def central_delta(roster_delta: float, trained_on: int) -> float:

@@ -214,6 +214,7 @@ class _MaliciousPeer:
             vote = self.rng.choice((b"", pool.endorse(self.rng.randbytes(32), reach, keys=self.keys)))
             self._send(self.run.cast.learner.peer_id, GetPool(digest or roster.digest, reach, vote))
         else:
+            # legacy: under the rule of 0.2.0, the false claim is a ready record
             record = ReadyRecord(self.round_id, digest or roster.digest, self.rng.random() < 0.5)
             envelope = self.keys.sign(READY, msgspec.msgpack.encode(record))
             self._send(self._random_peer(), Push(self.round_id, Topic.CLOSING, (envelope,)))

@@ -7,6 +7,10 @@ site_round.py       runs the peers of one site
 site_vote.py        takes a site through a round, its vote and its reports
 learner_round.py    passes votes on, and accepts reports
 votes.py            the vote, and the flip probability for several attempts
+messages.py         the messages that only these studies send
 
-This package builds on ``sites``, which calls it only where an invitation names no adversary.
+Two further modules serve a site that was updated in the middle of a study:
+
+table_readings.py   reads its table as the earlier version did
+row_order.py        warns if version 0.1.0 has shown the order of its rows
 """

@@ -20,6 +20,8 @@ from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.legacy.part import part_of
+from p2p_labeldp.legacy.sites.messages import Carry, GetPeers, Peers
+from p2p_labeldp.legacy.unused_methods import hasten
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -31,7 +33,7 @@ from p2p_labeldp.protocol.peer.peer import Peer, PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.sites.endings import first_of
 from p2p_labeldp.sites.lobby import call_seconds
-from p2p_labeldp.sites.messages import Carry, Data, Declined, GetPeers, No, Peers
+from p2p_labeldp.sites.messages import Data, Declined, No
 from p2p_labeldp.sites.opening import Round
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES
@@ -114,7 +116,7 @@ class SiteRound:
                 if host.broken:
                     await host.finished()
                 if peer.state is PeerState.CLOSING and part_of(peer).closing.complete:
-                    host.hasten("closing")  # stores now that it may report, so that an outage does not cost the report
+                    hasten(host, "closing")  # stores now that it may report, so that an outage does not cost the report
                 busy |= peer.state not in (PeerState.REPORTING, PeerState.ENDED)
                 busy |= peer.part is not None and host.now < peer.deadlines.closing
             if not busy:

@@ -1,7 +1,5 @@
 """Route, content types and size limits that client and server share."""
 
-from collections.abc import Sequence
-
 from multidict import CIMultiDictProxy
 
 ROUTE = "/p2p/v1"
@@ -43,14 +41,6 @@ class Unfit(Exception):
 def repeated_field(fields: CIMultiDictProxy[str]) -> str | None:
     """Returns the name of a header field that occurs more than once, or None. Checks only fields that we use."""
     return next((name for name in _READ if len(fields.getall(name, ())) > 1), None)
-
-
-def is_of_first_release(fields: Sequence[tuple[bytes, bytes]]) -> bool:
-    """Whether a request with these raw header fields comes from version 0.1.0 of this package.
-
-    That version sends no User-Agent. Unlike aiohttp, it ends its header with a field ``connection`` in lower case.
-    """
-    return fields[-1] == (b"connection", b"close") and all(name.lower() != b"user-agent" for name, _ in fields)
 
 
 def is_encoded(fields: CIMultiDictProxy[str]) -> bool:

@@ -20,58 +20,50 @@ knows so far:
 
 Once all members have all records, nearly every exchange finds nothing. So a peer that has had no new records for a
 while sends only one hash of its whole set, and lists its records only if the partner's hash differs.
+
+``PeerGossip`` handles only messages about peer records (``Topic.DIRECTORY``). A peer runs its subclass in
+``legacy.closing_gossip``, which also serves members of earlier versions.
 """
 
 from __future__ import annotations
 
-import collections
 import random
 from collections.abc import Callable, Collection
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import SHORT_ID, Name, Rejected
-from p2p_labeldp.legacy.ready_records import ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, contact_of
+from p2p_labeldp.protocol.gossip.directory import Directory, address_of, contact_of
 from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
 from p2p_labeldp.protocol.gossip.pace import Pace
-from p2p_labeldp.protocol.gossip.record_set import GossipSet, draw_salt
+from p2p_labeldp.protocol.gossip.record_set import Content, GossipSet, draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.machine import Continuation, StateMachine
 from p2p_labeldp.protocol.messages import (
     ROUND_START_BYTES,
     AnyMessage,
-    Contradiction,
     Digest,
     Done,
-    GetRoster,
     Message,
     Offer,
     Push,
     Refusal,
-    RosterReply,
     Topic,
 )
 from p2p_labeldp.protocol.retries import is_final
 
-HUB_VISITS = {Topic.DIRECTORY: 6, Topic.CLOSING: 2}  # most exchanges of a peer that go to hubs
-FIRST_VISIT_PERIODS = 2  # pause after the first visit in the closing phase, until all members have visited the hubs
+MAX_HUB_VISITS = 6  # exchanges of one peer that go to hubs
 FOLLOW_UPS = 2  # named members that are asked at once, in each tick; a limit, because they can name others again
 LONELY_STRANGERS = 3  # peers of other clusters that are asked in each tick, while no member is known
 FEW_MATES = 4  # a peer that knows at most this many members also asks a peer of another cluster in each tick
 SEEKERS = 8  # members of a cluster that ask other clusters in each tick; the others get new records at the hubs
 STRANGER_SHARE = 0.55  # largest share of a peer's ticks that ask other clusters
-# With a timetable, the round waits for the last ready record. The hubs have it first, and the load is soon over.
-TIMED_HUB_VISITS, TIMED_BUSY_TIMES = 4, 1.0
 PATIENCE_PERIODS = 3  # timeout of an exchange; a suspended member must not delay the others
 MIN_PATIENCE_SECONDS = 1.0
-# Exchanges without a reply yet. While joining, a second one helps if the first is lost. In the short closing phase, it
-# would only add to the load of a busy computer, so it starts only if exchanges get lost.
-MAX_PENDING = {Topic.DIRECTORY: 2, Topic.CLOSING: 1}
-TOLD = 4  # members to which each peer sends a proof against the learner; others get it when they gossip
+MAX_OPEN_EXCHANGES = 2  # without a reply yet, for each partner of a tick; the second one helps if the first is lost
 
 
-class Dissemination:
+class PeerGossip:
     """The gossip of one peer.
 
     Args:
@@ -84,8 +76,6 @@ class Dissemination:
         fan_out: Number of partners in each period.
         awaited: Whether the learner signs the rosters as soon as gossip has spread.
         on_news: Called with ``now`` when there are new records of the peer's cluster.
-        on_roster: Called with another member's reply and ``now``, if it seems to have another roster or timetable.
-        on_proof: Called with an unverified proof that the learner signed two rosters or timetables, and ``now``.
     """
 
     def __init__(
@@ -105,10 +95,7 @@ class Dissemination:
         awaited: bool = False,
         rng: random.Random,
         on_news: Callable[[float], None],
-        on_roster: Callable[[RosterReply, float], None],
-        on_proof: Callable[[Contradiction, float], None],
     ) -> None:
-        self.closing: ReadyRecords | None = None  # set when the peer has accepted a roster
         self.complete_roster = False  # whether only records of rostered members are missing; other clusters lack these
         self._machine = machine
         self._name = name
@@ -127,55 +114,32 @@ class Dissemination:
         self._more_outsiders = 0
         self._enough = enough
         self._fan_out = fan_out
-        self._max_pending = fan_out * MAX_PENDING[Topic.DIRECTORY]
+        self._max_pending = fan_out * MAX_OPEN_EXCHANGES
         self._pace = Pace(machine=machine, rng=rng, period=period, slow_until=slow_until, awaited=awaited)
         self._rng = rng
         self._on_news = on_news
-        self._on_roster = on_roster
-        self._on_proof = on_proof
-        self._proof: Contradiction | None = None
-        self._roster_asked: set[bytes] = set()
         self._skipped_tick = False  # whether the last tick was skipped to wait for a reply
-        self._timed_out = False  # whether any exchange has timed out
-        self._loses = False  # whether a later one of ready records was quick: then the cause was loss, not a queue
-        self._max_hub_visits = dict(HUB_VISITS)
         self.told_by: set[bytes] = set()  # members that have told this peer which members they know
-        self._pending: collections.Counter[Topic] = collections.Counter()
-        self._hub_visits: collections.Counter[Topic] = collections.Counter()
+        self._pending = 0  # exchanges without a reply yet
+        self._hub_visits = 0
 
     def tick_directory(self, now: float) -> None:
         """Starts the next gossip exchanges of peer records, and sets the gossip timer again."""
         self._follow_ups = FOLLOW_UPS
         self._more_outsiders = LONELY_STRANGERS - 1
-        pending = self._pending[Topic.DIRECTORY]
-        if pending and not self._skipped_tick and len(self._directory.mates) > 1:
+        if self._pending and not self._skipped_tick and len(self._directory.mates) > 1:
             # On a busy computer, all peers wait for replies, and more requests would delay these. Only a peer that
             # knows no other member continues.
             self._skipped_tick = True
             self._pace.wait(now)
             return
         self._skipped_tick = False
-        if pending < self._max_pending:
+        if self._pending < self._max_pending:
             for to in dict.fromkeys(to for _ in range(self._fan_out) for to in self._directory_targets()):
-                self._open(to, Topic.DIRECTORY, now)
+                self._open(to, now)
         self._pace.slow_down(now, allowed=len(self._directory.mates) >= self._enough)
 
-    def tick_closing(self, members: tuple[bytes, ...], now: float) -> None:
-        """Starts the next gossip exchange of ready records, unless the peer has the ready record of every member."""
-        assert self.closing is not None
-        self._ask_for_roster(now)
-        if self.closing.complete:
-            return
-        if self._loses or self._pending[Topic.CLOSING] < MAX_PENDING[Topic.CLOSING]:
-            member = self._hub(Topic.CLOSING, members)
-            if member is None:
-                member = self._rng.choice([other for other in members if other != self._me])
-            entry = self._directory.find(member)
-            if entry is not None:
-                self._open(address_of(entry), Topic.CLOSING, now)
-        self._pace.wait(now, FIRST_VISIT_PERIODS if self._hub_visits[Topic.CLOSING] == 1 else 1)
-
-    def _hub(self, topic: Topic, members: Collection[bytes]) -> bytes | None:
+    def _hub(self, members: Collection[bytes]) -> bytes | None:
         """Chooses a hub, one of the few members that collect all records, as the next gossip partner.
 
         Returns None if this peer is the only hub or has reached its limit of hub visits. The caller then chooses a
@@ -183,44 +147,14 @@ class Dissemination:
         otherwise. A crashed or silent hub costs one or two exchanges, and a malicious hub can waste all hub visits, but
         never the whole phase.
         """
-        if self._hub_visits[topic] >= self._max_hub_visits[topic]:
+        if self._hub_visits >= MAX_HUB_VISITS:
             return None
-        self._hub_visits[topic] += 1
+        self._hub_visits += 1
+        return self._any_hub(members)
+
+    def _any_hub(self, members: Collection[bytes]) -> bytes | None:
         others = [hub for hub in hubs(members, self._point) if hub != self._me]
         return self._rng.choice(others) if others else None
-
-    def _done_with_hubs(self, topic: Topic, now: float) -> None:
-        """Switches from hubs to random gossip partners. In the closing phase, also restores the normal pause."""
-        self._hub_visits[topic] = self._max_hub_visits[topic]
-        if topic is Topic.CLOSING:
-            self._pace.hasten(now)
-
-    def _ask_for_roster(self, now: float) -> None:
-        """Finds a member whose ready record names a different roster or timetable, and asks it for its roster."""
-        assert self.closing is not None
-        for signer in sorted(self.closing.elsewhere - self._roster_asked):
-            entry = self._directory.find(signer)
-            self._roster_asked.add(signer)
-            if entry is None:
-                continue
-
-            def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
-                if isinstance(reply, RosterReply):
-                    self._on_roster(reply, now)
-
-            self._send(address_of(entry), GetRoster(self._round_id, self._directory.cluster), now, on_reply)
-            return
-
-    def spread(self, proof: Contradiction, members: tuple[bytes, ...], now: float) -> None:
-        """Sends a few members the proof that the learner signed two rosters or timetables.
-
-        From now on, the proof is also the reply to every digest of ready records.
-        """
-        self._proof = proof
-        for member in self._rng.sample(members, min(TOLD, len(members))):
-            entry = self._directory.find(member)
-            if entry is not None and member != self._me:
-                self._send(address_of(entry), proof, now)
 
     def compared(self, now: float, *, complete: bool) -> None:
         """Called when the learner has compared its records with this peer's. A complete peer pauses its exchanges, but
@@ -232,9 +166,6 @@ class Dissemination:
 
     def full_pace(self, now: float, *, within: float) -> None:
         """Speeds gossip up, if necessary, so that all records can spread in ``within`` seconds."""
-        if self.closing is not None and self.closing.timed:
-            self._pace.reply_seconds, self._pace.busy_times = 0.0, TIMED_BUSY_TIMES
-            self._max_hub_visits[Topic.CLOSING] = TIMED_HUB_VISITS
         self._pace.fit(now, within=within)
 
     def _directory_targets(self) -> list[Address]:
@@ -247,7 +178,7 @@ class Dissemination:
         entry = members.any_but(self._me, self._rng)
         if entry is None:
             return self._outsider()
-        hub = None if self._pace.quiet else self._hub(Topic.DIRECTORY, list(members.signers))
+        hub = None if self._pace.quiet else self._hub(list(members.signers))
         partner = address_of(entry if hub is None else members.get(hub) or entry)
         if self.complete_roster:
             return [partner]
@@ -262,65 +193,62 @@ class Dissemination:
         outsider = self._other_clusters.next()
         return [] if outsider is None else [outsider]
 
-    def _open(self, to: Address, topic: Topic, now: float, *, in_full: bool = False) -> None:
+    def _open(self, to: Address, now: float, *, in_full: bool = False) -> None:
         """Starts a gossip exchange by sending a digest. With ``in_full``, the digest always lists the ids of all
         records: for a newly found member, or a member whose set of records has another hash."""
         salt = draw_salt(self._rng)
         is_member = to.peer_id in self._directory.mates
-        known = self._known(topic)
+        known = self._directory.mates
         have = root = b""
         records: tuple[bytes, ...] = ()
-        if is_member and self._pace.is_idle and topic is Topic.DIRECTORY and not in_full:
+        if is_member and self._pace.is_idle and not in_full:
             root = known.root(salt)
         elif is_member or in_full or self._other_clusters.is_first_contact(to):
             have = known.have(salt)
             if is_member or in_full:
-                expected = self._enough if topic is Topic.DIRECTORY or self.closing is None else self.closing.size
-                records = known.if_small(of=expected)
+                records = known.if_small(of=self._enough)
         at = None if is_member else self._place
         start, cluster = self._round_id[:ROUND_START_BYTES], self._directory.cluster
-        digest = Digest(start, topic, cluster, have, records, salt, at, root)
-
         began = now
 
         def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
-            self._pending[topic] -= 1
-            self._timed_out |= reason == "timeout"
-            if reply is not None:
-                self._loses |= self._timed_out and topic is Topic.CLOSING and now - began < self._pace.period
-                self._pace.reply_seconds = (self._pace.reply_seconds + now - began) / 2
-            if not is_final(reply):  # no process, or no round so far
-                self._other_clusters.not_yet(to)
-            if reply is None:
-                self._other_clusters.silent(to)
-            if isinstance(reply, Contradiction):
-                self._on_proof(reply, now)
+            self._pending -= 1
+            self._note_reply(to, reply, reason, began=began, now=now)
             if not isinstance(reply, Offer):
-                if is_member and (reply is None or topic is Topic.CLOSING):
-                    self._done_with_hubs(topic, now)
+                if is_member and reply is None:  # it may have been a hub, so go on with random partners
+                    self._hub_visits = MAX_HUB_VISITS
                 return
             if reply.differs and root:
-                self._open(to, topic, now, in_full=True)
+                self._open(to, now, in_full=True)
                 return
-            news, _ = self._absorb(topic, reply.records, now)
-            try:
-                records = known.select(reply.wanted, salt)
-            except MalformedMessage as exc:
-                self._machine.reject(f"Offer.wanted of {to.peer_id.hex()[:SHORT_ID]}: {exc}", now)
-                records = ()
-            if topic is Topic.DIRECTORY:
-                if to.peer_id in self._directory.mates:
-                    self.told_by.add(to.peer_id)
-                self._follow_up(to, reply, now)
-                if records:
-                    self._pace.restore(now)  # the partner lacked records, so gossip is not finished
-            elif not news:  # a hub without a new ready record is useless; while joining, it can still be new itself
-                self._done_with_hubs(topic, now)
-            if records:
-                self._send(to, Push(start, topic, records), now)
+            self._absorb(reply.records, now)
+            wanted = self._wanted(to, reply, known, salt, now)
+            if to.peer_id in known:
+                self.told_by.add(to.peer_id)
+            self._follow_up(to, reply, now)
+            if wanted:
+                self._pace.restore(now)  # the partner lacked records, so gossip is not finished
+                self._send(to, Push(start, Topic.DIRECTORY, wanted), now)
 
-        self._pending[topic] += 1
-        self._send(to, digest, now, on_reply)
+        self._pending += 1
+        self._send(to, Digest(start, Topic.DIRECTORY, cluster, have, records, salt, at, root), now, on_reply)
+
+    def _note_reply(self, to: Address, reply: AnyMessage | None, reason: str, *, began: float, now: float) -> None:
+        """Notes how fast a partner has replied, or that it has not. ``reason`` says why there is no reply."""
+        if reply is not None:
+            self._pace.reply_seconds = (self._pace.reply_seconds + now - began) / 2
+        if not is_final(reply):  # no process, or no round so far
+            self._other_clusters.not_yet(to)
+        if reply is None:
+            self._other_clusters.silent(to)
+
+    def _wanted(self, to: Address, offer: Offer, known: GossipSet[Content], salt: int, now: float) -> tuple[bytes, ...]:
+        """Returns the records that a partner asks for in its offer."""
+        try:
+            return known.select(offer.wanted, salt)
+        except MalformedMessage as exc:
+            self._machine.reject(f"Offer.wanted of {to.peer_id.hex()[:SHORT_ID]}: {exc}", now)
+            return ()
 
     def _send(self, to: Address, message: Message, now: float, then: Continuation = lambda *_: None) -> None:
         patience = max(MIN_PATIENCE_SECONDS, PATIENCE_PERIODS * self._pace.period)
@@ -330,71 +258,49 @@ class Dissemination:
         """Notes the peers that a reply names, and at once starts an exchange with a named member of this cluster. If
         there is none and this peer knows no other member, it asks a peer of another cluster."""
         self._other_clusters.heard(to, reply)
-        if self._pending[Topic.DIRECTORY] >= self._max_pending:
+        if self._pending >= self._max_pending:
             return
         named = self._other_clusters.next_of_ours() if self._follow_ups else None
         if named is not None:
             self._follow_ups -= 1
-            self._open(named, Topic.DIRECTORY, now, in_full=True)
+            self._open(named, now, in_full=True)
         elif len(self._directory.mates) == 1 and self._more_outsiders:
             self._more_outsiders -= 1
             for outsider in self._outsider():
-                self._open(outsider, Topic.DIRECTORY, now)
+                self._open(outsider, now)
 
-    def _known(self, topic: Topic) -> GossipSet[PeerRecord] | GossipSet[ReadyRecord]:
-        if topic is Topic.DIRECTORY:
-            return self._directory.mates
-        assert self.closing is not None  # there is no gossip about ready records before the roster
-        return self.closing.records
-
-    def _absorb(self, topic: Topic, envelopes: tuple[bytes, ...], now: float) -> tuple[int, list[str]]:
-        """Adds received records. Returns the number of new ones and the reasons for refused ones."""
-        if not envelopes:
-            return 0, []
-        if topic is Topic.DIRECTORY:
-            news, refused = self._directory.absorb(envelopes, now)
-        elif self.closing is not None:
-            news, refused = self.closing.absorb(envelopes)
-        else:
-            return 0, []
-        for about in refused:
-            self._machine.observe(Rejected(peer=self._name, at=now, about=about))
+    def _absorb(self, envelopes: tuple[bytes, ...], now: float) -> list[str]:
+        """Adds received records. Returns the reasons for refused ones."""
+        news, refused = self._directory.absorb(envelopes, now)
+        self._reject(refused, now)
         if news:
-            if topic is Topic.DIRECTORY:  # in the closing phase, the pace is constant
-                self._pace.restore(now)
+            self._pace.restore(now)
             self._on_news(now)
-        return news, refused
+        return refused
+
+    def _reject(self, reasons: list[str], now: float) -> None:
+        for about in reasons:
+            self._machine.observe(Rejected(peer=self._name, at=now, about=about))
 
     def ask_members(self, number: int, records: tuple[bytes, ...], now: float) -> None:
         """Adds ``records``, then gossips with up to ``number`` random members that have not replied yet."""
         self.take_records(records, now)
         others = [entry for entry in self._directory.mates if entry.signer not in self.told_by | {self._me}]
-        free = self._max_pending - self._pending[Topic.DIRECTORY]
+        free = self._max_pending - self._pending
         for entry in self._rng.sample(others, max(0, min(number, free, len(others)))):
-            self._open(address_of(entry), Topic.DIRECTORY, now)
+            self._open(address_of(entry), now)
 
     def take_records(self, records: tuple[bytes, ...], now: float) -> None:
         """Adds records that came with a roster. A peer that signed contradictory records is excluded."""
         _, refused = self._directory.absorb(records, now)
-        for about in refused:
-            self._machine.observe(Rejected(peer=self._name, at=now, about=about))
-
-    take_proofs = take_records  # its name in version 0.1.0
+        self._reject(refused, now)
 
     def reply_to_digest(self, message: Digest, sender: bytes, now: float) -> Message:
         """Returns the records that the sender lacks, and the ids of those that this peer lacks."""
         if not self._round_id.startswith(message.round_id):
             return Refusal("another_round")
         try:
-            self._absorb(message.topic, message.records, now)
-            if message.topic is Topic.CLOSING:
-                if self._proof is not None:
-                    return self._proof
-                if self.closing is None or message.cluster != self._directory.cluster:
-                    return Refusal("not_closing", retry=True)
-                if not self.closing.is_member(sender):  # the learner must not see which members hold an answer
-                    return Refusal("not_in_roster")
-                return self.closing.records.answer(message)
+            self._absorb(message.records, now)
             offer = self._directory.reply(message, sender, self._rng)
             if sender == self._learner and message.cluster != self._directory.cluster:
                 return Offer((self._own,), b"")
@@ -406,5 +312,5 @@ class Dissemination:
         """Adds the records that this peer had asked for. The valid ones count even if the push is refused."""
         if not self._round_id.startswith(message.round_id):
             return Refusal("another_round")
-        _, refused = self._absorb(message.topic, message.records, now)
+        refused = self._absorb(message.records, now)
         return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()

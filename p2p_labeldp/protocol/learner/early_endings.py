@@ -136,10 +136,6 @@ class EarlyEndings:
         if not self._to_deliver:
             self._machine.hasten_alarm(TIMETABLE_ALARM, now)
 
-    def on_deliver(self, now: float) -> None:
-        """Sends the roster or timetable again to members that did not reply or were not ready."""
-        self._retries.on_beat(now)
-
     def on_timetable(self, now: float) -> None:
         """Signs and sends the timetable. The second call, at the end of the exchange phase, stops all deliveries."""
         signed = None

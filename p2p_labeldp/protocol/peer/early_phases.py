@@ -18,7 +18,7 @@ from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import roster, timetable
 from p2p_labeldp.protocol.gossip.directory import address_of
-from p2p_labeldp.protocol.gossip.dissemination import Dissemination
+from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import (
     MAX_ENVELOPE_BYTES,
@@ -57,7 +57,7 @@ class EarlyPhases:
         self,
         *,
         peer: Participant,
-        gossip: Dissemination,
+        gossip: PeerGossip,
         joining: JoinPhase,
         exchanging: object = None,
         comparing: object = None,

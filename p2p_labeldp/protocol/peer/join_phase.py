@@ -15,9 +15,10 @@ from collections.abc import Callable
 
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError, ProtocolError
 from p2p_labeldp.events import Guaranteed, Met, Outcome, Reason
+from p2p_labeldp.legacy.first_release import met_target
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.gossip.dissemination import Dissemination
+from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.label_ledger import Spent
 from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
@@ -32,7 +33,7 @@ class JoinPhase:
     """Collects peer records, then requests and checks the roster. Calls ``accepted`` with it and ``now``."""
 
     def __init__(
-        self, *, peer: Participant, gossip: Dissemination, accepted: Callable[[OpenedRoster, float], None]
+        self, *, peer: Participant, gossip: PeerGossip, accepted: Callable[[OpenedRoster, float], None]
     ) -> None:
         self._peer = peer
         self._gossip = gossip
@@ -222,7 +223,7 @@ class JoinPhase:
                     holding_minimum=signed.holding_minimum,
                     num_classes=len(peer.opened.label_space),
                     flip_probability=None if signed.is_for_sum else signed.flip_probability,
-                    epsilon=roster.met_target(pending, peer.opened),
+                    epsilon=met_target(pending, peer.opened),  # legacy: a roster of 0.1.0 can miss its target
                     delta=signed.delta,
                     local_epsilon=local_epsilon,
                     colluders=colluders,

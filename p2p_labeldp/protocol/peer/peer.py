@@ -15,12 +15,12 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
 from p2p_labeldp.events import CALL, Event, Outcome, Reason
+from p2p_labeldp.legacy.closing_gossip import Dissemination
 from p2p_labeldp.legacy.earlier_rule import EarlierRule
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import pace
 from p2p_labeldp.protocol.gossip.directory import address_of
-from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -135,6 +135,7 @@ class Peer(Participant):
         self._connect_phases(fan_out)
 
     def _connect_phases(self, fan_out: int) -> None:
+        # legacy: this subclass of ``PeerGossip`` also gossips with members under the rule of 0.2.0
         self._gossip = Dissemination(
             machine=self,
             name=self.name,
@@ -321,6 +322,7 @@ class Peer(Participant):
             round_key=self.opened.manifest.round_key,
             flipped=self.ledger.flipped(self.example.label_id),
         )
+        # legacy: a roster without an adversary follows the rule of 0.2.0
         self.rule = self._earlier_rule if accepted.roster.adversary is None else PoolRule(self)
         self.part = self.rule.take_part(accepted, exchange, since)
 

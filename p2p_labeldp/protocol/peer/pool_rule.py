@@ -191,7 +191,7 @@ class PoolRule:
         reach = pool.bitmap(calls.reach if self._malicious or self._ready else 0, self._size)
         took = TookPool(peer=peer.name, at=now, pool=bits, reach=reach, sealed_label=calls.sealed_label)
         peer.persist(took)
-        if peer.seeded:
+        if peer.seeded:  # legacy: programs expect these events in a seeded run
             for event in earlier_events.at_the_pool(peer.name, now, pool=bits, holding=calls.holding):
                 peer.observe(event)
         self._hold(took)

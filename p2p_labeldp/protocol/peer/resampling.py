@@ -21,41 +21,21 @@ Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy v
 Algorithm 2.
 """
 
-import hashlib
 from collections.abc import Mapping
-from enum import Enum, auto
-from typing import Literal
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example
+from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Flipped, Name
+from p2p_labeldp.legacy.label_requests import LabelRequests
 from p2p_labeldp.mechanisms import randomized_response, resampling
-from p2p_labeldp.protocol.machine import after
-from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
+from p2p_labeldp.protocol.messages import Refusal
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.randomness import Randomness
 
 
-class Asking(Enum):
-    """State of the peer's own label request."""
-
-    IDLE = auto()
-    ASKING = auto()
-    HOLDING = auto()
-    EMPTY = auto()
-
-
-TRANSITIONS = {
-    (Asking.IDLE, "drawn"): Asking.ASKING,
-    (Asking.ASKING, "box"): Asking.HOLDING,
-    (Asking.ASKING, "deadline"): Asking.EMPTY,
-    (Asking.IDLE, "deadline"): Asking.EMPTY,
-    (Asking.HOLDING, "deadline"): Asking.HOLDING,
-}
-
-
-class Exchange:
+class Exchange(LabelRequests):  # legacy: the base class adds the messages of the rule of 0.2.0
     """Exchange of labels from the view of one peer.
 
     Args:
@@ -74,7 +54,7 @@ class Exchange:
         round_key: bytes,
         flipped: int | None = None,
     ) -> None:
-        self.state = Asking.IDLE
+        super().__init__()
         self.box: bytes | None = None
         self.mate: bytes | None = None
         self._roster = roster
@@ -84,10 +64,7 @@ class Exchange:
         self._randomness = randomness
         self._round_key = round_key
         self._flipped = flipped
-        self._given: dict[bytes, tuple[bytes, bytes]] = {}  # member -> (id of its request or b"", sealed label)
-
-    def _go(self, event: Literal["drawn", "box", "deadline"]) -> None:
-        self.state = after(event, state=self.state, table=TRANSITIONS)
+        self._may_select = True  # unlike ``mate``, it is not reset at the end of the round
 
     def flip(self) -> int:
         """Returns the flipped label. The first call draws it, and later calls return the same."""
@@ -120,10 +97,6 @@ class Exchange:
         """Whether the label has been flipped."""
         return self._flipped is not None
 
-    def has_answered(self, asker: bytes) -> bool:
-        """Whether this peer has already answered the label request of ``asker``."""
-        return asker in self._given and bool(self._given[asker][0])
-
     def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
         """Returns a refusal if ``asker`` is not a member or names another roster's digest, otherwise None."""
         if asker not in self._roster.member_set:
@@ -138,71 +111,28 @@ class Exchange:
         info = answer_info(self._roster.roster.round_id, self._roster.digest, asker)
         return self._keys.seal(self._round_key, bytes([self.flip() * wanted]), info=info)
 
-    def answer(self, asker: bytes, ask: Ask) -> Answer | Refusal:
-        """Answers a label request. The caller must persist the flip before it sends the answer."""
-        refusal = self.refusal(asker, ask.roster)
-        if refusal is not None:
-            return refusal
-        self.prepare(asker)
-        ask_id, sealed = self._given[asker]
-        if ask_id and ask_id != ask.ask_id:
-            return Refusal("second_ask")
-        self._given[asker] = (ask.ask_id, sealed)
-        return Answer(sealed)
-
-    def prepare(self, asker: bytes) -> bytes | None:
-        """Seals the flipped label for a member and returns it. Returns None if it was sealed before."""
-        if asker in self._given:
-            return None
-        sealed = self.seal(asker, wanted=True)
-        self._given[asker] = (b"", sealed)
-        return sealed
-
     def draw(self) -> bytes:
         """Selects a member uniformly from the roster, possibly the peer itself."""
-        self._go("drawn")
         members = self._roster.members
         word = self._randomness.mate_word(
             label_id=self._example.label_id, round_id=self._roster.roster.round_id, roster=self._roster.digest
         )
-        self.mate = members[resampling.mate_index(word, len(members))]
-        return self.mate
+        selected = members[resampling.mate_index(word, len(members))]
+        self._select(selected)
+        return selected
 
-    def ask(self) -> Ask:
-        """Returns the label request for the selected member. It is the same at each repetition."""
-        round_id, digest = self._roster.roster.round_id, self._roster.digest
-        ask_id = hashlib.sha256(b"p2p-labeldp ask" + round_id + digest + self._keys.peer_id).digest()[:16]
-        return Ask(round_id, digest, ask_id)
-
-    def take(self, answer: Answer) -> None:
-        """Keeps the sealed label of the selected member."""
-        self._go("box")
-        self.box = answer.box
-
-    def deadline(self) -> None:
-        """Ends the exchange. Later answers are ignored."""
-        self._go("deadline")
+    def _select(self, member: bytes) -> None:
+        if not self._may_select:
+            raise LocalProtocolError("a peer selects only one member in a round")
+        self._may_select, self.mate = False, member
 
     def resume(self, *, mate: bytes | None, box: bytes | None, given: Mapping[bytes, tuple[bytes, bytes]]) -> None:
-        """Restores the selected member and its sealed label after a restart, as far as they were stored.
-
-        ``given`` has the request id and sealed label of each answer that was sent, by the id of the requesting member.
-        The request id is empty if the answer was only prepared.
-        """
+        """Restores the selected member after a restart, if it was stored. ``LabelRequests`` explains the rest."""
         if mate is not None:
-            self._go("drawn")
-            self.mate = mate
-        if box is not None:
-            self._go("box")
-            self.box = box
-        self._given.update(given)
-
-    @property
-    def holding(self) -> bool:
-        """Whether the peer has the answer of the selected member."""
-        return self.state is Asking.HOLDING
+            self._select(mate)
+        self._resume_requests(box, given)
 
     def erase(self) -> None:
         """Erases the selected member's id, the flipped label and all sealed labels at the end of the round."""
         self.box = self.mate = self._flipped = None
-        self._given.clear()
+        self._erase_requests()

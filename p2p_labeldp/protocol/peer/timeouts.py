@@ -12,9 +12,6 @@ TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a resp
 REPEATS = 2  # every version repeats a refused call at least this often within ``patience``
 # The long pause of a request to the learner is a third of the time that is left. Below 5 s, it would fill its queue.
 _LEARNER_TRIES, _LEARNER_SECONDS = 3, 5.0
-BEATS = 32  # of the calls in an exchange phase; at 20 % loss, the last call to begin needs about eight tries
-# Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
-FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
 # Members of version 0.1.0 confirm a probe faster than they answer a label request, because only the answer is stored.
 # So no call starts in the last quarter of ``patience``, and in a deployment this margin is at least 0.1 s.
 _MARGIN, _LEAST_PATIENCE_SECONDS = 0.25, 0.4
@@ -67,13 +64,3 @@ class RetryingMachine(StateMachine):
         """Sends the learner a request, and repeats it up to ``until``. ``Retries.add`` explains ``make``."""
         patience = max(_LEARNER_SECONDS, (until - now) / _LEARNER_TRIES)
         Retries(self, alarm, beat=self.repeat_seconds / 2, patience=patience, until=until).add(make, now)
-
-    def answer_by(self, now: float) -> float:
-        """Returns when the ``patience`` for a call that is sent ``now`` ends. Only programs call it."""
-        return min(self.deadlines.exchange, now + self.patience)
-
-    def again(self, alarm: str, now: float, until: float) -> None:
-        """Sets the timer that repeats a failed request, unless this would be after ``until``. Only programs call it."""
-        at = now + self.repeat_seconds * (FASTEST_AGAIN + (SLOWEST_AGAIN - FASTEST_AGAIN) * self.rng.random())
-        if at < until:
-            self.set_alarm(alarm, at)

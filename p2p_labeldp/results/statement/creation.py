@@ -21,11 +21,6 @@ UNSIGNED = {
     Engine.POPULATION: "run as arrays without keys, by a user who had every label",
 }
 """Why the statements of these engines are unsigned."""
-EARLIER_UNSIGNED = {
-    Engine.VIRTUAL: "played on an in-memory network whose keys are no secret, by somebody who held every label",
-    Engine.POPULATION: "played as arrays, with no learner and no keys, by somebody who held every label",
-}
-"""Wording of ``UNSIGNED`` in earlier versions, which verification still accepts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

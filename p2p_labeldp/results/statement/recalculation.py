@@ -1,11 +1,8 @@
 """Recalculates every number of a statement from cluster sizes, flip probabilities and settings.
 
-A statement that claims a weaker guarantee than the calculated one fails as well, except that the epsilon against an
-adversary may be up to ``EARLIER`` times too large. Numbers may differ by ``TOLERANCE``, because the last digit of
-mathematical functions differs between computers.
-
-Version 0.1.0 left late members out (``accounting.planning``). Its statements are checked by its own formula, and the
-corrected epsilons are printed beside the stated ones.
+A statement that claims a weaker guarantee than the calculated one fails as well. Numbers may differ by ``TOLERANCE``,
+because the last digit of mathematical functions differs between computers. ``legacy.statements`` explains the
+exceptions for the statements of version 0.1.0.
 """
 
 import math
@@ -17,6 +14,7 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
+from p2p_labeldp.legacy import statements as earlier_statements
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -27,8 +25,6 @@ from p2p_labeldp.results.statement.check_result import Check, failed, number_of,
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
 
 TOLERANCE = 1e-9
-EARLIER = 1.06  # version 0.1.0 stated up to 6 % more than necessary for a learner with colluders: still true
-_WITHOUT_LATE_MEMBERS = "0.1.0"
 MAX_CLUSTER_SIZE = 10**7
 """Largest cluster that is calculated, so that a file cannot cause unlimited work."""
 
@@ -49,7 +45,8 @@ def checks(statement: Statement) -> Iterator[Check]:
         yield _flips(statement, config)
     elif statement.has_groups:
         yield _holding_minima(statement, config)
-    earlier = resampled and statement.versions.get("p2p_labeldp") == _WITHOUT_LATE_MEMBERS
+    # legacy: a statement of 0.1.0 is checked by the formula of that version
+    earlier = resampled and earlier_statements.leaves_late_members_out(statement.versions)
     try:
         clusters, views = _calculated(statement, config, late_members=not earlier)
         corrected = _calculated(statement, config, late_members=True) if earlier else (clusters, views)
@@ -159,12 +156,12 @@ def _epsilons(
     whom = name_of(LEARNER, config.mechanism.kind, statement.rule_for(*statement.clusters))
     text = f"at most {_number(worst)} against the {whom}, calculated again for each cluster"
     if target is not None and not worst <= target * (1 + TOLERANCE):
-        # This version can finish a round whose rosters the earlier one has signed. It states their true epsilon.
+        # legacy: this version can finish a round whose rosters 0.1.0 has signed, and states their true epsilon
         if not _largest(_calculated(statement, config, late_members=False)[0]) <= target * (1 + TOLERANCE):
             return failed("epsilons", f"{worst:g} calculated, above the target {target:g}")
-        text += f"; above the target {target:g}, because the flips are those of version {_WITHOUT_LATE_MEMBERS}"
+        text += earlier_statements.above_target(target)
     if (true := _largest(corrected)) > worst:
-        text += f"; corrected: {_number(true)}, because version {_WITHOUT_LATE_MEMBERS} left late members out"
+        text += earlier_statements.corrected(true)
     return passed("epsilons", text)
 
 
@@ -181,8 +178,8 @@ def _views(statement: Statement, views: list[ViewResult], corrected: list[ViewRe
             return failed("views", f"calculated for {', '.join(view.view for view in views)}, but others are stated")
         for name in ("epsilon", "delta", "method"):
             calculated, claimed = getattr(found, name), getattr(stated, name)
-            if name == "epsilon" and calculated <= claimed <= EARLIER * calculated:
-                continue
+            if name == "epsilon" and earlier_statements.is_slightly_weaker(claimed, calculated):
+                continue  # legacy: 0.1.0 used a looser bound
             if claimed != calculated and (name == "method" or not _same(claimed, calculated)):
                 text = f"{stated.view}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("views", text)

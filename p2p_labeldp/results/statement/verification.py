@@ -12,12 +12,13 @@ from pathlib import Path
 from typing import Protocol
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
+from p2p_labeldp.legacy.statements import EARLIER_UNSIGNED
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.results.result import from_json
 from p2p_labeldp.results.statement import content, directory_checks, evidence_checks, recalculation, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, Status, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import MAX_BYTES, Stated, Statement
-from p2p_labeldp.results.statement.creation import EARLIER_UNSIGNED, UNSIGNED
+from p2p_labeldp.results.statement.creation import UNSIGNED
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -141,6 +142,7 @@ def signature_check(
     if (signer is None) != (engine in UNSIGNED):
         rule = "the learner must sign" if signer is None else "there is no key to sign with"
         return failed(name, f"{'unsigned' if signer is None else 'signed'}, but with engine {engine.value!r} {rule}")
+    # legacy: earlier versions worded the reason differently
     reasons = (UNSIGNED[engine], EARLIER_UNSIGNED[engine]) if signer is None else (None,)
     if statement.unsigned_because not in reasons:
         return failed(name, "the stated reason for no signature is wrong")

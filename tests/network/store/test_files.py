@@ -9,6 +9,7 @@ import pytest
 from support.inputs.stored_events import ME, OTHER, A, contributed, joined, release
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.state_files import MIGRATIONS
 from p2p_labeldp.network import store as stores
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
@@ -96,7 +97,7 @@ def test_an_empty_file_from_an_interrupted_start_can_be_used(open_store, tmp_pat
 def test_a_file_of_version_1_is_upgraded_and_keeps_its_ledger(open_store, tmp_path):
     (tmp_path / "state").touch()
     with sqlite3.connect(tmp_path / "state") as db:
-        db.executescript(stores._MIGRATIONS[0])
+        db.executescript(MIGRATIONS[0])
         db.execute(f"PRAGMA application_id={stores.APPLICATION_ID}")
         db.execute("PRAGMA user_version=1")
         db.execute("INSERT INTO owner VALUES (?, 'an id')", (ME,))
@@ -111,7 +112,7 @@ def test_a_file_of_version_1_is_upgraded_and_keeps_its_ledger(open_store, tmp_pa
 
 def test_a_file_of_version_3_is_upgraded_and_can_store_private_updates(open_store, tmp_path):
     with sqlite3.connect(tmp_path / "state") as db:
-        for script in stores._MIGRATIONS[:3]:
+        for script in MIGRATIONS[:3]:
             db.executescript(script)
         db.execute(f"PRAGMA application_id={stores.APPLICATION_ID}")
         db.execute("PRAGMA user_version=3")

@@ -1,8 +1,9 @@
-"""Prepares the round of a deployed learner, which an earlier version may already have signed.
+"""Lets a deployed learner finish a round that an earlier version has already signed.
 
 A learner refuses a manifest or a state file that differs from its configuration. But defaults have changed since
-version 0.2.0: real parties tolerate a larger loss, and some phases are longer. The same command must still finish the
-round that it began before the update, so the learner keeps what was signed wherever that is the earlier default.
+version 0.2.0: real parties tolerate a larger loss, and some phases are longer. And version 0.1.0 did not sort a table
+before it split it, so it found other clusters. The same command must still finish the round that it began before the
+update, so the learner keeps what was signed wherever that is what the earlier version would have chosen.
 """
 
 from __future__ import annotations
@@ -15,29 +16,44 @@ import msgspec
 from p2p_labeldp.config import Config, tolerated_loss
 from p2p_labeldp.experiment import preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.protocol.manifest import Manifest
 
 
-def prepared(source: Config | PublicRound, *, seed: int | None = None) -> PreparedRun:
-    """Prepares a new round of real parties. ``seed`` is for the split of a configuration's data."""
-    if isinstance(source, PublicRound):
-        return source.prepared()
-    return preparation.prepare(preparation.for_real_parties(source), engine="processes", seed=seed)
-
-
-def with_earlier_defaults(
+def as_signed(
     planned: PreparedRun,
     source: Config | PublicRound,
     signed: Manifest | None,
     *,
     loss_is_given: bool,
     say: Callable[[str], None],
-    seed: int | None = None,
+) -> PreparedRun:
+    """Returns ``planned`` with the split of a table and the defaults that an earlier version has ``signed``."""
+    seed, has_table = None, isinstance(source, Config) and source.data.csv is not None
+    if has_table and signed is not None and signed.clustering != planned.study.terms.clustering:
+        earlier = prepare_deployed(source, seed=preparation.PUBLIC_SEED)
+        if earlier.study.terms.clustering != signed.clustering:
+            return planned  # the learner refuses the round, and says why
+        say(
+            "warning: version 0.1.0 began this round, so its clusters and held-out rows depend on the order of the rows"
+            f" in {planned.config.data.csv!r}; if that order follows the labels, it can show them"
+        )
+        planned, seed = replace(earlier, study=replace(earlier.study, seed=None)), preparation.PUBLIC_SEED
+    return _with_earlier_defaults(planned, source, signed, loss_is_given=loss_is_given, say=say, seed=seed)
+
+
+def _with_earlier_defaults(
+    planned: PreparedRun,
+    source: Config | PublicRound,
+    signed: Manifest | None,
+    *,
+    loss_is_given: bool,
+    say: Callable[[str], None],
+    seed: int | None,
 ) -> PreparedRun:
     """Returns ``planned`` with the tolerated loss and the deadlines of ``signed``, if they are earlier defaults.
 
-    ``planned`` is ``prepared(source, seed=seed)``. Any other difference remains, so that the learner refuses the round.
+    ``planned`` was prepared with ``seed``. Any other difference remains, so that the learner refuses the round.
     """
     if signed is None or not planned.config.resamples:
         return planned
@@ -49,7 +65,7 @@ def with_earlier_defaults(
         parameters = msgspec.structs.replace(parameters, tolerated_loss=signed.tolerated_loss)
         kept.append(f"tolerated loss of {signed.tolerated_loss:g}")
     if signed.deadlines != parameters.deadlines:
-        earlier = prepared(_curious(source), seed=seed).pace  # its phases are as long as all were in 0.2.0
+        earlier = prepare_deployed(_curious(source), seed=seed).pace  # its phases are as long as all were in 0.2.0
         if signed.deadlines == earlier.deadlines():
             parameters, pace = msgspec.structs.replace(parameters, deadlines=signed.deadlines), earlier
             kept.append("shorter phases")

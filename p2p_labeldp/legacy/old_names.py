@@ -1,28 +1,19 @@
-"""Old import paths, which keep working: modules and definitions that were moved or renamed.
+"""Tables of everything that a release had in another place or under another name. ``import_hook`` applies them.
 
-An old path gives the same module object as the new one, so ``isinstance`` and patched names keep their meaning, and
-``python -m`` with an old path starts the module. The import hook answers only for what these tables name. Every other
-module has Python's own loader. All names here are without ``p2p_labeldp.``.
+When you move or rename something that was released, add one entry here, and leave nothing behind in the old place:
+
+    what has changed                                  table
+    the path of a module                              MODULES
+    the module of a class, function or constant       DEFINITIONS
+    the name of a class or function                   RENAMED
+    a module has become a package                     REPLACED
+    a method is no longer used                        METHODS
+
+All paths are written without ``p2p_labeldp.``.
 """
 
-from __future__ import annotations
-
-import importlib
-import sys
-from importlib.machinery import ModuleSpec, PathFinder
-
-TYPE_CHECKING = False  # every import of the package runs this module, and these imports would take 30 ms
-if TYPE_CHECKING:
-    from collections.abc import Sequence
-    from importlib.abc import Loader
-    from types import CodeType, ModuleType
-    from typing import Any
-else:
-    Loader = object
-
-PACKAGE = "p2p_labeldp"
-
 MODULES = {
+    "_old_names": "legacy.import_hook",
     "accounting.binomial": "accounting.distributions.binomial",
     "accounting.class_rosters": "accounting.multiclass_rosters",
     "accounting.composition": "accounting.repeated_rounds",
@@ -265,6 +256,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "TAIL": "accounting.multiclass_rosters",
     },
     "api.comparing.methods": {
+        "STAGED": "legacy.unused_names",
         "CLUSTER_RR": "mechanisms.cluster_rr:KIND",
         "MASKED_COUNTS": "mechanisms.masked_counts:KIND",
         "Method": "mechanisms.kinds:Kind",
@@ -276,11 +268,13 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     },
     "api.take_part": dict.fromkeys(("OpenRound", "open_round"), "api.learner_round"),
     "auditing": dict.fromkeys(("Attack", "attack_dictionary", "attack_direction"), "updates.reconstruction_attack"),
+    "auditing.ranges": {"real": "legacy.unused_names", "whole": "legacy.unused_names"},
     "cli.account_reconstruction": {"MAX_WORK": "updates.attack_summary"},
     "cli.audit": {"MAX_CLUSTER_SIZE": "api.arguments:MAX_AUDITED_SIZE", "MAX_TRIALS": "api.arguments"},
     "cli.enrol": {"peer_id": "network.options"},
     "cli.measure": {"COLUMNS": "api.measuring.printed_tables"},
     "cli.peer": {"address_of": "network.options"},
+    "cli.run": {"YOUNG_OBJECTS": "cli.options.garbage_collection"},
     "config": {"MechanismKind": "results.central_mechanisms"},
     "config.sections": {"MechanismKind": "results.central_mechanisms"},
     "data.user_tables.column_readings": {
@@ -294,6 +288,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "check_column": "data.user_tables.choices",
     },
     "data.user_tables.number_columns": {"SAME_UNIT": "data.user_tables.number_formats"},
+    "deployment.plan": {"OPEN_FILES": "legacy.unused_names"},
     "engines.fault_simulation.scenario": {
         **dict.fromkeys(
             ("AFTERWARDS", "AGAIN_SECONDS", "ScenarioRun", "play"), "engines.fault_simulation.scenario_run"
@@ -308,42 +303,78 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "engines.processes.zygote": {**dict.fromkeys(("BATCH", "send_batch"), "engines.processes.batches")},
     "engines.virtual": {"Machine": "engines.virtual_network:VirtualParty", "VirtualParty": "engines.virtual_network"},
     "engines.virtual_network": {"MAX_LATENCY": "engines.faults"},
+    "experiment.training": {"TRIED_ROWS": "legacy.unused_names"},
     "learning.erm": {"majority": "data.datasets.split"},
+    "mechanisms.rr_with_prior": {"Prior": "legacy.unused_names"},
     "network.host": dict.fromkeys(
         ("FIRST_ANSWER_SECONDS", "RETRY_GROWTH", "RETRY_SECONDS", "SILENT_SECONDS", "fetch_manifest"),
         "network.manifest_request",
     ),
     "network.http.connection_limit": {"Place": "network.http.connection_limit:HostPort"},
+    "network.http.conventions": {"is_of_first_release": "legacy.first_release_http:sent_by_first_release"},
     "network.http.server": dict.fromkeys(
         ("ACCEPTED_AT_ONCE", "BACKLOG", "RECEIVE_BUFFER_BYTES", "SHUTDOWN_SECONDS"), "network.http.connection"
     ),
-    "network.learner": {**dict.fromkeys(("MANY", "main"), "engines.processes.learner")},
+    "network.learner": {
+        **dict.fromkeys(("serve_until_told", "signed_clustering"), "legacy.unused_learner_functions"),
+        **dict.fromkeys(("MANY", "main"), "engines.processes.learner"),
+    },
     "network.peer_setup": {"of_study": "engines.interface"},
     "network.store": dict.fromkeys(("STATE_SUFFIX", "USED_SUFFIX", "open_beside"), "network.key_state"),
-    "protocol.address": {"Traffic": "network.http.client:TrafficCount"},
-    "protocol.gossip.dissemination": dict.fromkeys(
-        (
-            "ALARM",
-            "BUSY_TIMES",
-            "FIRST_TICK_PERIODS",
-            "JITTER",
-            "LAST_PERIODS",
-            "SLOWEST",
-            "TICKS_A_PHASE",
-            "slow_until",
+    "protocol.address": {"Destination": "legacy.unused_names", "Traffic": "network.http.client:TrafficCount"},
+    "protocol.gossip.dissemination": {
+        **dict.fromkeys(
+            (
+                "ALARM",
+                "BUSY_TIMES",
+                "FIRST_TICK_PERIODS",
+                "JITTER",
+                "LAST_PERIODS",
+                "SLOWEST",
+                "TICKS_A_PHASE",
+                "slow_until",
+            ),
+            "protocol.gossip.pace",
         ),
-        "protocol.gossip.pace",
-    ),
+        **dict.fromkeys(
+            (
+                "Dissemination",
+                "FIRST_VISIT_PERIODS",
+                "HUB_VISITS",
+                "MAX_PENDING",
+                "TIMED_BUSY_TIMES",
+                "TIMED_HUB_VISITS",
+                "TOLD",
+            ),
+            "legacy.closing_gossip",
+        ),
+    },
+    "protocol.manifest": {"is_of_first_release": "legacy.first_release:signed_by_first_release"},
     "protocol.peer.probes": {"REPEATS": "protocol.peer.timeouts"},
     "protocol.peer.report_phase": {"GRACE_SECONDS": "protocol.manifest"},
-    "protocol.peer.resampling": {"answer_info": "protocol.report"},
+    "protocol.peer.resampling": {
+        **dict.fromkeys(("Asking", "TRANSITIONS"), "legacy.label_requests"),
+        "answer_info": "protocol.report",
+    },
     "protocol.peer.state": {
         **dict.fromkeys(("ASK_TRIES", "FASTEST_AGAIN", "SLOWEST_AGAIN"), "protocol.peer.timeouts"),
         "Part": "legacy.part",
     },
+    "protocol.peer.timeouts": {
+        "BEATS": "legacy.probes",
+        **dict.fromkeys(("FASTEST_AGAIN", "SLOWEST_AGAIN"), "legacy.unused_methods"),
+    },
     "protocol.peer.update_ledger": {"UpdatePolicy": "updates.protocol.policy"},
     "protocol.report": {"OpenedReport": "protocol.report:AcceptedReport"},
+    "protocol.roster": {
+        "contradict": "legacy.roster_comparison:rosters_contradict",
+        "met_target": "legacy.first_release",
+    },
     "protocol.round_outcome": {"CollectedReport": "protocol.report:AcceptedReport"},
+    "protocol.timetable": {
+        "contradict": "legacy.roster_comparison:timetables_contradict",
+        "followed": "legacy.ready_records",
+    },
     "reports.html.figures": {"RIGHT": "reports.html.figures:CORRECT"},
     "reports.terminal.result_table": {"VIEWS": "results.adversaries:NAMES"},
     "results.central_mechanisms": {
@@ -353,6 +384,8 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "results.feature_sums": {**dict.fromkeys(("model_labels", "weights"), "experiment.central_release")},
     "results.result": dict.fromkeys(("CLAIM", "RunDirectory", "claimed"), "results.run_directory"),
     "results.statement.check_result": {"cause": "errors"},
+    "results.statement.creation": {"EARLIER_UNSIGNED": "legacy.statements"},
+    "results.statement.recalculation": {"EARLIER": "legacy.statements"},
     "studies": {"ARGUMENTS": "api.arguments"},
     "updates.engines.learner": dict.fromkeys(("LINGER_SECONDS", "serve"), "updates.learner"),
     "updates.peer": {"NOWHERE": "network.polling_peer"},
@@ -447,117 +480,10 @@ REPLACED = {
 }
 """Maps an old module path that is now a package to the moved module. The package also exports that module's names."""
 
-
-_moves: dict[str, str] = {}  # `MODULES` under today's packages, as `from package import module` asks for them
-
-
-def _in_current_package(short: str) -> str:
-    package, _, last = short.rpartition(".")
-    return f"{_current(package)}.{last}" if package else short
-
-
-def _current(short: str) -> str:
-    """Returns today's path of a module, for an old path or a new one."""
-    path = _in_current_package(short)
-    return _moves.get(path, path)
-
-
-for _old, _new in MODULES.items():  # a package comes before its modules
-    _moves[_in_current_package(_old)] = _new
-_definitions = {_current(module): moved for module, moved in DEFINITIONS.items()}
-_replaced = {_current(package): module for package, module in REPLACED.items()}
-_with_old_names = {*_definitions, *_replaced, *(module for _, *modules in RENAMED.values() for module in modules)}
-
-
-def _short(name: str) -> str:
-    return name.removeprefix(f"{PACKAGE}.")
-
-
-def _spec_of(short: str) -> ModuleSpec | None:
-    from importlib.util import find_spec
-
-    return find_spec(f"{PACKAGE}.{short}")
-
-
-class _Finder:
-    """Finds old paths, and the modules that have old names."""
-
-    def find_spec(
-        self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
-    ) -> ModuleSpec | None:
-        short = _short(name)
-        if short == name:  # of another package
-            return None
-        if (current := _current(short)) != short:
-            return ModuleSpec(name, _OldPath()) if _spec_of(current) else None
-        if short not in _with_old_names:
-            return None
-        spec = PathFinder.find_spec(name, path, target)
-        if spec is not None:
-            spec.loader = _WithOldNames(spec.loader)
-        return spec
-
-
-class _OldPath(Loader):
-    """Returns the module that is at the new path."""
-
-    def create_module(self, spec: ModuleSpec) -> ModuleType:
-        module = importlib.import_module(f"{PACKAGE}.{_current(_short(spec.name))}")
-        spec.loader_state = module.__spec__
-        return module
-
-    def exec_module(self, module: ModuleType) -> None:
-        old_spec = module.__spec__  # the import system has just replaced the module's own
-        assert old_spec is not None
-        module.__spec__ = old_spec.loader_state
-        # Importing a module sets its package's attribute. If the package has a function of that name, `sweep` for
-        # example, a first import by the old path would replace it. So modules that are loaded get their old path now.
-        for name in [*sys.modules, *(f"{PACKAGE}.{old}" for old in _moves)]:
-            package, _, last = name.rpartition(".")
-            if package == module.__name__ and (loaded := sys.modules.get(f"{PACKAGE}.{_current(_short(name))}")):
-                vars(module).setdefault(last, loaded)
-                if not hasattr(loaded, "__path__"):  # a package does the same for its modules when it is imported
-                    sys.modules[f"{old_spec.name}.{last}"] = loaded
-
-    def get_code(self, name: str) -> CodeType | None:
-        """Returns what ``python -m`` runs."""
-        spec = _spec_of(STARTED.get(_short(name)) or _current(_short(name)))
-        return spec.loader.get_code(spec.name) if spec else None  # type: ignore[union-attr]  # a source file has it
-
-
-class _WithOldNames(Loader):
-    """Loads a module, and keeps its renamed and moved definitions available there under their old names."""
-
-    def __init__(self, loader: Any) -> None:
-        self._loader = loader
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._loader, name)
-
-    def exec_module(self, module: ModuleType) -> None:
-        short = _short(module.__name__)
-
-        def find(name: str) -> Any:
-            home = _definitions.get(short, {}).get(name)
-            # A module of the package is imported by its own name. Asking another module for it can be circular.
-            if home is None and short in _replaced and not name.startswith("__"):
-                in_package = PathFinder.find_spec(f"{module.__name__}.{name}", module.__path__)
-                home = None if in_package else _replaced[short]
-            if home is not None:
-                home, _, new_name = home.partition(":")
-                found = importlib.import_module(f"{PACKAGE}.{home}")
-                if hasattr(found, new_name or name):
-                    return getattr(found, new_name or name)
-            raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
-
-        self._loader.exec_module(module)
-        names = vars(module)
-        names.setdefault("__getattr__", find)
-        for new, (old, *modules) in RENAMED.items():  # set now, because `import *` sees only what is there
-            if short in modules:
-                names[old] = names[new]
-                if new in names.get("__all__", ()):
-                    names["__all__"] = [*names["__all__"], old]
-
-
-sys.meta_path.insert(0, _Finder())  # before the usual finder, which would load a moved package's modules twice
+METHODS = {
+    "network.host": ("Host.hasten",),
+    "protocol.address": ("Address.address",),
+    "protocol.learner.early_endings": ("EarlyEndings.on_deliver",),
+    "protocol.peer.timeouts": ("RetryingMachine.again", "RetryingMachine.answer_by"),
+}
+"""Released methods by their module. Each is now the function of the same name in ``unused_methods``."""

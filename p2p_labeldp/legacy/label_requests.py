@@ -1,0 +1,129 @@
+"""Label requests under the rule of 0.2.0: the messages ``Ask`` and ``Answer``.
+
+Today a call and its reply are encrypted between the two members, and each reply has a newly sealed label. Under the
+rule of 0.2.0 a peer sends ``Ask``, and the ``Answer`` is the sealed label itself. The answering peer therefore seals
+its label once for each member and repeats the same bytes, and it refuses a second request with another id.
+"""
+
+import hashlib
+from abc import ABC, abstractmethod
+from collections.abc import Mapping
+from enum import Enum, auto
+from typing import Literal
+
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.protocol.machine import after
+from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
+from p2p_labeldp.protocol.roster import OpenedRoster
+
+
+class Asking(Enum):
+    """State of the peer's own label request."""
+
+    IDLE = auto()
+    ASKING = auto()
+    HOLDING = auto()
+    EMPTY = auto()
+
+
+TRANSITIONS = {
+    (Asking.IDLE, "drawn"): Asking.ASKING,
+    (Asking.ASKING, "box"): Asking.HOLDING,
+    (Asking.ASKING, "deadline"): Asking.EMPTY,
+    (Asking.IDLE, "deadline"): Asking.EMPTY,
+    (Asking.HOLDING, "deadline"): Asking.HOLDING,
+}
+
+
+class LabelRequests(ABC):
+    """The methods of ``protocol.peer.resampling.Exchange`` that only the rule of 0.2.0 uses."""
+
+    box: bytes | None
+    _keys: KeyRing
+    _roster: OpenedRoster
+    _may_select: bool
+
+    def __init__(self) -> None:
+        self._result: Asking | None = None  # HOLDING or EMPTY, once the peer's own request is over
+        self._given: dict[bytes, tuple[bytes, bytes]] = {}  # member -> (id of its request or b"", sealed label)
+
+    @abstractmethod
+    def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
+        """Returns a refusal if ``asker`` must not get an answer."""
+
+    @abstractmethod
+    def seal(self, asker: bytes, *, wanted: bool) -> bytes:
+        """Returns a new sealed label for a member."""
+
+    # -- answering -------------------------------------------------------------------------------------------------
+
+    def has_answered(self, asker: bytes) -> bool:
+        """Whether this peer has already answered the label request of ``asker``."""
+        return asker in self._given and bool(self._given[asker][0])
+
+    def answer(self, asker: bytes, ask: Ask) -> Answer | Refusal:
+        """Answers a label request. The caller must persist the flip before it sends the answer."""
+        refusal = self.refusal(asker, ask.roster)
+        if refusal is not None:
+            return refusal
+        self.prepare(asker)
+        ask_id, sealed = self._given[asker]
+        if ask_id and ask_id != ask.ask_id:
+            return Refusal("second_ask")
+        self._given[asker] = (ask.ask_id, sealed)
+        return Answer(sealed)
+
+    def prepare(self, asker: bytes) -> bytes | None:
+        """Seals the flipped label for a member and returns it. Returns None if it was sealed before."""
+        if asker in self._given:
+            return None
+        sealed = self.seal(asker, wanted=True)
+        self._given[asker] = (b"", sealed)
+        return sealed
+
+    # -- requesting ------------------------------------------------------------------------------------------------
+
+    @property
+    def state(self) -> Asking:
+        """State of the peer's own label request."""
+        return self._result or (Asking.IDLE if self._may_select else Asking.ASKING)
+
+    def _go(self, event: Literal["box", "deadline"]) -> None:
+        self._result = after(event, state=self.state, table=TRANSITIONS)
+        self._may_select = False
+
+    @property
+    def holding(self) -> bool:
+        """Whether the peer has the answer of the selected member."""
+        return self.state is Asking.HOLDING
+
+    def ask(self) -> Ask:
+        """Returns the label request for the selected member. It is the same at each repetition."""
+        round_id, digest = self._roster.roster.round_id, self._roster.digest
+        ask_id = hashlib.sha256(b"p2p-labeldp ask" + round_id + digest + self._keys.peer_id).digest()[:16]
+        return Ask(round_id, digest, ask_id)
+
+    def take(self, answer: Answer) -> None:
+        """Keeps the sealed label of the selected member."""
+        self._go("box")
+        self.box = answer.box
+
+    def deadline(self) -> None:
+        """Ends the exchange. Later answers are ignored."""
+        self._go("deadline")
+
+    # -- after a restart, and at the end ---------------------------------------------------------------------------
+
+    def _resume_requests(self, box: bytes | None, given: Mapping[bytes, tuple[bytes, bytes]]) -> None:
+        """Restores the sealed label of the selected member (``box``), if it was stored, and the answers to others.
+
+        ``given`` has the request id and sealed label of each answer that was sent, by the id of the requesting member.
+        The request id is empty if the answer was only prepared.
+        """
+        if box is not None:
+            self._go("box")
+            self.box = box
+        self._given.update(given)
+
+    def _erase_requests(self) -> None:
+        self._given.clear()
