@@ -349,6 +349,10 @@ DEFINITIONS: dict[str, dict[str, str]] = {
             "legacy.closing_gossip",
         ),
     },
+    "protocol.learner.collector": {
+        "RECOVERY_PERIODS": "protocol.learner.roster_signer",
+        "TRANSITIONS": "protocol.learner.state",
+    },
     "protocol.manifest": {"is_of_first_release": "legacy.first_release:signed_by_first_release"},
     "protocol.peer.probes": {"REPEATS": "protocol.peer.timeouts"},
     "protocol.peer.report_phase": {"GRACE_SECONDS": "protocol.manifest"},

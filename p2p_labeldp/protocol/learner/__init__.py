@@ -1,1 +1,9 @@
-"""The learner's side of a round."""
+"""The learner's side of a round of labels. Its state machine is ``collector.Collector``.
+
+    roster_signer.py    lets peers join, and signs the roster of each cluster
+    cluster_pool.py     fixes the pool of a cluster, and collects its certificate
+    collector.py        accepts the reports, and connects these parts
+    state.py            the states, and the messages that each one answers
+
+The other modules are helpers of the first two.
+"""

@@ -21,7 +21,8 @@ from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner import early_endings
-from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
+from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.state import CollectorState
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, Message, NoSum, Receipt, Refusal, Report
 from p2p_labeldp.protocol.report import AcceptedReport

@@ -1,0 +1,30 @@
+"""The states of the learner in one round, and the table of its transitions.
+
+    state       until             messages that it answers
+    GATHERING   join deadline     GetManifest, CallBack, Push, Digest
+    ROSTERED    closing deadline  GetManifest, GetRoster, GetPool, and Report in a cluster that has agreed on its pool
+    ACCEPTING   report deadline   the same, and Report in a cluster under the rule of 0.2.0
+    ENDED
+
+``roster_signer`` has the work of the first state, and ``collector`` that of the others.
+"""
+
+from enum import Enum, auto
+
+
+class CollectorState(Enum):
+    """State of the learner's round. The module's docstring explains each one."""
+
+    GATHERING = auto()
+    ROSTERED = auto()
+    ACCEPTING = auto()
+    ENDED = auto()
+
+
+TRANSITIONS: dict[tuple[CollectorState, str], CollectorState] = {
+    (CollectorState.GATHERING, "rosters signed"): CollectorState.ROSTERED,
+    (CollectorState.GATHERING, "closing deadline"): CollectorState.GATHERING,  # restarted so late that no peer waits
+    (CollectorState.ROSTERED, "closing deadline"): CollectorState.ACCEPTING,
+    (CollectorState.ACCEPTING, "closing deadline"): CollectorState.ACCEPTING,  # restarted after the first report
+    **{(state, "end"): CollectorState.ENDED for state in CollectorState if state is not CollectorState.ENDED},
+}
