@@ -12,7 +12,8 @@ from p2p_labeldp.cli.output.answers import printable, refuse_given
 from p2p_labeldp.network.options import peer_id
 
 if TYPE_CHECKING:
-    from p2p_labeldp.updates.statement import UpdateVerification
+    from p2p_labeldp.results.statement.content import Statement
+    from p2p_labeldp.updates.statement import UpdateStatement
 
 HELP = """\
 The command computes every number again, checks the signature, and compares the guarantee with the files of the run:
@@ -64,7 +65,7 @@ def command(
     from p2p_labeldp.results import pipelines, statement
 
     learner = None if learner_key is None else peer_id(learner_key, field="--learner-key").hex()
-    verdict: statement.Verification | UpdateVerification
+    verdict: statement.Verification[Statement] | statement.Verification[UpdateStatement]
     if pipelines.is_of_updates(directory, file=statement.content.NAME):
         from p2p_labeldp.updates.statement import verify
 

@@ -10,7 +10,6 @@ import hashlib
 import json
 import math
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Literal
@@ -21,10 +20,10 @@ from msgspec import Meta
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause, refusing_path
 from p2p_labeldp.results import json_text, saved_model
-from p2p_labeldp.results.statement import Check, Engine, Status, content, untrusted_files
+from p2p_labeldp.results.statement import Check, Engine, content, untrusted_files
 from p2p_labeldp.results.statement.check_result import failed, passed, unchecked
 from p2p_labeldp.results.statement.creation import UNSIGNED
-from p2p_labeldp.results.statement.verification import signature_check
+from p2p_labeldp.results.statement.verification import Verification, signature_check
 from p2p_labeldp.updates.accounting.epsilon import Rounds
 from p2p_labeldp.updates.protocol.manifest import MAX_ROUNDS, Positive, open_federation
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, Finished, LocalLimit, SharedResult
@@ -69,23 +68,10 @@ class UpdateStatement(msgspec.Struct, frozen=True, kw_only=True):
     files: dict[str, str]
     """SHA-256 of configuration, columns, model and result, in hex, by file name."""
 
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class UpdateVerification:
-    """A run's stated guarantee, and the results of all checks on it, in order."""
-
-    statement: UpdateStatement
-    checks: list[Check]
-
     @property
-    def holds(self) -> bool:
-        """Whether no check failed."""
-        return all(check.status is not Status.FAILED for check in self.checks)
-
-    @property
-    def private(self) -> bool:
-        """Whether the statement holds and protects rows: it has no seed, and a finite central epsilon."""
-        return self.holds and self.statement.seed is None and math.isfinite(self.statement.central.epsilon)
+    def claims_privacy(self) -> bool:
+        """Whether the run had no seed, and its central epsilon is finite."""
+        return self.seed is None and math.isfinite(self.central.epsilon)
 
 
 def files(done: Finished, covered: Mapping[str, bytes], *, keys: Keys | None, manifest: bytes | None) -> dict[str, str]:
@@ -111,7 +97,7 @@ def files(done: Finished, covered: Mapping[str, bytes], *, keys: Keys | None, ma
     return {content.NAME: content.signed_text(_plain(statement), keys), **evidence}
 
 
-def verify(path: str | Path, *, learner: str | None = None) -> UpdateVerification:
+def verify(path: str | Path, *, learner: str | None = None) -> Verification[UpdateStatement]:
     """Verifies the directory of a run, or only its ``guarantee.json``. ``learner`` is the expected signer's id in hex.
 
     Raises:
@@ -132,7 +118,7 @@ def verify(path: str | Path, *, learner: str | None = None) -> UpdateVerificatio
         text = "no seed is stated; no file can show that the learner added its noise, and kept secret who took part"
     else:
         text = f"known seed {statement.seed}: anyone can compute every update, so no epsilon holds"
-    return UpdateVerification(statement=statement, checks=[*checks, unchecked("coins", text)])
+    return Verification(statement=statement, checks=[*checks, unchecked("coins", text)])
 
 
 def _plain(statement: UpdateStatement) -> Any:

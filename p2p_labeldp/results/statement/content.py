@@ -8,6 +8,7 @@ message.
 """
 
 import json
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import StrEnum
@@ -101,6 +102,11 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
     def has_groups(self) -> bool:
         """Whether peers added up masked counts. If so, ``clusters`` lists the masking groups, one per roster."""
         return self.mechanism.kind == "masked_counts" and self.engine is not Engine.POPULATION
+
+    @property
+    def claims_privacy(self) -> bool:
+        """Whether the run had no seed, and every cluster has a finite epsilon."""
+        return self.seed is None and all(math.isfinite(cluster.epsilon) for cluster in self.clusters)
 
     def rule_for(self, *clusters: StatedCluster) -> RuleClaims | None:
         """Returns the rule that the guarantee of these clusters rests on; None unless peers exchanged their labels."""

@@ -4,12 +4,11 @@ Nothing in the file is trusted. No file can show whether random choices were ran
 whether the learner deleted what it must delete.
 """
 
-import math
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Protocol
+from typing import Generic, Protocol, TypeVar
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
 from p2p_labeldp.legacy.statements import EARLIER_UNSIGNED
@@ -21,11 +20,27 @@ from p2p_labeldp.results.statement.content import MAX_BYTES, Stated, Statement
 from p2p_labeldp.results.statement.creation import UNSIGNED
 
 
+class _Signed(Protocol):
+    """What the statements of a round of labels and of private updates have in common."""
+
+    @property
+    def learner(self) -> str | None: ...
+    @property
+    def unsigned_because(self) -> str | None: ...
+    @property
+    def engine(self) -> content.Engine: ...
+    @property
+    def claims_privacy(self) -> bool: ...
+
+
+_Statement = TypeVar("_Statement", bound=_Signed)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Verification:
+class Verification(Generic[_Statement]):
     """A run's stated guarantee, and the results of all checks on it, in order."""
 
-    statement: Statement
+    statement: _Statement
     checks: list[Check]
 
     @property
@@ -35,12 +50,13 @@ class Verification:
 
     @property
     def private(self) -> bool:
-        """Whether the statement holds and protects labels: it has no seed, and a finite epsilon in every cluster."""
-        finite = all(math.isfinite(cluster.epsilon) for cluster in self.statement.clusters)
-        return self.holds and self.statement.seed is None and finite
+        """Whether the statement holds and protects the data: it has no seed, and its epsilons are finite."""
+        return self.holds and self.statement.claims_privacy
 
 
-def verify(path: str | Path, *, learner: str | None = None, receipt: KeptReceipt | None = None) -> Verification:
+def verify(
+    path: str | Path, *, learner: str | None = None, receipt: KeptReceipt | None = None
+) -> Verification[Statement]:
     """Verifies the guarantee that a run states in ``guarantee.json``.
 
     Args:
@@ -116,15 +132,6 @@ def _rule(statement: Statement, *, alone: bool) -> Iterator[Check]:
         yield unchecked(name, f"only the directory of the run shows that the rosters have the stated rule: {text}")
     else:
         yield passed(name, text)
-
-
-class _Signed(Protocol):
-    @property
-    def learner(self) -> str | None: ...
-    @property
-    def unsigned_because(self) -> str | None: ...
-    @property
-    def engine(self) -> content.Engine: ...
 
 
 def signature_check(
