@@ -100,6 +100,7 @@ def test_the_command_shard_joins_a_round_of_masked_counts_in_a_thread(capsys):
     assert (main(command), capsys.readouterr().out) == (0, "reported\n" * 3)  # although the learner is gone
 
 
+@pytest.mark.slow
 async def test_a_real_learner_uses_its_method_and_warns_if_the_fit_did_not_converge(monkeypatch):
     def unconverged(*arguments, fit=erm.fit, **options):
         convergence.report()

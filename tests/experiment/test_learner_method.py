@@ -64,6 +64,7 @@ def test_the_result_names_the_method_and_the_saved_model_agrees(mechanism, metho
 
 
 @pytest.mark.parametrize("model", erm.MODELS)
+@pytest.mark.slow
 def test_a_plain_model_of_a_table_is_shown_saved_verified_and_predicts(model, capsys):
     settings = ["--set", "learner.method=plain", "--set", f"learner.model={model}"]
     assert main(["run", "rows.csv", "--label", "ill", *QUICK, *settings, "--out", "out"]) == 0
@@ -98,6 +99,7 @@ def test_simulate_takes_the_method_as_an_argument_or_a_setting(how):
         p2p_labeldp.simulate(X=X, y=Y, method="risk", settings={"learner.method": "plain"})
 
 
+@pytest.mark.slow
 def test_compare_names_the_method_of_each_row_and_leaves_out_what_cannot_give_risks():
     usual, risks = (p2p_labeldp.compare(X=X, y=Y, trials=2, seed=0, method=method) for method in (None, "risk"))
     methods = {row.key: row.method for row in usual.rows}
@@ -106,6 +108,7 @@ def test_compare_names_the_method_of_each_row_and_leaves_out_what_cannot_give_ri
     assert len(risks.left_out) == len(usual.rows) - len(risks.rows) == 3
 
 
+@pytest.mark.slow
 def test_measure_names_the_method():
     found = p2p_labeldp.measure(X=X, y=Y, sizes=[32], trials=100, steps=0, settings={"learner.method": "plain"})
     assert (found.rows[0].learner_method, found.rows[0].converged) == ("plain", True)

@@ -69,6 +69,7 @@ def test_python_gets_one_warning_at_its_own_line_and_the_result_says_it(monkeypa
     assert WORDS in repr(done)
 
 
+@pytest.mark.slow
 def test_terminal_json_and_report_page_say_it_once(monkeypatch, capsys, tmp_path):
     stop_early(monkeypatch)
     assert main([*RUN, "--out", str(tmp_path / "out")]) == 0
@@ -84,6 +85,7 @@ def test_terminal_json_and_report_page_say_it_once(monkeypatch, capsys, tmp_path
     ("function", "arguments"),
     [(p2p_labeldp.compare, {"trials": 2}), (p2p_labeldp.measure, {"sizes": [32, 64], "trials": 100, "steps": 0})],
 )
+@pytest.mark.slow
 def test_many_fits_give_one_warning(monkeypatch, function, arguments):
     stop_early(monkeypatch)
     found, [warning] = warned(function, data="breast-cancer", seed=0, **arguments)
@@ -91,6 +93,7 @@ def test_many_fits_give_one_warning(monkeypatch, function, arguments):
     assert not found.rows[0].converged
 
 
+@pytest.mark.slow
 def test_the_fit_to_true_labels_is_only_in_a_seeded_result(monkeypatch):
     honest = training.non_private_model
 

@@ -59,6 +59,7 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
     assert main([*learner[:-1], "again"]) == 2
 
 
+@pytest.mark.slow
 def test_the_learner_of_a_study_uses_and_names_its_method(monkeypatch, capsys):
     @on_own_clock
     async def play():
