@@ -1,5 +1,8 @@
 """The exact guarantee of resampling against the learner: Algorithm 2 of arXiv 2110.02159v1, binary labels.
 
+This is the ideal case, in which all members take part. The guarantee of a roster, which must also hold if members are
+missing, is in ``planning``.
+
 Each of p members flips its label with probability f. Each of r reports contains the flipped label of a uniformly drawn
 member. One member, the victim, has different labels in the two neighbouring data sets. The *label count* k is the
 number of other members with true label 1, so M ~ Bin(k, 1 - f) + Bin(p - 1 - k, f) of them have flipped label 1. Let m
@@ -37,7 +40,11 @@ from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
 def profile(
     *, cluster_size: int, flip_probability: float, epsilons: Sequence[float], reports: int | None = None
 ) -> list[Loss]:
-    """Returns delta against the learner at each of ``epsilons``, for the worst pair of neighbouring data sets."""
+    """Returns delta against the learner at each of ``epsilons``, for the worst pair of neighbouring data sets.
+
+    For a roster, use ``planning.roster_profile`` with ``pool=True`` instead. This function assumes that all members
+    take part, so its delta can be too small for a real round, in which some may be missing.
+    """
     cluster = checked_cluster(cluster_size, flip_probability, reports)
     return [loss_at_epsilon(cluster, epsilon) for epsilon in [check_epsilon(epsilon) for epsilon in epsilons]]
 
@@ -45,11 +52,20 @@ def profile(
 def loss(*, cluster_size: int, flip_probability: float, delta: float, reports: int | None = None) -> Loss:
     """Returns the smallest epsilon against the learner at ``delta``, and the worst-case labels that attain it.
 
+    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. This function assumes that all members
+    take part, so its epsilon can be too small for a real round, in which some may be missing.
+
     Epsilon can be infinite only at flip probability 0. A flip probability below 1e-300 counts as 0.
     """
     return loss_at_delta(checked_cluster(cluster_size, flip_probability, reports), check_delta(delta))
 
 
 def epsilon(*, cluster_size: int, flip_probability: float, delta: float, reports: int | None = None) -> float:
-    """Returns the smallest eps with delta(eps) <= ``delta`` against the learner; see ``loss``."""
+    """Returns the smallest eps with delta(eps) <= ``delta`` against the learner; see ``loss``.
+
+    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. This function assumes that all members
+    take part, so its epsilon can be too small for a real round, in which some may be missing. For example, it gives
+    0.94 for 25 members with flip probability 0.057887 at delta 1/625, but a roster that may lose a quarter of them has
+    1.00.
+    """
     return loss(cluster_size=cluster_size, flip_probability=flip_probability, delta=delta, reports=reports).epsilon

@@ -81,13 +81,20 @@ class Classes:
 
 
 def delta(classes: Classes, epsilon: float) -> float:
-    """Returns delta at ``epsilon``: the smallest of the bounds for resampling, for a shuffle and for a flip alone."""
+    """Returns delta at ``epsilon``: the smallest of the bounds for resampling, for a shuffle and for a flip alone.
+
+    For a roster, use ``planning.roster_profile`` with ``num_classes`` and ``pool=True`` instead. This function assumes
+    that all members take part, so its delta can be too small for a real round, in which some may be missing.
+    """
     point = check_epsilon(epsilon)
     return min(shuffled(classes).delta(point), resampled_bound(classes).delta(point), classes.local_delta(point))
 
 
 def epsilon(classes: Classes, delta: float) -> float:
     """Returns epsilon at ``delta``: the smallest of the bounds for resampling, for a shuffle and for a flip alone.
+
+    For a roster, use ``planning.roster_epsilon`` with ``num_classes`` and ``pool=True`` instead. This function assumes
+    that all members take part, so its epsilon can be too small for a real round, in which some may be missing.
 
     The bound for a shuffle holds for any number of reports, provided that they all reuse the same flipped labels.
     """
@@ -96,7 +103,11 @@ def epsilon(classes: Classes, delta: float) -> float:
 
 
 def inverse(classes: Classes) -> Callable[[float], float]:
-    """Returns ``epsilon`` as a function of delta. It computes the distributions only once."""
+    """Returns ``epsilon`` as a function of delta. It computes the distributions only once.
+
+    For a roster, use ``planning.roster_epsilon`` with ``num_classes`` and ``pool=True`` instead. This function assumes
+    that all members take part, so its epsilon can be too small for a real round, in which some may be missing.
+    """
     local = local_epsilon(classes.flip_probability, classes.num_classes)
     of_shuffle = shuffled(classes).inverse()  # first, because it refuses a cluster that is too large
     of_bound = resampled_bound(classes).inverse()

@@ -145,6 +145,8 @@ def roster_profile(
 ) -> float:
     """Returns a roster's delta at ``epsilon`` against the learner and ``colluders`` members.
 
+    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
+
     The result exceeds the exact delta by at most a relative 1e-9 for up to 1000 members, and by at most 1% for up to
     20,000. Larger rosters, and those with more than two classes, get a looser bound. A call takes about 20 ms for 100
     members and 13 s for 1000; ``roster_fits`` is faster. ``roster_epsilon`` explains the arguments.
@@ -170,6 +172,8 @@ def roster_fits(
     calls_all: bool = False,
 ) -> bool:
     """Returns whether a roster meets (``epsilon``, ``delta``) against the learner and ``colluders`` members.
+
+    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
 
     Takes about 10 ms for two classes, and .1 s above 20,000 members. ``roster_epsilon`` explains the arguments.
     """
@@ -306,6 +310,8 @@ def plan_rosters(
 ) -> list[RosterPlan]:
     """Returns the plan of ``plan_roster`` for each size. Sizes can be in any order, and can repeat.
 
+    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
+
     Planning many sizes together is much faster: 166 sizes of 21 to 711 members take about 1.5 s. Plans are cached.
     """
     target, classes = check_target(target_epsilon), check_classes(num_classes)
@@ -372,6 +378,8 @@ def least_roster_flip(
     calls_all: bool = False,
 ) -> float:
     """Returns the smallest flip probability, to five significant digits, at which a roster meets (epsilon, delta).
+
+    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
 
     Both must be above 0. The share ``MARGIN`` of delta is left unused, to allow for rounding errors.
     """

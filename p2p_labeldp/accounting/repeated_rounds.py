@@ -49,6 +49,9 @@ def fresh_rounds_epsilon(
 ) -> float:
     """Returns the smallest eps of R ``rounds`` with fresh flips and draws, for the worst labels, rounded up.
 
+    For rosters, use ``Accountant.labels`` with ``adversary`` instead, once for each round. This function assumes that
+    all members take part, so it can understate the loss of real rounds, in which some may be missing.
+
     ``delta`` is for all rounds together.
 
     Raises:
@@ -92,6 +95,9 @@ def loss_distribution(
     *, cluster_size: int, flip_probability: float, ones: int, reports: int | None = None, interval: float = INTERVAL
 ) -> PrivacyLossDistribution:
     """Returns the privacy loss distribution of one round with given true labels, for composition in dp-accounting.
+
+    For rosters, use ``Accountant.labels`` with ``adversary`` instead, once for each round. This function assumes that
+    all members take part, so it can understate the loss of real rounds, in which some may be missing.
 
     Args:
         ones: k, the number of ones among the labels of the s - 1 other members.

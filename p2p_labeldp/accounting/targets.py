@@ -54,6 +54,9 @@ def plan(
 ) -> Plan:
     """Returns the plan with the smallest flip probability that meets every target.
 
+    For a roster, pass ``adversary``. Without it and without ``tolerated_loss``, all members are assumed to take part,
+    so the flip probability can be too small for a real round.
+
     Args:
         target_epsilon: Largest allowed epsilon against the learner alone.
         delta: Delta for ``target_epsilon`` and ``coalition_target``. Default: 1/s^2.
@@ -155,6 +158,9 @@ class _Planner:
 
 def least_size(*, flip_probability: float, target_epsilon: float, delta: float | None = None, most: int = 10**6) -> int:
     """Returns a cluster size that meets the target against the learner, while one member fewer does not.
+
+    For a roster, check the size with ``planning.roster_epsilon`` and ``pool=True``. This function assumes that all
+    members take part, so its size can be too small for a real round, in which some may be missing.
 
     At delta = 1/size^2, a very small cluster can meet a target that a larger one misses, since its delta is large. To
     avoid such sizes, the search halves the size from ``most`` until it misses the target, and then bisects.

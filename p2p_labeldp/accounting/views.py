@@ -50,6 +50,10 @@ def views(
 ) -> list[Guarantee]:
     """Returns the guarantees against ``learner``, each ``learner+t``, ``learner+all`` and ``mates``, in this order.
 
+    For a roster, pass ``adversary``. Without it and without ``tolerated_loss``, all members are assumed to take part,
+    so the epsilons can be too small for a real round. ``roster_views`` has the guarantees of a roster that is already
+    planned.
+
     Args:
         delta: Delta against the learner and against each coalition. Default: 1/s^2 for the learner. A coalition's
             default is larger by (1-f) times the probability that a colluder selects the victim.

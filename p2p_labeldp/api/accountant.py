@@ -93,6 +93,9 @@ class Accountant:
     ) -> None:
         """Records rounds in which peers exchange flipped labels.
 
+        For a round among real peers, pass ``adversary``. Without it and without ``tolerated_loss``, all members are
+        assumed to take part, so the recorded epsilon can be too small for a real round.
+
         Args:
             cluster_size: Size of the cluster, or of each of several disjoint clusters.
             epsilon: Target against the learner at delta = 1/s^2 for cluster size s. It sets the flip probability.

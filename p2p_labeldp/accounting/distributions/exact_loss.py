@@ -104,7 +104,11 @@ def _budget(cluster: Cluster) -> int:
 
 @lru_cache(maxsize=1024)
 def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
-    """Returns the cluster's delta at ``epsilon``, for the worst pair of neighbouring data sets."""
+    """Returns the cluster's delta at ``epsilon``, for the worst pair of neighbouring data sets.
+
+    For a roster, use ``planning.roster_profile`` with ``pool=True`` instead. This function assumes that all members
+    take part, so its delta can be too small for a real round, in which some may be missing.
+    """
     tractable = accounted(cluster)
     if tractable is None:
         delta = fair_bits.deltas(cluster.pool, cluster.flip_probability, np.array([epsilon]))
@@ -132,7 +136,11 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
 
 @lru_cache(maxsize=1024)
 def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
-    """Returns the smallest epsilon at ``delta`` that holds for all true labels; infinite if there is none."""
+    """Returns the smallest epsilon at ``delta`` that holds for all true labels; infinite if there is none.
+
+    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. This function assumes that all members
+    take part, so its epsilon can be too small for a real round, in which some may be missing.
+    """
     tractable = accounted(cluster)
     if tractable is None:
         bound = fair_bits.epsilon(cluster.pool, cluster.flip_probability, delta)
