@@ -1,27 +1,52 @@
-"""Label differential privacy without a trusted server.
+"""Train a classifier on private labels, with label differential privacy and without a trusted server.
 
-Each peer holds one labelled example. The peers of a public cluster flip their labels. Each peer requests the flipped
-label of one uniformly chosen member and forwards it, encrypted for the learner, with its own features. The learner
-trains on these reports.
+Each *peer* holds one example, whose features are public and whose label is private. Peers with similar features form a
+*cluster*. Each peer first *flips* its label, which means that it replaces the label with another class with a small
+probability. It then reports the flipped label of a randomly chosen member of its cluster, together with its own
+features. The *learner* trains a model on these reports. It cannot tell whose label a report holds, so far fewer flips
+are needed than if each peer reported its own label.
 
-The folders, from the bottom up; a module imports only from the lines above its own:
+The strength of the protection is a pair (epsilon, delta), and smaller values protect better. Each guarantee names the
+*adversary* that it holds against, such as the learner alone or the learner with some members.
 
-- ``errors``, ``user_state``, ``durable_files``: exceptions and range checks; the user's state directory; locks and
-  flushes of files
-- ``randomness``, ``events``: all random numbers; everything that a round records
-- ``crypto``, ``data``, ``mechanisms``: keys, signatures, encryption; data sets and users' tables; mechanisms for labels
-- ``config``: configuration files
-- ``accounting``, ``learning``, ``auditing``: upper bounds of epsilon; models; lower bounds of epsilon from observed
-  rounds
-- ``protocol``: the state machines of peers and learner, without I/O
-- ``network``: sockets, clocks and disks
-- ``engines``, ``results``: three ways to run a round; its result and signed statement
-- ``experiment``, ``updates``: from a configuration to a result; the whole pipeline of private model updates
-- ``reports``, ``sites``: tables, plots, the HTML report, the dashboard; a study among organisations
-- ``api``, ``deployment``: the Python functions, comparing and measuring; files for containers
-- ``cli``: the commands
+    >>> from sklearn.datasets import load_breast_cancer
+    >>> from p2p_labeldp import LabelDPClassifier
+    >>> X, y = load_breast_cancer(return_X_y=True)
+    >>> model = LabelDPClassifier(epsilon=1.0).fit(X, y)
+    >>> model.predict(X[:3]).shape
+    (3,)
 
-Importing the package is cheap: the names below are imported when they are first used.
+## Where to start
+
+- To train a model, use ``LabelDPClassifier``. To try many models on one release of the labels, use ``release_labels``.
+- To see what a round among real peers would give on your data, use ``simulate``.
+- To protect the features as well as the labels, use ``federate``.
+- To find the flip probability for an epsilon, use ``plan``, and for the reverse ``account``. An ``Accountant`` adds up
+  several releases of the same labels.
+- To run a real learner or peer in your program, use ``open_round`` or ``take_part``.
+- To check the guarantees by experiment or to choose a mechanism, use ``audit``, ``measure`` and ``compare``.
+
+## Terms
+
+- A *round* is one exchange of labels, which ends with the peers' reports. For each cluster, the learner signs a
+  *roster*: the list of its s members, with their flip probability f.
+- Members can drop out of a round. Those who stay agree on a *pool*, and report only labels from it. The *tolerated
+  loss* is the share of a roster that may be missing; if more are, no member reports. Version 0.2.0 had no agreed pool,
+  and some functions still use its rule by default, so that earlier programs keep their numbers.
+- A *curious* learner follows the protocol, and a *malicious* one may deviate from it. *Colluders* are members that pass
+  what they see to the learner.
+- The *local epsilon* is the protection that the flip gives alone. It holds even if all other members collude.
+- An *engine* is a way to run a round on one computer: ``processes`` with real sockets, ``virtual`` on a simulated
+  network, or ``population`` as a calculation on arrays.
+- A run with a *seed* is repeatable but not private, because anyone who knows the seed can compute every flip.
+
+## What is public
+
+A name is public if this package exports it or the API reference (``make docs``) documents it. Public names keep working
+in later releases. Any other name that was added in version 0.3.0 or later is internal and can change, even if it has no
+underscore or appears as a type in a signature. The names that earlier versions released keep working too, but new
+programs should use only those of the reference. Commands, options, configuration keys and the keys of saved JSON files
+are always public.
 """
 
 from __future__ import annotations
@@ -76,6 +101,7 @@ __all__ = [
     "take_part",
 ]
 
+# Each name is imported from its module when it is first used, so that importing the package stays fast.
 _HOMES = {
     "accounting.planning": ("RosterPlan", "plan_roster", "roster_epsilon"),
     "api.accountant": ("Accountant",),

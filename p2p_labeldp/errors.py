@@ -3,7 +3,7 @@
 LabelDPError
   ConfigurationError         impossible parameters; raised before anything runs
     InUse                      another process has locked a file or directory
-  PrivacyError               going on would void the guarantee; never retried
+  PrivacyError               going on would break the guarantee; never retried
     BudgetExhausted            the privacy budget of a peer is spent
     LabelAlreadyReleased       a label is released only once
     ClusterTooSmall            fewer members than the guarantee needs
@@ -32,15 +32,32 @@ from types import FrameType
 
 
 class LabelDPError(Exception):
-    """Base class of all exceptions that this package raises on purpose."""
+    """Base class of all exceptions that this package raises on purpose.
+
+    Example:
+        >>> from p2p_labeldp import LabelDPError, load
+        >>> try:
+        ...     load("no-such-name")
+        ... except LabelDPError as error:
+        ...     print(type(error).__name__)
+        ConfigurationError
+    """
 
 
 class ConfigurationError(LabelDPError):
-    """An impossible parameter. The message is one line with the field, the given value and the allowed values.
+    """An argument or a setting is not allowed. The message is one line with the field, its value and what is allowed.
 
     Args:
         message: What is wrong, and what is allowed.
         field: Dotted name of the configuration key or parameter, if there is one.
+
+    Example:
+        >>> from p2p_labeldp import ConfigurationError, plan
+        >>> try:
+        ...     plan(cluster_size=100, epsilon=-1.0)
+        ... except ConfigurationError as error:
+        ...     print(error.field)
+        epsilon
     """
 
     def __init__(self, message: str, *, field: str | None = None) -> None:
@@ -78,11 +95,32 @@ def refusing_path(path: object, verb: str, *, field: str) -> Iterator[None]:
 
 
 class PrivacyError(LabelDPError):
-    """The operation was refused because it would break the privacy guarantee."""
+    """The operation was refused because it would break the privacy guarantee. Trying it again does not help.
+
+    Example:
+        >>> from p2p_labeldp import plan
+        >>> from p2p_labeldp.errors import PrivacyError
+        >>> try:
+        ...     plan(cluster_size=1, epsilon=1.0)
+        ... except PrivacyError as error:
+        ...     print(type(error).__name__)
+        ClusterTooSmall
+    """
 
 
 class BudgetExhausted(PrivacyError):
-    """The privacy budget is spent."""
+    """A release would exceed the privacy budget, so nothing was released.
+
+    Example:
+        >>> from p2p_labeldp import Accountant
+        >>> from p2p_labeldp.errors import BudgetExhausted
+        >>> spent = Accountant(budget=(1.0, 1e-5))
+        >>> try:
+        ...     spent.labels(cluster_size=25, epsilon=2.0, adversary="malicious")
+        ... except BudgetExhausted:
+        ...     print("refused; releases so far:", len(spent.parts))
+        refused; releases so far: 0
+    """
 
 
 class LabelAlreadyReleased(PrivacyError):
@@ -90,15 +128,48 @@ class LabelAlreadyReleased(PrivacyError):
 
 
 class ClusterTooSmall(PrivacyError):
-    """The cluster has fewer members than the guarantee or the policy needs."""
+    """The cluster has fewer members than the guarantee or the policy needs.
+
+    Example:
+        >>> from p2p_labeldp import plan_roster
+        >>> from p2p_labeldp.errors import ClusterTooSmall
+        >>> try:
+        ...     plan_roster(1, target_epsilon=1.0, tolerated_loss=0.0, pool=True)
+        ... except ClusterTooSmall:
+        ...     print("a cluster needs at least two members")
+        a cluster needs at least two members
+    """
 
 
 class UnsupportedComposition(PrivacyError):
-    """No accountant covers this combination of releases."""
+    """The package has no method to compute the privacy of this combination of releases.
+
+    Example:
+        >>> from p2p_labeldp import Accountant
+        >>> from p2p_labeldp.errors import UnsupportedComposition
+        >>> try:
+        ...     Accountant().labels(cluster_size=25, epsilon=1.0, fresh=False)
+        ... except UnsupportedComposition:
+        ...     print("there are no earlier flips to reuse")
+        there are no earlier flips to reuse
+    """
 
 
 class PrivacyWarning(UserWarning):
-    """The data or the arguments of a Python call reveal more about labels than its epsilon says."""
+    """The data or the arguments of a call reveal more about the labels than its epsilon says.
+
+    The warning comes before anything is released, so a filter can turn it into a refusal.
+
+    Example:
+        >>> import warnings
+        >>> from sklearn.datasets import load_wine
+        >>> from p2p_labeldp import release_labels
+        >>> from p2p_labeldp.errors import PrivacyWarning
+        >>> with warnings.catch_warnings(action="error", category=PrivacyWarning):
+        ...     release_labels(*load_wine(return_X_y=True))  # these rows are sorted by their label
+        Traceback (most recent call last):
+        p2p_labeldp.errors.PrivacyWarning: ...
+    """
 
 
 class ProtocolError(LabelDPError):

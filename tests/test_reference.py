@@ -1,28 +1,23 @@
-"""The docstrings of the API reference are complete, and its pages are built without a warning."""
+"""The docstrings of the public interface are complete, their examples run, and the reference shows only them."""
 
 import ast
 import dataclasses
-import importlib.util
+import doctest
 import inspect
 import re
+import runpy
 from itertools import pairwise
-from pathlib import Path
 
 import msgspec
 import pytest
+from support.public_names import ENTRIES, REFERENCE
 
 import p2p_labeldp
-from p2p_labeldp.api import comparing, notebook
 
-BUILD = Path(__file__).parents[1] / "docs" / "reference" / "build.py"
-PUBLIC = {
-    **{name: getattr(p2p_labeldp, name) for name in p2p_labeldp.__all__ if name != "__version__"},
-    **{
-        one.__name__: one
-        for one in (notebook.Simulated, notebook.AccountResult, notebook.PlanResult, notebook.MeasureResult)
-    },
-    **{one.__name__: one for one in (comparing.compare, comparing.Compared, comparing.Comparison)},
-}
+PUBLIC = {entry.name: entry.value for entry in ENTRIES}
+EXAMPLES = {"p2p_labeldp": p2p_labeldp, **PUBLIC}
+SLOW = {"federate", "FederatedModel", "SharedResult", "open_round", "take_part", "measure", "MeasureResult", "Row"}
+"""Names whose examples plan private updates, wait for a real round, or audit and train."""
 
 
 def section(documented, name):
@@ -51,7 +46,8 @@ def missing(documented):
         lacking = set(inspect.signature(documented).parameters) - section(documented, "Args")
         return lacking | ({"Raises"} if not section(documented, "Raises") else set())
     if dataclasses.is_dataclass(documented):
-        return {field.name for field in dataclasses.fields(documented)} - section(documented, "Args")
+        fields = {field.name for field in dataclasses.fields(documented) if not field.name.startswith("_")}
+        return fields - section(documented, "Args")
     if issubclass(documented, msgspec.Struct):
         return set(documented.__struct_fields__) - fields_with_a_docstring(documented)
     return set()
@@ -60,6 +56,19 @@ def missing(documented):
 @pytest.mark.parametrize("name", PUBLIC)
 def test_every_public_object_explains_all_its_arguments(name):
     assert missing(PUBLIC[name]) == set()
+
+
+def test_every_public_method_and_property_has_a_docstring():
+    found = {
+        f"{entry.name}.{name}": inspect.getattr_static(entry.value, name, None)
+        for entry in ENTRIES
+        for name in entry.members()
+    }
+    code = {
+        name: one for name, one in found.items() if inspect.isfunction(one) or isinstance(one, property | classmethod)
+    }
+    assert {"Simulated.frame", "Simulated.epsilon", "Accountant.from_json"} <= set(code)
+    assert [name for name, one in code.items() if not one.__doc__] == []
 
 
 def test_an_incomplete_docstring_is_detected():
@@ -88,47 +97,85 @@ def test_an_incomplete_docstring_is_detected():
     assert missing(Half) == {"two"}
 
 
+def faults_of_example(documented):
+    """Runs the example in an object's own docstring, as a new program. Returns what went wrong, or an empty text."""
+    example = doctest.DocTestParser().get_doctest(documented.__doc__, {}, documented.__name__, None, None)
+    if not example.examples:
+        return "it has no example"
+    if inspect.isfunction(documented) and not any(f"{documented.__name__}(" in one.source for one in example.examples):
+        return "its example does not call it"
+    output = []
+    doctest.DocTestRunner(verbose=False, optionflags=doctest.ELLIPSIS).run(example, out=output.append)
+    return "".join(output)
+
+
+@pytest.mark.usefixtures("own_state", "one_accuracy_run")
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name in SLOW)) for name in EXAMPLES])
+def test_every_public_object_has_an_example_that_prints_what_it_shows(name, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    faults = faults_of_example(EXAMPLES[name])
+    assert not faults, faults
+
+
+@pytest.mark.parametrize(
+    ("text", "fault"),
+    [
+        ("Doubles.", "it has no example"),
+        (">>> 2 * 2\n4", "does not call it"),
+        (">>> double(2)\n4", "NameError"),
+        (">>> double = lambda x: 2 * x\n>>> double(2)\n5", "Expected:"),
+    ],
+)
+def test_a_missing_or_wrong_example_is_detected(text, fault):
+    def double(): ...
+
+    double.__doc__ = text
+    assert fault in faults_of_example(double)
+
+
 @pytest.fixture(scope="module")
 def build():
     pytest.importorskip("pdoc")
-    spec = importlib.util.spec_from_file_location("build", BUILD)
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
+    return runpy.run_path(str(REFERENCE / "build.py"))["build"]
 
 
 @pytest.fixture(scope="module")
-def pages(build, tmp_path_factory):
+def page(build, tmp_path_factory):
     directory = tmp_path_factory.mktemp("api")
-    build.build(directory)  # a warning would be an error
-    return directory
+    build(directory)  # a warning would be an error
+    assert [path.name for path in directory.iterdir()] == ["index.html"]
+    return (directory / "index.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
-def test_every_module_has_a_page_and_commands_have_none(build, pages):
-    made = {".".join(path.relative_to(pages).with_suffix("").parts) for path in pages.rglob("*.html")}
-    assert made - {"index"} == set(build.modules())
-    assert "p2p_labeldp.accounting.planning" in made
-    assert not [name for name in made if name.startswith("p2p_labeldp.cli")]
+def test_the_page_has_the_public_names_in_their_order_each_with_its_example(page):
+    sections = re.findall(r'<section id="(\w+)">(.*?)</section>', page, re.DOTALL)
+    assert [name for name, _ in sections] == [entry.name for entry in ENTRIES]
+    assert [name for name, text in sections if "&gt;&gt;&gt;" not in text] == []
+    assert "Seed of all random choices." in page
 
 
-def test_pages_need_no_network(pages):
-    for page in pages.rglob("*.html"):
-        fetched = re.findall(r'<(?:script|link|img|iframe)[^>]* (?:src|href)="(\w+:)?//', page.read_text())
-        assert not fetched, page
+@pytest.mark.slow
+def test_the_page_shows_inherited_methods_and_no_internal_member(page):
+    assert 'id="Simulated.frame"' in page
+    assert 'id="FederatedModel.save"' in page
+    for internal in ('id="FederatedModel.of"', "The finished run.", "_warns_of_texts"):
+        assert internal not in page
 
 
-def test_the_first_page_leads_to_all_others(pages):
-    text = (pages / "p2p_labeldp.html").read_text()
-    for name in ("accounting", "api", "data"):
-        assert f'href="p2p_labeldp/{name}.html"' in text
-    assert 'href="accounting/planning.html"' in (pages / "p2p_labeldp" / "accounting.html").read_text()
-    assert 'id="simulate"' in text
-    assert "Seed of all random choices." in text
+@pytest.mark.slow
+def test_every_link_within_the_page_has_a_target(page):
+    assert set(re.findall(r'href="#([^"]+)"', page)) <= set(re.findall(r' id="([^"]+)"', page))
 
 
+@pytest.mark.slow
+def test_the_page_needs_no_network(page):
+    assert not re.findall(r'<(?:script|link|img|iframe)[^>]* (?:src|href)="(\w+:)?//', page)
+
+
+@pytest.mark.slow
 def test_a_warning_stops_the_build(build, tmp_path, monkeypatch):
-    monkeypatch.setattr(p2p_labeldp, "__all__", [*p2p_labeldp.__all__, "nosuch"])
-    with pytest.raises((AttributeError, UserWarning), match="nosuch"):
-        build.build(tmp_path)
+    monkeypatch.setitem(p2p_labeldp.load.__annotations__, "deployed", "NoSuchType")
+    with pytest.raises((RuntimeError, UserWarning), match="NoSuchType"):
+        build(tmp_path)
     assert not list(tmp_path.iterdir())

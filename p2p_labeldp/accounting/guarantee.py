@@ -8,7 +8,10 @@ from p2p_labeldp.errors import ConfigurationError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Guarantee:
-    """(epsilon, delta)-label differential privacy: neighbours differ in one label.
+    """A guarantee of (epsilon, delta)-label differential privacy against one adversary.
+
+    It compares two data sets that differ in one label. Anything that the adversary can observe is at most e^epsilon
+    times as probable under one as under the other, plus delta.
 
     Args:
         view: The adversary: ``learner``, ``learner+t`` (with t colluding members), ``learner+all`` (with all other
@@ -16,6 +19,12 @@ class Guarantee:
         epsilon: Upper bound, at least 0; infinite where there is no privacy.
         delta: Delta at which ``epsilon`` holds, 0 to 1.
         method: Name of the accounting method that gave epsilon.
+
+    Example:
+        >>> from p2p_labeldp import account
+        >>> guarantee = account(cluster_size=25, flip_probability=0.1, adversary="malicious").guarantees[2]
+        >>> guarantee.view, round(guarantee.epsilon, 2), guarantee.delta
+        ('learner+all', 2.2, 0.0)
     """
 
     view: str

@@ -77,6 +77,12 @@ class RosterPlan:
         pool: Whether the members agree on one pool, which then needs ``holding_minimum`` members. False is the rule of
             version 0.2.0.
         calls_all: Whether each member calls all others, as against a malicious learner. It matters only with colluders.
+
+    Example:
+        >>> from p2p_labeldp import plan_roster
+        >>> planned = plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, pool=True)
+        >>> planned.holding_minimum, planned.delta
+        (75, 0.0001)
     """
 
     size: int
@@ -175,7 +181,7 @@ def roster_fits(
 
     Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
 
-    Takes about 10 ms for two classes, and .1 s above 20,000 members. ``roster_epsilon`` explains the arguments.
+    Takes about 10 ms for two classes, and 0.1 s above 20,000 members. ``roster_epsilon`` explains the arguments.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
     by_case = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all)
@@ -233,9 +239,10 @@ def roster_epsilon(
     pool: bool = False,
     calls_all: bool = False,
 ) -> float:
-    """Returns the smallest eps at which the roster's delta is at most ``delta``, rounded up by a relative 1e-6.
+    """Returns the epsilon that a roster guarantees at ``delta``, whichever members are missing.
 
-    Never above the local epsilon, which holds at every delta.
+    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers. The
+    result is rounded up by a relative 1e-6. It is never above the local epsilon, because that holds at every delta.
 
     Args:
         size: Number of members in the roster, s.
@@ -251,6 +258,11 @@ def roster_epsilon(
 
     Raises:
         ConfigurationError: An argument is out of range.
+
+    Example:
+        >>> from p2p_labeldp import roster_epsilon
+        >>> round(roster_epsilon(25, holding_minimum=19, flip_probability=0.057887, delta=1 / 25**2, pool=True), 2)
+        1.0
     """
     f, target = check_flip(flip_probability, num_classes), check_delta(delta)
     epsilon = 0.0
@@ -280,7 +292,11 @@ def plan_roster(
     late_members: bool = True,
     pool: bool = False,
 ) -> RosterPlan:
-    """Returns the plan of one roster: the smallest flip probability that meets (target_epsilon, 1/s^2).
+    """Returns the plan that a learner signs for one cluster, with the smallest flip probability that meets a target.
+
+    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers. The
+    target is ``target_epsilon`` at delta = 1/s^2, and it holds whichever members are missing, up to the share
+    ``tolerated_loss``.
 
     Args:
         size: s, number of members.
@@ -293,6 +309,11 @@ def plan_roster(
     Raises:
         ConfigurationError: The target is not positive and finite, or ``tolerated_loss`` is outside [0, 1).
         ClusterTooSmall: A cluster has only one member.
+
+    Example:
+        >>> from p2p_labeldp import plan_roster
+        >>> plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, pool=True).flip_probability
+        0.027279
     """
     return plan_rosters(
         [size], target_epsilon, tolerated_loss, num_classes=num_classes, late_members=late_members, pool=pool

@@ -62,6 +62,14 @@ class Accountant:
 
     Raises:
         ConfigurationError: Here and in each method: a value is out of range, or an adversary is unknown.
+
+    Example:
+        >>> from p2p_labeldp import Accountant
+        >>> spent = Accountant(budget=(3.0, 1e-5))
+        >>> spent.labels(cluster_size=25, epsilon=0.5, adversary="malicious")
+        >>> spent.labels(cluster_size=25, epsilon=0.5, adversary="malicious")
+        >>> round(spent.epsilon(1e-5), 2)
+        1.14
     """
 
     def __init__(self, *, budget: tuple[float, float] | None = None) -> None:

@@ -34,7 +34,7 @@ _FLIP = 0.1
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class AuditResult(Tabular):
-    """Result of an audit. ``frame()`` has a row for each test.
+    """Result of ``audit``. ``frame()`` has a row for each statistical test.
 
     Args:
         epsilon_lower: Lower bound on epsilon at ``delta``, which holds with the stated confidence.
@@ -47,7 +47,20 @@ class AuditResult(Tabular):
         contract: For a user's mechanism, the result for each requirement that ``auditing.contract`` checks.
         epsilon: Exact epsilon of resampling at ``delta``, or the epsilon that another mechanism states.
         pool: Number of members in the pool, if not all were. Every epsilon is then that of this pool.
-        epsilon_measured: Estimate of epsilon; not a guarantee. This field and the following are those of ``Row``.
+        epsilon_measured: Estimate of epsilon; not a guarantee.
+        epsilon_measured_low: Lower end of the estimate's confidence interval.
+        epsilon_measured_high: Upper end of that interval. It bounds only the attack that was measured.
+        method: How epsilon was estimated: ``umbrella_sampling``, or ``flip_rate`` for real peers.
+        steps: Length of umbrella sampling.
+        attack: What was measured, in words.
+        no_interval: The reason, if there is no estimate.
+        claim: For a user's mechanism, words that say that ``epsilon`` is not proved.
+
+    Example:
+        >>> from p2p_labeldp import audit
+        >>> found = audit(cluster_size=10, flip_probability=0.1, trials=2000, steps=0)
+        >>> found.epsilon_lower <= found.epsilon, found.failed
+        (True, ())
     """
 
     epsilon_lower: float
@@ -103,7 +116,11 @@ def audit(
     adversary: Adversary | None = None,
     pool: int | None = None,
 ) -> AuditResult:
-    """Runs many rounds of one cluster, measures epsilon, and tests the distribution of the reports.
+    """Checks an implementation by experiment: runs many rounds of one cluster, and measures epsilon from the reports.
+
+    The audit fails if the reports do not have the distribution that they should have, or if they reveal more than the
+    stated epsilon allows. It can refute a guarantee but never prove one. For the guarantee of a roster, use ``account``
+    with ``adversary``: the epsilon here is that of the one pool that was audited.
 
     Args:
         cluster_size: Number of members s, 1 to 20,000.
@@ -132,6 +149,11 @@ def audit(
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
+
+    Example:
+        >>> from p2p_labeldp import audit
+        >>> audit(cluster_size=10, flip_probability=0.1, trials=2000, steps=0).verdict
+        'pass'
     """
     check_audited_rounds(cluster_size, trials)
     check_engine(engine)

@@ -35,15 +35,19 @@ def _has_probabilities(model: LabelDPClassifier) -> bool:
 
 
 class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  # scikit-learn has no types
-    """Trains any classifier on labels that are released with label differential privacy.
+    """A scikit-learn classifier that releases the labels with label differential privacy, and trains on the result.
 
-    Every row is a peer. Features are public, labels are private. **Each fit releases the labels again.** Clones share
-    one accountant, so ``accountant_`` also counts the fits of pipelines, ``cross_val_score`` and ``GridSearchCV``. To
-    try many models at the price of one release, use ``release_labels``.
+    Every row is a peer, whose features are public and whose label is private. Any other classifier can do the training.
+
+    **Each fit releases the labels again**, and so costs more privacy. Clones share one accountant, so ``accountant_``
+    also counts the fits of pipelines, ``cross_val_score`` and ``GridSearchCV``. To try many models at the price of one
+    release, use ``release_labels``.
 
     **The account does not cover stratified splits.** With ``cv=5`` or ``stratify=y``, scikit-learn chooses the rows of
-    a fit by their true labels, and the fitted model shows which rows it got. Use ``cv=KFold(5)``. The order of the rows
-    is public too. ``fit`` gives the warnings of ``release_labels``, and one for a ``random_state``.
+    a fit by their true labels, and the fitted model shows which rows it got. Use ``cv=KFold(5)`` instead.
+
+    The order of the rows is public too, so it must not depend on the labels. ``fit`` issues the same warnings as
+    ``release_labels``. It also warns if ``random_state`` is set, because the seed reveals every flip.
 
     The inner classifier is trained on each released label as it is, which a configuration calls the method ``plain``.
     Its warnings reach the caller unchanged. For calibrated risks, use ``simulate`` with ``method="risk"``.
@@ -62,6 +66,17 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     After ``fit``: ``classes_``, ``estimator_``, ``labels_`` (as released), ``clusters_``, ``flip_probability_``,
     ``epsilon_``, ``delta_`` and ``local_epsilon_`` (of this fit), ``accountant_`` (of all fits), ``n_features_in_`` and
     ``feature_names_in_``.
+
+    Example:
+        >>> from sklearn.datasets import load_wine
+        >>> from sklearn.utils import shuffle
+        >>> from p2p_labeldp import LabelDPClassifier
+        >>> X, y = shuffle(*load_wine(return_X_y=True))  # they were sorted by label
+        >>> model = LabelDPClassifier(epsilon=1.0).fit(X, y)
+        >>> model.predict(X[:5]).shape
+        (5,)
+        >>> print(round(model.epsilon_, 2))
+        1.0
     """
 
     def __init__(

@@ -26,7 +26,9 @@ from p2p_labeldp.updates.shared_result import Finished, SharedResult
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False, eq=False)
 class FederatedModel(Tabular):
-    """A model from rounds of private updates, with its guarantees. ``frame()`` has a row for each adversary.
+    """Result of ``federate``: a model from rounds of private updates, with its guarantees.
+
+    It predicts like a scikit-learn classifier. ``frame()`` has a row for each adversary.
 
     Args:
         run: The finished run. It holds no protected row.
@@ -35,6 +37,15 @@ class FederatedModel(Tabular):
             peer may send. The central guarantee in ``result`` is for data sets that differ by one peer.
         notes: Which rows are not protected, and how the columns were read.
         warnings: Warnings about settings that harm accuracy or privacy.
+
+    Example:
+        >>> from sklearn.datasets import load_breast_cancer
+        >>> from p2p_labeldp import federate
+        >>> X, y = load_breast_cancer(return_X_y=True)
+        >>> model = federate(X=X, y=y, settings={"updates.rounds": 5})
+        >>> model.predict_proba(X[:3]).shape
+        (3, 2)
+        >>> model.save("private-model")  # a new directory, for the commands predict, verify and report
     """
 
     run: Finished
@@ -93,7 +104,11 @@ class FederatedModel(Tabular):
         return model.scores(given_rows.filled(given_rows.numbers(X, "X"), model.reading))
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
-        """Returns the class of each row. A rare class of two is predicted above a threshold that finds its cases."""
+        """Returns the predicted class of each row.
+
+        If there are two classes and one is rare, the rare class is predicted whenever its score exceeds a threshold.
+        Choosing the more probable class instead would miss most of its cases.
+        """
         return np.asarray(self.classes_[self.run.model.predicted(self.predict_proba(X))])
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:

@@ -66,11 +66,15 @@ def federate(
     classes: Sequence[Any] | None = None,
     public: tuple[Any, Any] | None = None,
 ) -> Any:
-    """Trains a model in rounds of private updates, and states what they guarantee.
+    """Trains a model from private model updates, which protect the features of a row as well as its label.
 
-    With your own rows, features and labels are both protected, except in a fifth of the rows. These are held out, and
-    give the classes, categories, scales and the verdict. Which rows they are depends on their positions and on a stored
-    secret, so give the rows in the same order each time.
+    Every row is a peer, and all peers run on this computer. In each round, some peers compute an update of the model
+    from their own row and randomize it before they send it.
+
+    Training needs some public knowledge: the classes, the categories, the scales of the features, and rows to test the
+    model on. Unless you give ``public``, a fifth of your rows is held out for this, and **these rows are not
+    protected**. Which rows they are depends on their positions and on a stored secret, so give the rows in the same
+    order each time.
 
     Args:
         data: A configuration, by its name or path.
@@ -89,6 +93,14 @@ def federate(
 
     Raises:
         ConfigurationError: A value is out of range, or a key is unknown.
+
+    Example:
+        >>> from sklearn.datasets import load_breast_cancer
+        >>> from p2p_labeldp import federate
+        >>> X, y = load_breast_cancer(return_X_y=True)
+        >>> model = federate(X=X, y=y, settings={"updates.rounds": 5})
+        >>> model.predict(X[:3]).shape
+        (3,)
     """
     overrides, own, values = overrides_of(settings), None, None
     if X is None:

@@ -49,7 +49,22 @@ _LINGER_SECONDS = 1.0  # for peers that lost their receipt; shorter than for the
 
 @dataclass(frozen=True, slots=True)
 class OpenRound:
-    """A learner that listens. ``address`` is the text that peers give as ``learner=`` or ``--learner``."""
+    """A learner that is waiting for peers or running its round, as ``open_round`` gives it.
+
+    Args:
+        address: The text ``ID@HOST:PORT`` that peers pass as ``learner=`` or ``--learner``.
+
+    Example:
+        >>> import asyncio
+        >>> from p2p_labeldp import open_round
+        >>> rows = [[age] for age in range(40, 60)]
+        >>> common = {"classes": [0, 1], "listen": "127.0.0.1:0"}  # takes a free port
+        >>> async def main():
+        ...     async with open_round(rows, epsilon=1.0, **common) as learner:
+        ...         return learner.address
+        >>> asyncio.run(main())
+        '...@127.0.0.1:...'
+    """
 
     address: str
     _task: asyncio.Task[Simulated | FederatedModel]
@@ -81,7 +96,10 @@ async def open_round(
     tls_authority: str | None = None,
     on_event: Callable[[Event], object] | None = None,
 ) -> AsyncIterator[OpenRound]:
-    """Opens one round as its learner, for ``async with``. Leaving the block ends the round with the reports so far.
+    """Runs the learner of one round among real peers, in your own event loop. Use it with ``async with``.
+
+    The learner listens as long as the block runs. Give its ``address`` to the peers, and await its ``result()``. If you
+    leave the block earlier, the round ends with the reports that have arrived.
 
     If ``settings`` has a key of ``updates``, the learner runs private updates. ``features`` then give the centres and
     scales, which every peer sees, so they must not be protected rows. ``epsilon`` is then the central epsilon, and
@@ -107,6 +125,22 @@ async def open_round(
 
     Raises:
         ConfigurationError: An argument is wrong, or the key is in use. No round was opened.
+
+    Example:
+        >>> import asyncio
+        >>> from p2p_labeldp import open_round, take_part
+        >>> rows = [[age] for age in range(40, 60)]
+        >>> common = {"classes": [0, 1], "listen": "127.0.0.1:0"}  # takes a free port
+        >>> async def main():
+        ...     async with open_round(rows, epsilon=1.0, peers=20, **common) as learner:
+        ...         peers = [  # each would normally run on its owner's computer
+        ...             take_part(row, i % 2, learner=learner.address, key=f"{i}.key", **common)
+        ...             for i, row in enumerate(rows)
+        ...         ]
+        ...         await asyncio.gather(*peers)
+        ...         return await learner.result()
+        >>> asyncio.run(main()).result.outcomes
+        {'reported': 20}
     """
 
     def public_side() -> PublicRound | PublicRun:

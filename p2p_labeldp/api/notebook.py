@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Literal
 
@@ -16,7 +16,6 @@ import numpy.typing as npt
 
 from p2p_labeldp.accounting import planning, targets, views
 from p2p_labeldp.accounting.adversary import tolerated_loss_against
-from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism
@@ -24,13 +23,14 @@ from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import Default, overrides_of, own_errors
 from p2p_labeldp.api.chosen_data import chosen_data, with_settings
 from p2p_labeldp.api.comparing import Comparison
-from p2p_labeldp.api.frames import Tabular
-from p2p_labeldp.api.measuring import MeasureSettings, Row, printed_tables, result_files, saved_rows
+from p2p_labeldp.api.measuring import MeasureSettings, printed_tables, result_files, saved_rows
+from p2p_labeldp.api.notebook_results import AccountResult as AccountResult
+from p2p_labeldp.api.notebook_results import MeasureResult as MeasureResult
+from p2p_labeldp.api.notebook_results import PlanResult as PlanResult
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
-from p2p_labeldp.api.weakest_rule import conditions_of_rounds
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.engines import table as engine_table
@@ -39,90 +39,10 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import own_table
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.reports.rounding import digits_up, places_up
 
 SIZES = (8, 16, 32, 64, 128)
 DEFAULT_COALITION = (1,)
 _TRIALS = Default(20_000)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
-class AccountResult(Tabular):
-    """Guarantees of one cluster. ``frame()`` has a row for each adversary.
-
-    Args:
-        guarantees: One for each adversary, the learner alone first.
-        accountant: An accountant that holds these releases, to which further releases can be added.
-    """
-
-    guarantees: tuple[Guarantee, ...]
-    accountant: Accountant | None = None
-
-    @property
-    def epsilon(self) -> float:
-        """Epsilon against the learner alone."""
-        return self.guarantees[0].epsilon
-
-    @property
-    def delta(self) -> float:
-        """Delta of the guarantee against the learner alone."""
-        return self.guarantees[0].delta
-
-    def _rows(self) -> list[dict[str, Any]]:
-        return [asdict(guarantee) for guarantee in self.guarantees]
-
-    def __repr__(self) -> str:
-        others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])
-        conditions = conditions_of_rounds(self.accountant.parts) if self.accountant else ""
-        return (
-            f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner{conditions}\n"
-            f"frame() and guarantees also have: {others}"
-        )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PlanResult(Tabular):
-    """Smallest flip probability for one or more targets. ``frame()`` has one row.
-
-    Args:
-        flip_probability: Probability that a member flips its label.
-        epsilon: Epsilon at ``delta`` against the learner, with the colluding members that were planned for.
-        delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
-        local_epsilon: Epsilon against the learner with all other members.
-        binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
-        holding_minimum: Number of members that must remain for any of them to report; None without a tolerated loss.
-    """
-
-    flip_probability: float
-    epsilon: float
-    delta: float
-    local_epsilon: float
-    binding: str
-    holding_minimum: int | None
-
-    def _rows(self) -> list[dict[str, Any]]:
-        return [asdict(self)]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
-class MeasureResult(Tabular):
-    """Guarantees, measured epsilons and accuracy for several cluster sizes. ``frame()`` has a row for each.
-
-    Args:
-        rows: One for each size, in the order of the sizes that were given.
-    """
-
-    rows: tuple[Row, ...]
-
-    def _rows(self) -> list[dict[str, Any]]:
-        return [{key: one for key, one in msgspec.structs.asdict(row).items() if key != "table"} for row in self.rows]
-
-    def figure(self) -> Any:
-        """Returns the Matplotlib figure that the command ``measure`` saves."""
-        return result_files.figure(self.rows)
-
-    def __repr__(self) -> str:
-        return printed_tables.text(self.rows, resamples=self.rows[0].flip_probability is not None)
 
 
 @own_errors
@@ -140,7 +60,10 @@ def account(
     tolerated_loss: float | None = None,
     adversary: Adversary | None = None,
 ) -> AccountResult:
-    """Returns the epsilon and delta of one cluster against every adversary.
+    """Returns the epsilon and delta that a flip probability gives in one cluster, against every adversary.
+
+    For a roster, which is the cluster of a real round, pass ``adversary``. Without it and without ``tolerated_loss``,
+    all members are assumed to take part, so the epsilons can be too small for a real round.
 
     Args:
         cluster_size: Number of members, s.
@@ -161,6 +84,12 @@ def account(
         ConfigurationError: A value is out of range.
         ClusterTooSmall: The cluster has one member, and no delta is given.
         UnsupportedComposition: A combination that this package cannot account for.
+
+    Example:
+        >>> from p2p_labeldp import account
+        >>> found = account(cluster_size=25, flip_probability=0.1, adversary="malicious")
+        >>> round(found.epsilon, 2), found.delta
+        (0.82, 0.0016)
     """
     tolerated_loss = tolerated_loss_against(adversary, tolerated_loss)
     anew = fresh and rounds > 1
@@ -208,7 +137,10 @@ def plan(
     tolerated_loss: float | None = None,
     adversary: Adversary | None = None,
 ) -> PlanResult:
-    """Returns the smallest flip probability that meets all given targets.
+    """Returns the smallest flip probability at which a cluster meets your targets for epsilon.
+
+    For a roster, which is the cluster of a real round, pass ``adversary``. Without it and without ``tolerated_loss``,
+    all members are assumed to take part, so the flip probability can be too small for a real round.
 
     Args:
         cluster_size: Number of members, s.
@@ -225,6 +157,13 @@ def plan(
     Raises:
         ConfigurationError: A target or a share is out of range.
         ClusterTooSmall: The cluster has one member, and no delta is given.
+
+    Example:
+        >>> from p2p_labeldp import plan
+        >>> plan(cluster_size=100, epsilon=1.0, adversary="malicious").flip_probability
+        0.027279
+        >>> plan(cluster_size=100, epsilon=1.0).flip_probability  # if all take part
+        0.023421
     """
     found = targets.plan(
         cluster_size=cluster_size,
@@ -261,9 +200,14 @@ def measure(
     out: str | Path | None = None,
     dask: str | None = None,
 ) -> MeasureResult:
-    """Guarantees, measured epsilons and accuracy by cluster size. READS THE TRUE LABELS.
+    """Shows how privacy and accuracy depend on the size of the clusters. **It reads the true labels.**
 
-    With more than two classes, epsilon has an upper and a lower bound, but no estimate, and there is no AUC.
+    For each size, it computes epsilon, measures epsilon with an audit, and trains models to find their accuracy. The
+    results are not private, so use data that need no protection. With more than two classes, epsilon has an upper and a
+    lower bound, but no estimate, and there is no AUC.
+
+    The epsilon is that of a cluster in which all members take part, or of one pool. For the guarantee of a roster, use
+    ``account`` with ``adversary``.
 
     Args:
         X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
@@ -288,6 +232,12 @@ def measure(
 
     Raises:
         ConfigurationError: The data are not understood, or a number is out of range.
+
+    Example:
+        >>> from p2p_labeldp import measure
+        >>> found = measure(data="breast-cancer", sizes=[16, 64], trials=500, steps=0)
+        >>> [(row.cluster_size, round(row.flip_probability, 3)) for row in found.rows]
+        [(16, 0.061), (64, 0.031)]
     """
     if out is not None and not isinstance(mechanism, str | None):
         raise ConfigurationError("given, but saved rows cannot tell objects apart; give FILE.py:NAME", field="out")
@@ -339,7 +289,10 @@ def compare(
     mechanism: str | object | None = None,
     dask: str | None = None,
 ) -> Comparison:
-    """Returns the accuracy of all mechanisms at one epsilon. READS THE TRUE LABELS of all rows, many times.
+    """Returns the accuracy that each mechanism reaches at the same epsilon. **It reads the true labels many times.**
+
+    Use it to choose a mechanism, on data that need no protection. The mechanisms protect against different adversaries,
+    so read each row's guarantee together with its accuracy.
 
     Args:
         X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
@@ -351,7 +304,8 @@ def compare(
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Share of a cluster's answers that may be lost.
         test_size: Share of rows that are held out to test each model.
-        model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
+        model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
+            ``nearest_neighbours``.
         method: ``plain`` or ``risk``, as in ``simulate``. ``risk`` leaves out the mechanisms that cannot give risks.
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
@@ -360,6 +314,12 @@ def compare(
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
+
+    Example:
+        >>> from p2p_labeldp import compare
+        >>> comparison = compare(data="iris", epsilon=1.0, trials=2, seed=0)
+        >>> comparison.rows[0].key
+        'resampling'
     """
     number = seed_of(seed)
     base, table = chosen_data(X, y, data, classes)

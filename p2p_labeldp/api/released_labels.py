@@ -43,7 +43,9 @@ MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class ReleasedLabels:
-    """Labels that may be published, and how they were released. The rows keep their order, so it is public too.
+    """Result of ``release_labels``: labels that may be published, and how they were released.
+
+    The rows keep their order, so publishing the labels also publishes that order.
 
     Args:
         X: The features, as they were given.
@@ -56,6 +58,17 @@ class ReleasedLabels:
         release: Parameters of the mechanism, from which an accountant computes epsilon.
         accountant: The accountant that recorded this release, and possibly others.
         sums_delta: Delta of masked feature sums, a tenth of 1/n; 0 for other mechanisms.
+
+    Example:
+        >>> from sklearn.datasets import load_breast_cancer
+        >>> from sklearn.model_selection import cross_val_score
+        >>> from sklearn.naive_bayes import GaussianNB
+        >>> from p2p_labeldp import release_labels
+        >>> released = release_labels(*load_breast_cancer(return_X_y=True), epsilon=1.0)
+        >>> cross_val_score(GaussianNB(), released.X, released.y, scoring=released.scorer()).shape
+        (5,)
+        >>> len(released.accountant.parts)  # the five fits have released nothing more
+        1
     """
 
     X: Any
@@ -119,17 +132,21 @@ def release_labels(
     peers: Iterable[Hashable] | None = None,
     random_state: Seed = None,
 ) -> ReleasedLabels:
-    """Releases one noisy label for each row. Models trained on them cost no further privacy.
+    """Returns a noisy label for each row, with label differential privacy.
 
-    The result keeps the order of the rows, so that order must not depend on the labels. A ``PrivacyWarning`` names
-    rows that seem sorted by their label, a column of ``X`` that reveals the label, and equal rows without ``peers``.
+    The labels are released once. You can then train and compare any number of models on them, because a model that
+    reads only released labels costs no further privacy.
+
+    The result keeps the order of the rows, so that order must not depend on the labels. The function issues a
+    ``PrivacyWarning`` if the rows seem to be sorted by their label, if a column of ``X`` reveals the label, or if rows
+    are equal and ``peers`` does not show that they belong to different people.
 
     Args:
         X: Public features, shape (n, d), an array or a frame.
         y: Private labels, shape (n,).
         epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows.
-        mechanism: ``resampling`` (peers exchange flipped labels), ``masked_counts``, or another of ``MECHANISMS``;
-            ``compare`` explains them. The epsilon of your own class or object is recorded as claimed.
+        mechanism: ``resampling`` (peers exchange flipped labels), ``masked_counts``, or another key of
+            docs/mechanisms.md. The epsilon of your own class or object is recorded as claimed.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
@@ -144,6 +161,17 @@ def release_labels(
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
         BudgetExhausted: The accountant's budget does not allow the release. No random value was drawn.
+
+    Example:
+        >>> from sklearn.datasets import load_wine
+        >>> from sklearn.naive_bayes import GaussianNB
+        >>> from sklearn.utils import shuffle
+        >>> from p2p_labeldp import release_labels
+        >>> X, y = shuffle(*load_wine(return_X_y=True))  # they were sorted by label
+        >>> released = release_labels(X, y, epsilon=1.0)
+        >>> model = GaussianNB().fit(released.X, released.y)
+        >>> released.accountant.epsilon() <= 1.0
+        True
     """
     kind = own_mechanism.kind_of(mechanism)
     check_target(epsilon, "epsilon")

@@ -54,7 +54,9 @@ _OTHER_TYPE = (
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class Simulated(Tabular):
-    """Result of ``simulate``: guarantees, noisy reports and their model. ``frame()`` has a row for each cluster.
+    """Result of ``simulate``: the guarantees, the noisy reports, and the model that was trained on them.
+
+    It predicts like a scikit-learn classifier. ``frame()`` has a row for each cluster.
 
     Args:
         result: The summary: outcomes, clusters, guarantees, accuracy and notes.
@@ -65,6 +67,16 @@ class Simulated(Tabular):
         reading: How the columns were read if ``X`` was a frame. Later frames are read in the same way.
         accountant: Privacy cost of the round; None if the true labels were released.
         _warns_of_texts: Whether ``predict`` warns that its texts cannot equal the values of ``y``.
+
+    Example:
+        >>> from sklearn.datasets import load_breast_cancer
+        >>> from p2p_labeldp import simulate
+        >>> X, y = load_breast_cancer(return_X_y=True)
+        >>> done = simulate(X=X, y=y, labels="as given")
+        >>> done.predict(X[:3]).shape, done.predict_proba(X[:3]).shape
+        ((3,), (3, 2))
+        >>> done.epsilon < done.local_epsilon
+        True
     """
 
     result: Result
@@ -102,7 +114,10 @@ class Simulated(Tabular):
         return self.noisy.counts
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
-        """Returns the class of each row. A rare class of two is predicted above a threshold that finds its cases.
+        """Returns the predicted class of each row.
+
+        If there are two classes and one is rare, the rare class is predicted whenever its score exceeds a threshold.
+        Choosing the more probable class instead would miss most of its cases.
 
         Args:
             X: Features, shape (m, d), encoded as for the training. The columns of a frame are found by their names.
@@ -118,8 +133,9 @@ class Simulated(Tabular):
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns a score for each class, shape (m, K), ordered as ``classes_``. ``X`` is read as by ``predict``.
 
-        The scores of a row add up to 1. With the method ``risk``, they are the risks of the command ``predict``. With
-        ``plain``, they are no probabilities of the true class. ``result.learner.method`` says which one was used.
+        The scores of a row add up to 1. With the method ``risk``, they are estimated risks, the same that the predict
+        command writes. With ``plain``, do not read them as probabilities of the true class. ``result.learner.method``
+        says which method was used.
 
         Raises:
             ConfigurationError: As for ``predict``, or the chosen model gives no probabilities.
@@ -204,7 +220,10 @@ def simulate(
     adversary: Adversary | None = None,
     settings: Mapping[str, Any] | None = None,
 ) -> Simulated:
-    """Runs a round in which every row is a peer, and trains a model on the reports.
+    """Runs a whole round on this computer, with every row as a peer, and trains a model on the peers' reports.
+
+    Use it to see which accuracy and which guarantees a round among real peers would give on your data. By default a
+    fifth of the rows is held out to test the model, and the labels of these rows are not protected.
 
     Args:
         X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
@@ -212,7 +231,7 @@ def simulate(
         data: A configuration, by its name or path. Other arguments replace its values.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows.
-        mechanism: A key of ``mechanisms.kinds.table()``, or your own class or object. Only ``resampling`` and
+        mechanism: A key from docs/mechanisms.md, or your own class or object. Only ``resampling`` and
             ``masked_counts`` run on all engines. Default: as ``data`` says, otherwise ``resampling``.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
@@ -220,7 +239,8 @@ def simulate(
             peers leave, resampling tolerates 0.25.
         test_size: Share of rows that are held out to test the model. Their labels are not protected. With 0, all
             labels are protected and no accuracy is measured.
-        model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
+        model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
+            ``nearest_neighbours``.
         method: ``plain`` trains on each report as it is. ``risk`` gives calibrated risks, and needs two classes.
             Default: as ``data`` says; otherwise ``risk`` for your own rows wherever it is possible, and ``plain`` for a
             built-in data set. ``result.learner`` names the method that was used, and says whether the fit converged.
@@ -237,6 +257,16 @@ def simulate(
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
+
+    Example:
+        >>> from sklearn.datasets import load_breast_cancer
+        >>> from p2p_labeldp import simulate
+        >>> X, y = load_breast_cancer(return_X_y=True)
+        >>> done = simulate(X=X, y=y, epsilon=1.0, labels="as given")
+        >>> done.result.outcomes
+        {'reported': 455}
+        >>> round(done.epsilon, 2)
+        1.0
     """
     if labels not in ("text", "as given"):
         raise ConfigurationError(f"{labels!r} given; it must be 'text' or 'as given'", field="labels")

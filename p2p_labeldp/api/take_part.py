@@ -56,6 +56,18 @@ class PeerOutcome:
         delta: Delta of that guarantee.
         local_epsilon: Epsilon against the learner with all other members.
         cause: Why there is no report, in words, such as the limit or the feature that did not fit; otherwise empty.
+
+    Example:
+        >>> import asyncio
+        >>> from p2p_labeldp import open_round, take_part
+        >>> rows, listen = [[age] for age in range(40, 60)], "127.0.0.1:0"
+        >>> async def main():  # the peer expects other classes than the round has
+        ...     async with open_round(rows, classes=[0, 1], epsilon=1.0, listen=listen) as learner:
+        ...         own = {"classes": ["no", "yes"], "key": "peer.key", "listen": listen}
+        ...         return await take_part([45], "yes", learner=learner.address, **own)
+        >>> ended = asyncio.run(main())
+        >>> print(ended.outcome, ended.reason, ended.spent)
+        refused policy False
     """
 
     outcome: Outcome
@@ -97,7 +109,11 @@ async def take_part(
     on_event: Callable[[Event], object] | None = None,
     updates: bool = False,
 ) -> PeerOutcome:
-    """Takes part in one round with one example. A round that fails is an outcome, not an exception.
+    """Runs one peer, which holds one example, in a round of a real learner.
+
+    The peer checks the round against your limits, such as ``max_epsilon``, before it releases anything. It returns how
+    the round ended, so a round that fails or is refused raises no exception. A label is released only once: the state
+    file next to ``key`` records the release, and a second round with the same key is refused.
 
     Args:
         features: Numbers, which are public without ``updates``, shape (d,): a list, an array or a row of a frame.
@@ -133,6 +149,22 @@ async def take_part(
 
     Raises:
         ConfigurationError: An argument is wrong, or the key is in use. Nothing was sent.
+
+    Example:
+        >>> import asyncio
+        >>> from p2p_labeldp import open_round, take_part
+        >>> rows = [[age] for age in range(40, 60)]
+        >>> common = {"classes": [0, 1], "listen": "127.0.0.1:0"}  # takes a free port
+        >>> async def main():
+        ...     async with open_round(rows, epsilon=1.0, peers=20, **common) as learner:
+        ...         peers = [  # each would normally run on its owner's computer
+        ...             take_part(row, i % 2, learner=learner.address, key=f"{i}.key", **common)
+        ...             for i, row in enumerate(rows)
+        ...         ]
+        ...         return await asyncio.gather(*peers)
+        >>> first = asyncio.run(main())[0]
+        >>> print(first.outcome, first.spent, round(first.epsilon, 2))
+        reported True 1.0
     """
     ends: list[Ended] = []
     accepted: list[Guaranteed] = []

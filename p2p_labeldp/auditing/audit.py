@@ -19,7 +19,7 @@ from p2p_labeldp.errors import ConfigurationError, check_integer
 
 SHOWN_LABELS = 500_000
 """Number of labels in the rounds that are inspected, for example 5,000 rounds of 100 members. These detect a flip
-probability that is 5 % too small at f = .1."""
+probability that is 5 % too small at f = 0.1."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

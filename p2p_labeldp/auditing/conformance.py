@@ -23,7 +23,7 @@ Which tests run depends on the available data. Each p-value is valid for any num
 union bound, a correct mechanism therefore fails with probability at most SIGNIFICANCE, even if tests depend on each
 other.
 
-The table has the number of rounds after which each fault is detected at f = .1, found by simulation (in all of 100
+The table has the number of rounds after which each fault is detected at f = 0.1, found by simulation (in all of 100
 seeds; in all of 30 for the first line and the last column). tests/auditing/test_broken_mechanisms.py repeats them. The
 columns are for whole rounds, and for T alone if no member has label 1:
 

@@ -21,7 +21,7 @@ class SiteConduct:
     Args:
         rosters: The signed rosters with which it took part. More than one tuple means that it changed them.
         votes: The pools for which it sent votes. The empty pool is a vote against the round.
-        answered: The sites to which it gave boxes.
+        answered: The sites to which it gave sealed labels.
         reached: The sites whose answers arrived.
         selected: The members that each of its rows has selected.
         reports: For each different message with reports, what the learner reads for each row: a label or a text.

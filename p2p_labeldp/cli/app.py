@@ -169,7 +169,21 @@ def __getattr__(name: str) -> typer.Typer:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Runs one command and returns its exit status. By default the arguments are those of the process."""
+    """Runs one command of ``p2p-labeldp`` in this process, and returns its exit status.
+
+    Args:
+        arguments: The words after the program's name. Default: the arguments of the process.
+
+    Raises:
+        Exception: Only for a fault of the program. An expected error is printed, and gives a status other than 0.
+
+    Example:
+        >>> from p2p_labeldp.cli import main
+        >>> status = main(["--version"])
+        p2p-labeldp ...
+        >>> status
+        0
+    """
     if arguments is None:  # the process ends after this command, so skip the garbage collection at exit
         atexit.register(gc.freeze)
     _accept_any_text()

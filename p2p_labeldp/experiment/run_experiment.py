@@ -33,7 +33,7 @@ from p2p_labeldp.results.versions import versions as versions
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Run:
-    """A finished experiment.
+    """Result of ``run``: the summary, the reports, the model, and the events of the round.
 
     Args:
         result: The summary.
@@ -47,6 +47,12 @@ class Run:
         missed: If no peer reported, the number of peers that missed a deadline or crashed. The round has then failed.
             Under simulated conditions that is a result, and the number is 0.
         mechanism: The mechanism; None where labels are resampled.
+
+    Example:
+        >>> from p2p_labeldp import load, run
+        >>> done = run(load("breast-cancer"), engine="population", seed=0)
+        >>> done.model.predict(done.noisy.features[:3]).shape
+        (3,)
     """
 
     result: Result
@@ -72,7 +78,9 @@ def run(
     clustered: Clustered | None = None,
     kind: Kind | None = None,
 ) -> Run:
-    """Prepares an experiment, runs its round, trains a model and measures it.
+    """Runs the round that a configuration describes, trains a model on its reports, and tests the model.
+
+    This is what the command ``run`` does, without saving anything. For arrays or a data frame, ``simulate`` is simpler.
 
     If a fit does not converge, ``result.learner`` says so, and one ``ConvergenceWarning`` is issued.
 
@@ -83,13 +91,19 @@ def run(
             each time.
         progress: Receives the progress.
         table: A user's table, in place of the configured data.
-        data_directory: As in ``prepare``.
-        clustered: As in ``prepare``.
-        kind: As in ``prepare``.
+        data_directory: Directory of the image data sets, as in ``prepare``.
+        clustered: The clusters, if they are known already, as in ``prepare``.
+        kind: The mechanism in place of the configured one, as in ``prepare``.
 
     Raises:
         ConfigurationError: The configuration is invalid; nothing was started.
         TransportError: The processes could not be started.
+
+    Example:
+        >>> from p2p_labeldp import load, run
+        >>> done = run(load("breast-cancer"), engine="population", seed=0)
+        >>> done.result.outcomes
+        {'reported': 455}
     """
     progress = NoProgress() if progress is None else progress
     began = time.monotonic()

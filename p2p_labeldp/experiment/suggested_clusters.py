@@ -6,12 +6,13 @@ exceed 150 members (300 with more than two classes), because planning larger one
 would be below the minimum size.
 
 This rule did well on the bundled data sets. On digits-10 at epsilon 1, the accuracy with 1, 5, 10, 15, 20, 30 and 60
-clusters is .11, .41, .55, .62, .67, .64 and .59. Choosing the best number for a user's table would use its labels.
+clusters is 0.11, 0.41, 0.55, 0.62, 0.67, 0.64 and 0.59. Choosing the best number for a user's table would use its
+labels.
 
 Masked counts have the same noise in every count, whatever the size of the cluster. Smaller clusters mix fewer classes.
 So the size of a cluster is ten times the scale of the noise, and at least 20. This rule is used only if it gives more
-clusters than the first. On digits-10 (mean of four seeds) at epsilon 2, its 71 clusters give .92 and the first rule's
-25 give .90. At epsilon .1, its 7 clusters would give .55, and 25 give .67.
+clusters than the first. On digits-10 (mean of four seeds) at epsilon 2, its 71 clusters give 0.92 and the first rule's
+25 give 0.90. At epsilon 0.1, its 7 clusters would give 0.55, and 25 give 0.67.
 """
 
 from __future__ import annotations

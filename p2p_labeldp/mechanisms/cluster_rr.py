@@ -13,7 +13,7 @@ correction with beta = lambda would subtract what the model should learn from.
 
 Guarantee: epsilon = 2/sigma + ln(1 + (1-lambda)/(lambda tau)) at delta = 0. A changed label changes two counts by one,
 and each costs 1/sigma. Section 6 of the paper states 1/sigma in total, which does not hold: for K = 2, one member and
-sigma = 1, the counts (1, 0) and (0, 1) become "first at most 0, second above 0" with probabilities .0723 and .5344, a
+sigma = 1, the counts (1, 0) and (0, 1) become "first at most 0, second above 0" with probabilities 0.0723 and 0.5344, a
 loss of exactly 2. For K = 2 it is enough to add noise to one count, because the other is the public size minus it
 (``single_count``). The cost is then 1/sigma. The second term is that of ``redraw`` given q, which is at least tau
 everywhere by step 2.

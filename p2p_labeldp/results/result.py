@@ -35,7 +35,15 @@ from p2p_labeldp.results.verdict import Verdict
 
 
 class ClusterResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """Guarantee for the members of one cluster."""
+    """Guarantee for the members of one cluster.
+
+    Example:
+        >>> from p2p_labeldp import load, run
+        >>> result = run(load("breast-cancer"), engine="population", seed=0).result
+        >>> largest = max(result.clusters, key=lambda cluster: cluster.size)
+        >>> largest.flip_probability == min(cluster.flip_probability for cluster in result.clusters)
+        True
+    """
 
     id: int
     """Number of the cluster."""
@@ -57,7 +65,14 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
 
 
 class ViewResult(msgspec.Struct, frozen=True, kw_only=True):
-    """Guarantee against one adversary, in the worst cluster."""
+    """Guarantee against one adversary, in the worst cluster.
+
+    Example:
+        >>> from p2p_labeldp import load, run
+        >>> result = run(load("breast-cancer"), engine="population", seed=0).result
+        >>> result.views[0].view, round(result.views[0].epsilon, 2)
+        ('learner', 1.0)
+    """
 
     view: str
     """``learner`` (alone), ``learner+T`` (with T colluding members), ``learner+all`` (with all others), ``mates``
@@ -72,7 +87,14 @@ class ViewResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """Share of held-out rows whose label a model predicts."""
+    """Share of held-out rows whose label a model predicts.
+
+    Example:
+        >>> from p2p_labeldp import load, run
+        >>> accuracy = run(load("breast-cancer"), engine="population", seed=0).result.accuracy
+        >>> accuracy.held_out, accuracy.private > accuracy.majority
+        (114, True)
+    """
 
     private: float | None
     """Accuracy of the model trained on the reports; null without reports or held-out rows."""
@@ -85,7 +107,14 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class LearnerResult(msgspec.Struct, frozen=True, kw_only=True):
-    """How the model of a run was trained."""
+    """How the model of a run was trained.
+
+    Example:
+        >>> from p2p_labeldp import load, run
+        >>> learner = run(load("breast-cancer"), engine="population", seed=0).result.learner
+        >>> learner.method, learner.model, learner.converged
+        ('plain', 'logistic_regression', True)
+    """
 
     method: str
     """``plain`` or ``risk``: the value of ``learner.method`` that was used, also if the configuration names none."""
@@ -138,7 +167,14 @@ class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """Summary of one run, as saved in ``result.json``."""
+    """Summary of one run, as saved in ``result.json``.
+
+    Example:
+        >>> from p2p_labeldp import load, run
+        >>> result = run(load("breast-cancer"), engine="population", seed=0).result
+        >>> result.peers, result.complete, result.seed
+        (455, True, 0)
+    """
 
     peers: int
     """Number of peers."""
@@ -218,6 +254,12 @@ class NoisyReports:
             ``masked_counts``.
         flips: Flip probability of each cluster; None unless members reported each other's labels.
         feature_sums: The ``LabelSums`` of ``masked_feature_sums``, if they are for a risk model.
+
+    Example:
+        >>> from p2p_labeldp import simulate
+        >>> reports = simulate(data="breast-cancer", seed=0).noisy
+        >>> reports.features.shape, reports.labels.shape
+        ((455, 30), (455,))
     """
 
     peers: Sequence[int | str]

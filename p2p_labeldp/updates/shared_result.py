@@ -55,7 +55,16 @@ class LocalLimit(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class SharedResult(msgspec.Struct, frozen=True, kw_only=True):
-    """Content of ``result.json`` for private updates. In JSON, infinity is the string ``"inf"``."""
+    """Content of ``result.json`` for private updates. In JSON, infinity is the string ``"inf"``.
+
+    Example:
+        >>> from sklearn.datasets import load_breast_cancer
+        >>> from p2p_labeldp import federate
+        >>> X, y = load_breast_cancer(return_X_y=True)
+        >>> result = federate(X=X, y=y, settings={"updates.rounds": 5, "updates.central_epsilon": 2}).result
+        >>> result.rounds, round(result.central.epsilon, 1)
+        (5, 2.0)
+    """
 
     pipeline: Literal["updates"]
     """Tells this result from that of a round of labels."""
@@ -97,7 +106,7 @@ class SharedResult(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Finished:
-    """A finished run: its ``result``, its ``model``, and the ``config`` and public ``terms`` with which it ran."""
+    """A finished run: its ``result``, its ``model``, and the ``config`` and public ``parameters`` that it used."""
 
     result: SharedResult
     model: SavedModel

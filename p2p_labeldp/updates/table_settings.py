@@ -1,7 +1,7 @@
 """Chooses the settings of private updates for a table, from its numbers of rows and features.
 
 These numbers are public. Trying several settings and keeping the most accurate would spend the privacy budget once for
-each try, so accuracy plays no part. No rule changes the central epsilon or that of a report.
+each setting, so accuracy plays no part. No rule changes the central epsilon or that of a report.
 
 The learner's steps add up to a total length that grows with the number of peers, because more peers give a more exact
 average, which can be followed further before its noise outweighs the gain. A single step must stay short, or the

@@ -1,20 +1,25 @@
 """Lists the public interface: names with their arguments, commands with their options, and configuration keys.
 
-    python public_names.py > released-0.1.0.txt
+    python tests/support/public_names.py > tests/compatibility/public.txt    # after an intended change of the names
+    python tests/support/public_names.py --release > tests/compatibility/released-VERSION.txt    # once, at a release
 
-A line is ``module:name(argument, optional=, *, keyword=)``, with the module's path in the package, or ``p2p-labeldp
-command --option``, ``configuration key = default``, ``hash of configuration = hash``.
-``released-0.1.0.txt`` was written with version 0.1.0, commit 5440487. The file of a later commit has only the lines
-that this commit added. Never regenerate these files: they record what was released.
+A line is ``module:name(argument, optional=, *, keyword=)``, with the module's path in the package. A release also
+records ``p2p-labeldp command --option``, ``configuration key = default`` and ``hash of configuration = hash``.
+
+Up to version 0.2.0, every name without an underscore was public, so the files of those releases list all modules.
+``released-0.1.0.txt`` was written with commit 5440487, and the file of a later commit has only the lines that this
+commit added. Never regenerate the file of a release: it records what programs can rely on.
 """
 
 from __future__ import annotations
 
-import importlib
 import inspect
 import json
-import pkgutil
+import runpy
+import sys
 from collections.abc import Iterator
+from pathlib import Path
+from types import FunctionType
 from typing import Any
 
 import msgspec
@@ -22,6 +27,9 @@ import typer
 
 import p2p_labeldp
 from p2p_labeldp import config
+
+REFERENCE = Path(__file__).parents[2] / "docs" / "reference"
+ENTRIES = runpy.run_path(str(REFERENCE / "interface.py"))["ENTRIES"]
 
 
 def arguments(value: Any) -> str | None:
@@ -42,31 +50,21 @@ def arguments(value: Any) -> str | None:
     return ", ".join(words)
 
 
-def members(module: str, name: str, value: Any) -> Iterator[str]:
-    """Yields a line for a public name, and one for each public member of a class."""
+def line(module: str, name: str, value: Any) -> str:
+    """Returns the line of a name, with its arguments if ``value`` can be called."""
     called = arguments(value) if callable(value) else None
-    yield f"{module}:{name}" + ("" if called is None else f"({called})")
-    if inspect.isclass(value):
-        fields = {*getattr(value, "__struct_fields__", ()), *getattr(value, "__dataclass_fields__", ())}
-        for member in sorted(
-            {n for c in value.__mro__ if c.__module__.startswith("p2p_labeldp") for n in vars(c)} | fields
-        ):
-            if not member.startswith("_"):
-                static = inspect.getattr_static(value, member, None)
-                called = arguments(getattr(value, member)) if inspect.isfunction(static) else None
-                yield f"{module}:{name}.{member}" + ("" if called is None else f"({called})")
+    return f"{module.removeprefix('p2p_labeldp').removeprefix('.')}:{name}" + ("" if called is None else f"({called})")
 
 
 def public_names() -> Iterator[str]:
-    """Yields what every module itself defines or lists in ``__all__``."""
-    for found in pkgutil.walk_packages(p2p_labeldp.__path__, "p2p_labeldp."):
-        if not found.name.endswith("__main__"):
-            module = importlib.import_module(found.name)
-            for name, value in sorted(vars(module).items()):
-                made_here = getattr(value, "__module__", None) == found.name
-                if not name.startswith("_") and (made_here or name in getattr(module, "__all__", ())):
-                    yield from members(found.name, name, value)
-    yield from (f"p2p_labeldp:{name}" for name in p2p_labeldp.__all__)
+    """Yields what the package exports and what the reference documents. Other modules are not even looked at."""
+    documented = {entry.path for entry in ENTRIES}
+    yield from (f":{name}" for name in p2p_labeldp.__all__ if name not in documented)
+    for entry in ENTRIES:
+        yield line(entry.module, entry.name, None if entry.returned else entry.value)
+        for member in entry.members():
+            is_method = isinstance(inspect.getattr_static(entry.value, member, None), FunctionType | classmethod)
+            yield line(entry.module, f"{entry.name}.{member}", getattr(entry.value, member) if is_method else None)
 
 
 def options() -> Iterator[str]:
@@ -102,5 +100,5 @@ def settings() -> Iterator[str]:
 
 
 if __name__ == "__main__":
-    names = {name.removeprefix("p2p_labeldp").removeprefix(".") for name in public_names()}
-    print("\n".join(sorted({*names, *options(), *settings()})))
+    more = [*options(), *settings()] if sys.argv[1:] == ["--release"] else []
+    print("\n".join(sorted({*public_names(), *more})))

@@ -37,6 +37,12 @@ class Compared:
         auc: Mean AUC on held-out rows; None unless there are two classes.
         method: ``plain`` or ``risk``, as in ``learner.method``; None for a row that trains on no released labels.
         converged: Whether the fits of all trials converged.
+
+    Example:
+        >>> from p2p_labeldp import compare
+        >>> row = compare(data="iris", epsilon=1.0, trials=2, seed=0).rows[0]
+        >>> row.key, len(row.accuracies), row.low <= row.accuracy <= row.high
+        ('resampling', 2, True)
     """
 
     key: str
@@ -60,7 +66,7 @@ class Compared:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Comparison(Tabular):
-    """Results of comparing all mechanisms on the same data at the same epsilon. ``frame()`` has a row for each.
+    """Result of ``compare``: all mechanisms on the same data at the same epsilon. ``frame()`` has a row for each.
 
     Args:
         rows: Result of each mechanism: resampling first, the baselines without privacy last.
@@ -73,6 +79,12 @@ class Comparison(Tabular):
         seed: Seed of the first trial; None for randomness of the operating system.
         model: Name of the model that is trained on released labels.
         left_out: Mechanisms that cannot run on these data, each with the reason.
+
+    Example:
+        >>> from p2p_labeldp import compare
+        >>> comparison = compare(data="iris", epsilon=1.0, trials=2, seed=0)
+        >>> comparison.trained_on, comparison.held_out
+        (120, 30)
     """
 
     rows: tuple[Compared, ...]

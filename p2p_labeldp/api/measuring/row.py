@@ -15,6 +15,12 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
 
     The texts describe resampling. Another mechanism has the epsilons that it states, and null in the fields
     that only resampling has. Its ``verdict`` is ``fail`` if ``epsilon_lower`` is above ``epsilon``.
+
+    Example:
+        >>> from p2p_labeldp import measure
+        >>> (row,) = measure(data="breast-cancer", sizes=[64], trials=500, steps=0).rows
+        >>> row.epsilon_lower <= row.epsilon <= row.local_epsilon
+        True
     """
 
     cluster_size: int

@@ -6,7 +6,7 @@ that one column marks, and in which other classes are almost absent. The checks 
 
 - the rows with one value of a column that has few values;
 - the rows with the usual value of a number, such as a dose of 0, and the rows with any other;
-- the rows with the same ticks in the boxes of one question;
+- the rows with the same ticks in the checkboxes of one question;
 - the rows with the lowest or the highest values of a number.
 
 The last kind needs care, because the extreme values of a good laboratory test also belong to one class. They count only
@@ -59,9 +59,9 @@ def revealed_by(name: str, column: _Floats, labels: _Labels) -> str:
 
 
 def revealing_checkboxes(features: _Floats, names: tuple[str, ...], labels: _Labels) -> Iterator[tuple[list[str], str]]:
-    """Yields the boxes of each question that together give labels away, and which labels these are.
+    """Yields the checkboxes of each question that together give labels away, and which labels these are.
 
-    If the label is one more box of that question, a person who ticked no other box has usually ticked this one.
+    If the label is one more checkbox of that question, a person who ticked no other one has usually ticked this one.
     """
     questions: dict[str, dict[str, int]] = {}
     columns = [name.partition("=")[0] for name in names]

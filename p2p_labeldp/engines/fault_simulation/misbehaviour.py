@@ -161,7 +161,7 @@ class _MaliciousPeer:
         self._send(member, msgspec.structs.replace(self._channel(roster, member).call(wanted=True), roster=digest))
 
     def _false_answer(self, caller: bytes, true: Message | None) -> Message | None:
-        """Returns an answer that the caller can decrypt, with random bytes as its box, mostly of the right length."""
+        """Returns an answer that the caller can decrypt. Its sealed label is random, mostly of the right length."""
         roster = self._roster()
         if roster is None or not isinstance(true, CallReply):
             return true

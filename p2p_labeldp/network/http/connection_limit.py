@@ -79,7 +79,7 @@ class _Request:
 
 
 class ConnectionLimit:
-    """Grants connections in order of arrival, but first tries before repeats.
+    """Grants connections in order of arrival, except that new requests go before retries.
 
     A request needs room under several limits, and takes all of them at once. So a request that waits for its address
     takes no connection from requests to other addresses, and a popular address does not fall behind while many others

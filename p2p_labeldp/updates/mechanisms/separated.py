@@ -27,7 +27,21 @@ from p2p_labeldp.updates.mechanisms.scalar import GridScalar, ScalarDP, ScalarRe
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Separated:
-    """Privatises an update with one mechanism for its direction and one for its length."""
+    """Randomizes one model update with local differential privacy, as a peer of ``federate`` does.
+
+    The direction and the length of the update are randomized separately. Create it with ``calibrated``.
+
+    Args:
+        direction: The mechanism for the direction.
+        magnitude: The mechanism for the length.
+
+    Example:
+        >>> import numpy as np
+        >>> from p2p_labeldp.updates.mechanisms.separated import Separated
+        >>> mechanism = Separated.calibrated(dimension=50, epsilon_direction=5.0, epsilon_magnitude=1.0, max_radius=1.0)
+        >>> mechanism.privatise(np.full(50, 0.1), np.random.default_rng()).shape, mechanism.epsilon
+        ((50,), 6.0)
+    """
 
     direction: Direction
     magnitude: GridScalar

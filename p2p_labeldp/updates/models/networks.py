@@ -4,7 +4,7 @@ Definition. An image of s x s pixels and c channels passes through blocks of
 
     convolution k x k with f filters, zero-padded to keep the size; maximum over 2 x 2 pixels; max(0, .);
     and, if ``normalised``, local response normalisation: x_i / (1 + (alpha/9) sum over |j-i| <= 4 of x_j^2)^beta,
-    alpha = .001, beta = .75 (Krizhevsky, Sutskever, Hinton, "ImageNet classification", 2012, section 3.3),
+    alpha = 0.001, beta = 0.75 (Krizhevsky, Sutskever, Hinton, "ImageNet classification", 2012, section 3.3),
 
 then through dense layers with max(0, .) between them to one logit for each class. The loss is cross-entropy. The
 parameter vector holds the layers in order, weights before biases, in the shapes (k, k, in, out) and (in, out), C order.

@@ -23,7 +23,7 @@ class StudyWitness:
     def __init__(self, clock: Callable[[], float]) -> None:
         self.rounds: list[RoundSeen] = []
         self.releases: dict[Row, list[tuple[int, int]]] = defaultdict(list)
-        self.readable = False  # whether a box was seen on its way between two sites
+        self.readable = False  # whether a sealed label was seen on its way between two sites
         self.view: list[object] = []
         self.certified_at: float | None = None
         self._clock = clock

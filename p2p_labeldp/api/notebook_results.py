@@ -1,0 +1,112 @@
+"""What ``account``, ``plan`` and ``measure`` return: results that a notebook shows as tables."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass
+from typing import Any
+
+import msgspec
+
+from p2p_labeldp.accounting.guarantee import Guarantee
+from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.api.measuring import Row, printed_tables, result_files
+from p2p_labeldp.api.weakest_rule import conditions_of_rounds
+from p2p_labeldp.reports.rounding import digits_up, places_up
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class AccountResult(Tabular):
+    """Result of ``account``: the guarantees of one cluster. ``frame()`` has a row for each adversary.
+
+    Args:
+        guarantees: One for each adversary, the learner alone first.
+        accountant: An accountant that holds these releases, to which further releases can be added.
+
+    Example:
+        >>> from p2p_labeldp import account
+        >>> found = account(cluster_size=25, flip_probability=0.1, adversary="malicious")
+        >>> [guarantee.view for guarantee in found.guarantees]
+        ['learner', 'learner+1', 'learner+all', 'mates']
+    """
+
+    guarantees: tuple[Guarantee, ...]
+    accountant: Accountant | None = None
+
+    @property
+    def epsilon(self) -> float:
+        """Epsilon against the learner alone."""
+        return self.guarantees[0].epsilon
+
+    @property
+    def delta(self) -> float:
+        """Delta of the guarantee against the learner alone."""
+        return self.guarantees[0].delta
+
+    def _rows(self) -> list[dict[str, Any]]:
+        return [asdict(guarantee) for guarantee in self.guarantees]
+
+    def __repr__(self) -> str:
+        others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])
+        conditions = conditions_of_rounds(self.accountant.parts) if self.accountant else ""
+        return (
+            f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner{conditions}\n"
+            f"frame() and guarantees also have: {others}"
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanResult(Tabular):
+    """Result of ``plan``: the smallest flip probability, and the guarantees that it gives. ``frame()`` has one row.
+
+    Args:
+        flip_probability: Probability that a member flips its label.
+        epsilon: Epsilon at ``delta`` against the learner, with the colluding members that were planned for.
+        delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
+        local_epsilon: Epsilon against the learner with all other members.
+        binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
+        holding_minimum: Number of members that must remain for any of them to report; None without a tolerated loss.
+
+    Example:
+        >>> from p2p_labeldp import plan
+        >>> planned = plan(cluster_size=100, epsilon=1.0, local_epsilon=3.0, adversary="malicious")
+        >>> planned.binding, round(planned.flip_probability, 3), planned.holding_minimum
+        ('local', 0.047, 75)
+    """
+
+    flip_probability: float
+    epsilon: float
+    delta: float
+    local_epsilon: float
+    binding: str
+    holding_minimum: int | None
+
+    def _rows(self) -> list[dict[str, Any]]:
+        return [asdict(self)]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class MeasureResult(Tabular):
+    """Result of ``measure``. Printing it shows a table, and ``frame()`` has a row for each cluster size.
+
+    Args:
+        rows: One for each size, in the order of the sizes that were given.
+
+    Example:
+        >>> from p2p_labeldp import measure
+        >>> found = measure(data="breast-cancer", sizes=[64], trials=500, steps=0)
+        >>> len(found.rows), found.rows[0].verdict
+        (1, 'pass')
+    """
+
+    rows: tuple[Row, ...]
+
+    def _rows(self) -> list[dict[str, Any]]:
+        return [{key: one for key, one in msgspec.structs.asdict(row).items() if key != "table"} for row in self.rows]
+
+    def figure(self) -> Any:
+        """Returns the Matplotlib figure that the command ``measure`` saves."""
+        return result_files.figure(self.rows)
+
+    def __repr__(self) -> str:
+        return printed_tables.text(self.rows, resamples=self.rows[0].flip_probability is not None)
