@@ -139,7 +139,7 @@ def risk_lines(result: Result) -> list[tuple[str, str]]:
 def privacy(result: Result) -> list[str]:
     """States epsilon against the learner and the local epsilon, in one sentence each. Only a proved epsilon is rated.
 
-    A seeded run has no privacy, so its sentences are about the same run without a seed.
+    A seeded run has no privacy, so its sentences are about the same run without a seed, and rate nothing.
     """
     views = {view.view: view for view in ordered(result.views)}
     learner, local = views.get("learner"), views.get("learner+all")
@@ -151,7 +151,7 @@ def privacy(result: Result) -> list[str]:
     followed = rule(result)
     whom = "learner alone" if followed is None else f"{followed.learner},"
     unproved = result.conditions is not None and result.conditions.outside_proof
-    rated = not (result.claim or unproved or followed == RULES[None])
+    rated = not (result.study or result.claim or unproved or followed == RULES[None])
     alone = f"{the} epsilon against the {whom} {verb} {_at_delta(learner, rated=rated)}."
     alone += f" Every epsilon here is {result.claim}." * bool(result.claim)
     if unproved:
@@ -160,7 +160,7 @@ def privacy(result: Result) -> list[str]:
         return [alone, "There is no local epsilon: a trusted curator sees the true labels."]
     if local is None or math.isinf(local.epsilon):
         return [alone, "There is no local epsilon: with the help of others, the learner can learn the labels."]
-    stated = _at_delta(local, rated=not result.claim)
+    stated = _at_delta(local, rated=not (result.study or result.claim))
     return [alone, f"{the} local epsilon, which holds whatever all others do, {verb} {stated}."]
 
 

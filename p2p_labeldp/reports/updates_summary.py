@@ -55,8 +55,8 @@ def statements(result: SharedResult) -> list[Statement]:
     central, local, seeded = result.central, result.local, result.seed is not None
     subject, verb = ("Without a seed, the protection", "would be") if seeded else ("The protection", "is")
     published = Statement(
-        f"{subject} {verb} {epsilon_scale.rating(central.epsilon, central.delta)} against readers of the models who do"
-        " not know which peers took part in a round",
+        f"{subject} {verb} {epsilon_scale.rating(central.epsilon, central.delta)} against anyone who sees the models"
+        " without knowing which peers took part in a round",
         f"the central epsilon is {places_up(central.epsilon)} at delta {digits_up(central.delta)}",
     )
     if math.isinf(central.epsilon):

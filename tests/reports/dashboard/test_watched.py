@@ -138,6 +138,7 @@ async def test_a_seeded_run_is_shown_with_its_phases_gossip_and_label_requests(t
         assert await tab.run("document.querySelectorAll('#graph .node').length") == 12
         assert await tab.run("document.querySelectorAll('#graph path.ask').length") == 12
         assert "seed 0" in await tab.run("document.getElementById('remarks').textContent")
+        assert "are not private" in await tab.run("document.getElementById('privacy').textContent")
         assert await tab.run("document.querySelectorAll('#guarantee tr').length") == 4
         assert await tab.run("document.querySelectorAll('#clusters tbody tr').length") == 1
         for width, scheme in ((1200, "dark"), (390, "light")):

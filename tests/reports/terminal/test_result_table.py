@@ -47,8 +47,7 @@ def test_the_table_has_all_lines():
         "seeded run: no privacy for these labels (anyone who knows seed 7 can compute every flip)",
         "Without a seed, the epsilon against the learner alone, if it follows the protocol, would be 1.235 at delta"
         " 1.24e-2.",
-        "Without a seed, the local epsilon, which holds whatever all others do, would be 2.905 at delta 0: moderate"
-        " protection.",
+        "Without a seed, the local epsilon, which holds whatever all others do, would be 2.905 at delta 0.",
         "",
         "accuracy 0.965; without privacy 0.991",
         "",
