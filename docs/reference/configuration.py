@@ -2,7 +2,7 @@
 
     python docs/reference/configuration.py docs/configuration.md
 
-The default of a key is that of its field, and the meaning is the docstring below the field.
+The default and the allowed values of a key are those of its field, and the meaning is the docstring below the field.
 """
 
 from __future__ import annotations
@@ -19,17 +19,25 @@ from pathlib import Path
 import msgspec
 
 from p2p_labeldp.config import Config, Section
-from p2p_labeldp.config.fields import OneOf, fields
+from p2p_labeldp.config.fields import OneOf, Real, Rule, Whole, fields
 
 INTRODUCTION = """\
 <!-- `make configuration` writes this page. Edit the docstrings in p2p_labeldp/config/ instead. -->
 # Configuration
 
-Every key, with its default and meaning. A configuration is a TOML file with the sections below; only `[data]` is
-required. Commands take its path, or one of the names that `p2p-labeldp configs` lists.
+This page is for looking up a setting. It lists every key with its default, its meaning and its allowed values.
+[Guarantees](guarantees.md) explains the terms that it uses, such as peer, learner, cluster, epsilon and delta. "The
+paper" is [Label differential privacy via clustering](https://arxiv.org/abs/2110.02159), except in `[updates]`, where it
+is [that of private updates](https://arxiv.org/abs/1812.00984).
 
-`--set SECTION.KEY=VALUE` replaces one value. The value `none` restores the default, unless `none` is one of the key's
-values. Unknown keys are refused. A dash as the default means that the key is not set.
+A configuration is a TOML file with the sections below, of which only `[data]` is required. A command takes the path of
+such a file, or the name of a built-in configuration; `p2p-labeldp configs` lists these names. An unknown key is an
+error, so that a misspelt privacy setting cannot go unnoticed.
+
+To change one key on the command line, add `--set SECTION.KEY=VALUE`, for example `--set clusters.count=10`. The value
+`none` restores the key's default, except for `mechanism.kind`, where `none` names a mechanism.
+
+A dash in the column "default" means that the key is not set. The last column then says what happens without it.
 """
 
 
@@ -54,10 +62,20 @@ def _rows(section: type[Section]) -> Iterator[str]:
         if rule is None:  # a section of its own
             continue
         meaning = _markdown(docstrings[field.name])
-        if isinstance(rule, OneOf) and not all(f"`{word}`" in meaning for word in rule.words):
-            meaning += f" Values: {', '.join(f'`{json.dumps(word)}`' for word in rule.words)}."
+        if allowed := _allowed(rule, meaning):
+            meaning += f"\n\nAllowed: {allowed}."
         default = "—" if field.default is None else f"`{json.dumps(field.default)}`"
         yield f"| `{section.PATH}.{field.name}` | {default} | {_cell(meaning)} |"
+
+
+def _allowed(rule: Rule, meaning: str) -> str:
+    """Returns the allowed numbers or words. It is empty for other rules, and if ``meaning`` names all the words."""
+    if isinstance(rule, OneOf) and not all(f"`{word}`" in meaning for word in rule.words):
+        return ", ".join(f"`{json.dumps(word)}`" for word in rule.words)
+    if isinstance(rule, Whole):
+        unlimited = rule.at_most == Whole(at_least=0).at_most
+        return f"whole numbers from {rule.at_least:,}" + (" up" if unlimited else f" to {rule.at_most:,}")
+    return rule.text().removeprefix("a number ") if isinstance(rule, Real) else ""
 
 
 def _docstrings(section: type[Section]) -> dict[str, str]:

@@ -5,7 +5,8 @@ and the allowed values. Unknown keys are refused, and the message suggests the m
 privacy parameter would be ignored.
 
 - ``fields``: allowed values of a field, and the base class of sections
-- ``sections``, ``updates``: all sections, with every field documented
+- ``sections``: the whole configuration and its shorter sections, with every field documented
+- ``data``, ``mechanism``, ``conditions``, ``updates``: the long sections of these names
 - ``reading``: files, overrides, names of configurations, and the hash
 - ``tolerated_loss``: the default that depends on whether peers can leave
 - ``public_features``: keeps settings of private updates out of rounds that send features

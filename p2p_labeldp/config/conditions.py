@@ -14,34 +14,33 @@ _TAKERS = {
 
 
 class Conditions(Section, frozen=True, kw_only=True):
-    """Message loss, delay, outages, regions and peers that leave, for a round on the virtual engine. All other engines
-    and deployed parties refuse these keys, except that ``measure`` takes ``leaving``."""
+    """What goes wrong on the simulated network of the virtual engine. By default nothing does. All other engines and
+    deployed parties refuse these keys, except that the command ``measure`` takes ``leaving``."""
 
     message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
-    """Probability that a request is lost, and also that a reply is lost, at least 0 and below 1. Default 0."""
+    """Probability that a message is lost. It applies to each request and to each reply."""
 
     delay: Annotated[float, Real(at_least=0, at_most=10, unit="seconds")] = 0.0
-    """Mean seconds that are added to each message's way, exponentially distributed, 0 to 10. Default 0."""
+    """Mean delay that is added to each message, in seconds. The delays are exponentially distributed."""
 
     leaving: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
-    """Probability that a peer stops when it has accepted its roster, the worst moment for the others. It does not
-    return. In ``measure``, exactly this share of each cluster leaves. At least 0 and below 1. Default 0."""
+    """Probability that a peer leaves the round for good. It leaves just after it has accepted the list of its cluster's
+    members, which is the worst moment for the others. In ``measure``, exactly this share of each cluster leaves."""
 
     outage_share: Annotated[float, Real(at_least=0, below=1, unit="share of the time")] = 0.0
-    """Share of the time for which each peer is offline, at least 0 and below 1. During an outage the peer keeps
-    running, but all messages from it and to it are lost. The learner has no outages. Default 0."""
+    """Share of the time for which each peer is offline. During an outage the peer keeps running, but all messages from
+    it and to it are lost. The learner has no outages."""
 
     outage_seconds: Annotated[float, Real(at_least=0.001, at_most=86400, unit="seconds")] = 10.0
-    """Mean length of an outage in seconds, exponentially distributed, 0.001 to 86,400. Default 10, about the time that
-    a device needs to change its network."""
+    """Mean length of an outage, in seconds. The lengths are exponentially distributed. The default is about the time
+    that a device needs to change its network."""
 
     regions: Annotated[int, Whole(at_least=1, at_most=1000, unit="number of regions")] = 1
-    """Number of regions, 1 to 1,000. The peers are divided evenly among them, whatever their cluster, and the learner
-    is in the first. Default 1."""
+    """Number of regions. The peers are divided evenly among them, regardless of their clusters, and the learner is in
+    the first region."""
 
     region_delay: Annotated[float, Real(at_least=0, at_most=10, unit="seconds")] = 0.0
-    """Seconds that are added to the way of each message between two regions, 0 to 10. It needs at least two regions.
-    Default 0."""
+    """Seconds that are added to each message between two regions. This needs at least two ``regions``."""
 
     def __post_init__(self) -> None:
         super().__post_init__()

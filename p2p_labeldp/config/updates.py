@@ -11,85 +11,91 @@ MagnitudeKind: TypeAlias = Literal["absolute", "relative"]
 
 
 class Updates(Section, frozen=True, kw_only=True):
-    """Settings for rounds of private updates.
+    """Settings for private updates, which protect the features as well as the labels. In each round, some peers send a
+    randomized update of the model, called a report, and the learner adds noise to the average of these reports.
 
-    N is the number of peers in the data. Each peer decides at random in each round whether it takes part.
-
-    The defaults below are those for a built-in data set. For a user's table, ``rounds``, ``sampling_rate``,
-    ``learning_rate`` and ``budget`` are chosen from its numbers of rows and features, unless they are given.
+    The defaults below are those for a built-in data set. For your own table, the defaults of ``rounds``,
+    ``sampling_rate``, ``learning_rate`` and ``budget`` are chosen from its numbers of rows and features.
     """
 
     model: Annotated[str, Text()] = "logistic_regression"
-    """Model to train. Default ``logistic_regression``, the only one that a configuration can name."""
+    """Model to train. Logistic regression is the only one that a configuration can name."""
 
     sampling_rate: Annotated[float, Real(above=0, at_most=1)] = 0.1
-    """q, the probability that a peer takes part in a round, above 0 and at most 1. Default 0.1. Smaller rates need less
-    noise for the same central guarantee, but fewer peers take part."""
+    """Probability that a peer takes part in a round, called q in the paper. A smaller rate needs less noise for the
+    same central epsilon, but gives fewer reports to average."""
 
     rounds: Annotated[int, Whole(at_least=1, at_most=10**6)] = 20
-    """T, the number of rounds, at least 1. Default 20: on the default data, more rounds cost more noise than they
-    gain."""
+    """Number of rounds, called T in the paper. On the breast cancer data, more rounds than the default need more noise
+    than they are worth."""
 
     epsilon_direction: Annotated[float, Real(at_least=1e-6, at_most=1e5)] = 4.0
-    """Epsilon of a report's direction, 1e-6 to 1e5. Default 4, for the 31 parameters of the default data. Models with
-    d parameters need about d/8 to learn well from few peers."""
+    """Local epsilon that a report spends on the direction of its update. To learn well from few peers, a model with d
+    parameters needs about d/8. The default suits the 31 parameters for the breast cancer data."""
 
     epsilon_magnitude: Annotated[float, Real(at_least=1e-6, at_most=1e5)] = 2.0
-    """Epsilon of a report's norm, 1e-6 to 1e5. Default 2."""
+    """Local epsilon that a report spends on the length of its update. The epsilon of a whole report is the sum of this
+    value and ``epsilon_direction``."""
 
     magnitude: Annotated[MagnitudeKind, OneOf(typing.get_args(MagnitudeKind))] = "absolute"
-    """``absolute``: ScalarDP. ``relative``: ScalarRelDP, whose error is proportional to the norm. Default
-    ``absolute``."""
+    """How the length of an update is randomized. With ``absolute`` (the mechanism ScalarDP), the error is about the
+    same for all lengths. With ``relative`` (ScalarRelDP), it is proportional to the length."""
 
     max_radius: Annotated[float, Real(at_least=1e-100, at_most=1e100)] = 1.0
-    """Largest norm of an update, 1e-100 to 1e100. Longer updates are clipped. Default 1, for standardised features."""
+    """Largest Euclidean length of an update. A peer scales a longer update down to this length before it randomizes it.
+    The default suits standardised features."""
 
     local_steps: Annotated[int, Whole(at_least=1, at_most=10_000)] = 1
-    """Number of gradient steps that a peer takes on its own rows, at least 1. Default 1: the update is the gradient."""
+    """Number of gradient steps that a peer takes on its own data to compute an update. With the default of one step,
+    the update is simply the gradient."""
 
     local_rate: Annotated[float, Real(above=0, at_most=1e100)] = 0.1
-    """Step size of a peer's local gradient steps, above 0. It has no effect with a single step. Default 0.1."""
+    """Step size of a peer's own gradient steps. It has no effect if ``local_steps`` is 1."""
 
     learning_rate: Annotated[float, Real(above=0, at_most=1e100)] = 0.5
-    """Step size of the learner along the noisy average, above 0. Default 0.5."""
+    """Step size with which the learner moves the model along the noisy average of the reports."""
 
     projection: Annotated[float | None, Real(above=0, at_most=1e100)] = None
-    """rho, the norm to which the learner shrinks longer reports, above 0. Default: the largest norm that the mechanism
-    can output, so that none is shrunk. A smaller value biases the average, and the command prints a warning with the
-    share of shrunk reports."""
+    """Length to which the learner scales down longer reports, called rho in the paper. The default is the largest
+    length that a report can have, so that none is changed. A smaller value needs less noise, but biases the average.
+    The command then prints a warning with the share of reports that were scaled down."""
 
     central_epsilon: Annotated[float, Real(above=0)] = 2.0
-    """Target of the central guarantee at ``delta``, above 0. It determines the noise. Default 2, about the paper's
-    value."""
+    """The epsilon that should hold against everyone who sees only the models, at ``delta``. The learner's noise is
+    computed from it. The default is about the value that the paper uses."""
 
     delta: Annotated[float, Real(at_least=1e-12, below=1)] = 1e-9
-    """Delta of the central guarantee, from 1e-12 and below 1. Default 1e-9, as in the paper."""
+    """The delta that belongs to ``central_epsilon``. The default is that of the paper."""
 
     sigma: Annotated[float | None, Real(at_least=0, at_most=1e100)] = None
-    """Standard deviation of the noise on the average. It replaces the noise that the target needs, and the result then
-    states the guarantees of both noise levels. 0 gives no privacy. Default: the noise for the target."""
+    """Standard deviation of the noise that the learner adds to the average. By default it is computed from
+    ``central_epsilon``. If you set it, the result states the guarantee of your value, and also the value that
+    ``central_epsilon`` would have needed. 0 gives no central guarantee."""
 
     budget: Annotated[float | None, Real(above=0)] = None
-    """Largest total local epsilon of a peer, above 0. When it is spent, the peer sends zeros, in messages that look the
-    same. Default: no limit."""
+    """Largest local epsilon that a peer spends on all its reports together. When it is used up, the peer sends only
+    zeros, in messages that look the same from outside. By default there is no limit."""
 
     breach_distance: Annotated[float, Real(above=0, at_most=2)] = 0.5
-    """Distance from the direction of a peer's update up to which a guess counts as a reconstruction, above 0 and at
-    most 2. Default 0.5, an angle of 29 degrees. It affects only the value ``reconstruction`` of the JSON result, which
-    is no guarantee of the run."""
+    """Largest distance from the true direction of an update at which a guess counts as a reconstruction. The default
+    corresponds to an angle of 29 degrees. This key affects only the value ``reconstruction`` in the JSON result, which
+    is not a guarantee of the run."""
 
     round_seconds: Annotated[float | None, Real(above=0, at_most=1e6)] = None
-    """Longest time that a round waits for missing peers, in seconds, above 0. Default: chosen from the number of
-    peers."""
+    """Longest time that a round waits for missing peers, in seconds. The default is 60 s plus 0.3 s for each peer. It
+    is generous, because a peer that has left delays only one round."""
 
     poll_seconds: Annotated[float | None, Real(at_least=0.001, at_most=86_400)] = None
-    """Time between two requests of a peer for the next round, in seconds. Default: chosen from the number of peers."""
+    """Seconds that a peer waits on average before it asks the learner again for the next round. With real processes the
+    default grows with the number of peers, so that their requests do not overload the learner."""
 
     masked: Annotated[bool, Truth()] = False
-    """Whether peers add the noise themselves and sum under masks, so that the central guarantee holds against the
-    learner too. Single updates are then not randomized. ``mechanism.tolerated_loss`` and ``mechanism.colluding_share``
-    apply. Default false, because peer processes cannot run this."""
+    """Whether the peers add the noise themselves and hide their updates under masks that cancel in the sum. The central
+    epsilon then holds against the learner too, so single updates are not randomized. ``mechanism.tolerated_loss`` and
+    ``mechanism.colluding_share`` say how many peers may be missing or malicious. It is off by default, because it runs
+    only on the engines ``population`` and ``virtual``."""
 
     public_table: Annotated[str | None, Text()] = None
-    """Path of a table that needs no protection, with the columns of ``data.csv`` and their labels. Classes, categories,
-    scales and the accuracy are then taken from it, and no row is held out. Default: held-out rows serve for this."""
+    """Path of a table that needs no protection, and has the same columns as ``data.csv``, including the label. The
+    classes, the categories and the scales of the features are then taken from it, and the model is tested on it. By
+    default, held-out rows of your table serve this purpose, and so lose their protection."""

@@ -17,8 +17,10 @@ from p2p_labeldp.config import (
     Mechanism,
     conditions,
     config_hash,
+    data,
     from_mapping,
     load,
+    mechanism,
     reading,
     sections,
     updates,
@@ -245,7 +247,8 @@ def test_hash_depends_only_on_the_meaning():
 
 
 def test_every_field_of_every_section_has_a_docstring():
-    body = [node for module in (sections, conditions, updates) for node in ast.parse(inspect.getsource(module)).body]
+    modules = (sections, data, mechanism, conditions, updates)
+    body = [node for module in modules for node in ast.parse(inspect.getsource(module)).body]
     found = [n for n in body if isinstance(n, ast.ClassDef) and any("Section" in ast.unparse(b) for b in n.bases)]
     assert len(found) == 13
     for section in found:

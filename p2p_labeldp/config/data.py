@@ -1,0 +1,76 @@
+"""The section ``[data]``: a built-in data set, or a user's table and how to read it."""
+
+from typing import Annotated
+
+from p2p_labeldp.config.fields import OneOf, Real, Section, Text, Texts, Truth, Whole
+from p2p_labeldp.errors import ConfigurationError
+
+
+class Data(Section, frozen=True, kw_only=True):
+    """The data from which the peers get their examples. Give either ``name`` for a built-in data set, or ``csv`` and
+    ``label`` for your own table."""
+
+    name: Annotated[str | None, Text()] = None
+    """Name of a built-in data set: ``breast-cancer``, ``digits``, ``digits-10``, ``iris``, ``wine``, ``synthetic``, or
+    one of the image sets ``mnist``, ``fashion-mnist`` and ``cifar-10``."""
+
+    csv: Annotated[str | None, Text()] = None
+    """Path of your own table, relative to the working directory. Despite the key's name, the table can also be a
+    workbook or have another supported format."""
+
+    label: Annotated[str | None, Text()] = None
+    """Name of the table's column that holds the private labels. It is required with ``csv``."""
+
+    classes: Annotated[tuple[str, ...] | None, Texts()] = None
+    """Possible values of the label, in order. Spellings that differ only in case or spaces count as one class. By
+    default the classes are read from the label column, which reveals that each of them occurs."""
+
+    leave_out: Annotated[tuple[str, ...], Texts()] = ()
+    """Columns of the table that are neither used nor published. Columns that cannot be features, such as identifiers,
+    are left out in any case, and a note names each of them."""
+
+    keep: Annotated[tuple[str, ...], Texts()] = ()
+    """Columns of the table that are used as features although they look like identifiers, are often empty, or are
+    hidden in a workbook."""
+
+    separator: Annotated[str | None, OneOf((",", ";", "\t", "|"))] = None
+    """Character between the fields of a text file. By default it is detected."""
+
+    decimal: Annotated[str | None, OneOf((".", ","))] = None
+    """Decimal sign of the table. By default it is detected, and if the table is ambiguous, an error asks you to set it.
+    """
+
+    encoding: Annotated[str | None, Text()] = None
+    """Encoding of a text file, by any name that Python knows, such as ``utf-8``. By default it is detected."""
+
+    read: Annotated[tuple[str, ...], Texts()] = ()
+    """Corrections to how the table is read. ``COLUMN:TEXT=READING`` replaces a text in a column, and ``COLUMN:TEXT=``
+    reads it as missing. ``COLUMN:number`` and ``COLUMN:category`` set the type of a column, which is otherwise
+    detected."""
+
+    sheet: Annotated[str | None, Text()] = None
+    """Name of the sheet to read from a workbook, or of the file to read from an archive. It is needed only if there is
+    more than one table."""
+
+    peers: Annotated[int | None, Whole(at_least=2)] = None
+    """Number of peers, each of which holds one training row. By default every training row becomes a peer. Fewer peers
+    make a trial faster, and its model less accurate."""
+
+    test_share: Annotated[float, Real(at_least=0, below=1)] = 0.2
+    """Share of the rows that are held out to test the model. Their labels are not protected. With 0, every label is
+    protected, but no accuracy is measured. The default is the usual compromise between a good model and an exact test.
+    The image sets ignore this key, because they come with their own test rows."""
+
+    verify: Annotated[bool, Truth()] = True
+    """Whether to refuse a file of an image set whose content is not the published one. With false, such a file is used,
+    and every result is marked ``unverified``."""
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if (self.name is None) == (self.csv is None):
+            given = "neither given" if self.name is None else "given together with data.csv"
+            raise ConfigurationError(f"{given}; one of data.name and data.csv is needed", field="data.name")
+        if (self.csv is None) != (self.label is None):
+            raise ConfigurationError(
+                "data.csv needs data.label, and data.label needs data.csv; give both or neither", field="data.label"
+            )
