@@ -6,7 +6,7 @@ BASE ?= p2p-labeldp-base
 # One thread per process, because idle threads spin. Bytecode is saved, because the tests start Python hundreds of times.
 TESTING := OPENBLAS_NUM_THREADS=1 OMP_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
 # Many slow tests wait for deadlines, so they get more workers than there are cores. Each worker collects all tests.
-QUICK_WORKERS := -n 2 --dist loadfile --no-loadscope-reorder
+QUICK_WORKERS := -n 3 --dist loadfile --no-loadscope-reorder
 WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
 # The package alone, unless the environment already has the tools too.
 PACKAGE := $(or $(wildcard $(BIN)/.installed),$(BIN)/.package)

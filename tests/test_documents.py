@@ -130,6 +130,7 @@ def shell(tmp_path_factory):
         process.kill()
 
 
+@pytest.mark.slow
 def test_blocks_have_the_right_kind_and_comment():
     text = (
         "Text.\n\n<!-- not run: why -->\n    make it\n\n    peers  5\n\nMore\n\n```python\nprint(1)\n```\n\n"

@@ -99,6 +99,7 @@ def test_the_smallest_pool_is_not_always_the_worst():
     assert not planning.roster_fits(40, 24, 0.1976, 0.5, 0.999 * worst, pool=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("flip", "epsilon"), [(0.2, 0.5), (0.02, 2.0), (0.3, 0.0)])
 @pytest.mark.parametrize(("size", "minimum"), [(2, 1), (4, 1), (4, 3), (5, 3)])
 def test_delta_against_the_learner_alone_equals_enumeration(size, minimum, flip, epsilon):
@@ -106,6 +107,7 @@ def test_delta_against_the_learner_alone_equals_enumeration(size, minimum, flip,
     assert planning.roster_profile(size, minimum, flip, epsilon, pool=True) == pytest.approx(exact, rel=1e-9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("flip", "epsilon"), [(0.2, 0.5), (0.02, 2.0)])
 @pytest.mark.parametrize(
     ("size", "minimum", "colluders", "classes"),
@@ -227,6 +229,7 @@ def test_a_roster_that_clearly_fails_is_refused_without_halving_all_blocks(monke
     assert sum(evaluated) < 100
 
 
+@pytest.mark.slow
 def test_targets_and_views_use_the_rule_that_they_are_asked_for():
     cluster = {"cluster_size": 50, "tolerated_loss": 0.25}
     assert targets.plan(**cluster, target_epsilon=1.0).flip_probability == 0.070621

@@ -16,12 +16,14 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "colluders", "flip_probability", "logs", "point", "worst"), COALITIONS)
 def test_exact_values_are_met(size, colluders, flip_probability, logs, point, worst):
     group = Coalition(cluster_size=size, colluders=colluders, flip_probability=flip_probability, query_logs=logs)
     assert coalition.delta(group, point) == pytest.approx(worst, abs=1e-10)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "colluders", "flip_probability", "logs", "point", "zero"), ALL_ZERO_COALITIONS)
 def test_delta_is_at_most_three_percent_above_that_of_all_zero_labels(
     size, colluders, flip_probability, logs, point, zero

@@ -13,6 +13,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("num_classes", "size", "flip_probability", "point", "worst", "third", "bound"), K_CLASSES)
 def test_exact_values_are_met(num_classes, size, flip_probability, point, worst, third, bound):
     classes = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip_probability)

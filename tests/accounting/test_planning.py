@@ -74,6 +74,7 @@ def test_planning_sizes_together_gives_the_same_plans_as_alone():
         assert planning.plan_roster(plan.size, 1.0, 0.05) == plan
 
 
+@pytest.mark.slow
 def test_plans_of_random_rosters_hold_by_the_exact_accountant_and_are_nearly_the_smallest():
     """Sizes, losses and epsilons from a fixed seed; ``roster_profile`` shares no bound with the planner."""
     rng = random.Random(19)

@@ -30,6 +30,7 @@ def test_the_predictions_are_those_of_drawn_rounds(tolerated_loss, leaving, majo
     assert remaining_pool.reporting_share(*cluster, majority=majority) == pytest.approx(reports.mean(), abs=tolerance)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "leaving", "classes"), [(30, 0.1, 2), (100, 0.3, 2), (20, 0.02, 3), (2, 0.003, 2), (30, 0, 2)]
 )

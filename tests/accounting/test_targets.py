@@ -35,6 +35,7 @@ def test_a_slightly_smaller_flip_misses_the_target(size, target, delta):
     assert cluster.epsilon(cluster_size=size, flip_probability=less, delta=found.delta) > target
 
 
+@pytest.mark.slow
 def test_the_plateau_at_one_is_crossed():
     """f for eps 0.9 is four times that for 1 at s = 1000."""
     below = plan(cluster_size=1000, target_epsilon=0.9).flip_probability
@@ -60,6 +61,7 @@ def test_a_coalition_can_bind():
     assert apart.binding == "learner" or apart.epsilon <= 3.0
 
 
+@pytest.mark.slow
 def test_a_tolerated_loss_asks_for_more_flips():
     exact = plan(cluster_size=20, target_epsilon=1.0)
     lossy = plan(cluster_size=20, target_epsilon=1.0, tolerated_loss=0.05)

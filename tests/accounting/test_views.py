@@ -51,6 +51,7 @@ def test_memoised_rounds_have_the_tabulated_epsilon(rounds, expected):
     assert stated["learner+all"].epsilon == pytest.approx(3.55, abs=1e-2)
 
 
+@pytest.mark.slow
 def test_fresh_rounds_compose_and_the_local_value_adds_up():
     stated = by_view(cluster_size=20, flip_probability=0.25, rounds=3, fresh=True, colluders=())
     assert stated["learner+all"].epsilon == pytest.approx(3 * math.log(3))

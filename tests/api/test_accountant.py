@@ -76,6 +76,7 @@ def test_events_of_dp_accounting_go_both_ways():
         spent.to_event()
 
 
+@pytest.mark.slow
 def test_a_label_costs_only_the_releases_that_it_was_in():
     folds, two = Accountant(), Accountant()
     for fold in range(3):

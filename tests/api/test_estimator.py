@@ -63,6 +63,7 @@ def test_every_fit_of_cross_validation_is_counted():
     assert model.accountant_.epsilon() > spent
 
 
+@pytest.mark.slow
 def test_ids_of_peers_show_that_a_label_was_not_in_every_fit():
     features, labels = rows()
     known, unknown = LabelDPClassifier(SHORT, clusters=2), LabelDPClassifier(SHORT, clusters=2)

@@ -77,6 +77,7 @@ def test_measuring_returns_guarantees_and_lower_bounds():
     assert all(row.epsilon_lower <= row.epsilon < row.local_epsilon for row in found.rows)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("one_accuracy_run")
 def test_frames_have_a_row_for_each_value():
     pytest.importorskip("pandas")

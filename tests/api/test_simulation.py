@@ -61,6 +61,7 @@ def test_a_generator_is_a_seed():
     assert (first == second).all()
 
 
+@pytest.mark.slow
 def test_results_are_shown_in_four_lines_and_as_a_table():
     features, positive = rows()
     shown = [
@@ -125,6 +126,7 @@ def test_private_updates_have_an_account_for_each_adversary():
     assert done.frame()["view"].tolist() == ["models", "learner"]
 
 
+@pytest.mark.slow
 def test_private_updates_without_the_learners_noise_still_enter_the_account():
     settings = {"updates.rounds": 3, "data.peers": 100, "updates.target_epsilon": None, "updates.sigma": 0.0}
     done = p2p_labeldp.federate(settings=settings)

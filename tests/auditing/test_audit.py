@@ -27,6 +27,7 @@ def law_of_t(size, flip, seed):
     return draw_ones
 
 
+@pytest.mark.slow
 def test_bound_is_near_the_expected_one_and_below_the_exact_epsilon():
     result = audit(law_of_t(100, 0.1, 1), cluster_size=100, flip_probability=0.1, trials=2_000_000)
     (event,) = result.events

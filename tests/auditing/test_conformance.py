@@ -38,6 +38,7 @@ def test_thousand_correct_runs_pass(thousand_correct_runs):
         assert result.verdict is ConformanceVerdict.PASS, (seed, result.failed)
 
 
+@pytest.mark.slow
 def test_p_values_of_correct_runs_are_rarely_small(thousand_correct_runs):
     # 250 runs of each cluster, each with a p-value below u with probability at most u. More than the expectation plus
     # 6 standard deviations has probability below 2e-6 per test.

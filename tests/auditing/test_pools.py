@@ -44,6 +44,7 @@ def test_both_epsilons_have_the_stated_delta_in_an_enumeration(size, pool):
         assert delta == pytest.approx(0.02, rel=1e-4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "pool", "flip"), [(48, 30, 0.1), (48, 30, 0.01), (40, 36, 0.4), (512, 384, 0.1)])
 def test_the_best_attack_has_the_epsilon_of_the_accountant(size, pool, flip):
     attack, exact = both(size, pool, flip, 1 / size**2)

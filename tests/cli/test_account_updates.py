@@ -99,6 +99,7 @@ SPHERE = ["account", "reconstruction", "--dimension", "10", "--alpha", "0.8", "-
 DICTIONARY = ["account", "reconstruction", "--size", "7", "--members", "3", "--wrong", "1", "--epsilon", "2"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prior", [SPHERE, DICTIONARY])
 @pytest.mark.parametrize("mechanism", ["privunit2", "privunit-g", "privunit-inf"])
 def test_attack_is_less_successful_than_the_bound(capsys, prior, mechanism):

@@ -36,6 +36,7 @@ def nothing_starts(monkeypatch):
     monkeypatch.setattr(run_round, "play", lambda *_: pytest.fail("a round was started"))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("nothing_starts")
 @pytest.mark.parametrize(
     ("arguments", "line"),
@@ -189,6 +190,7 @@ sys.exit(f"imported: {slow}" if slow else 0)
     assert "Usage: p2p-labeldp run" in ended.stdout
 
 
+@pytest.mark.slow
 def test_python_m_runs_the_command(tmp_path):
     ended = python("-m", "p2p_labeldp", "--version", cwd=tmp_path)
     assert (ended.returncode, ended.stderr) == (0, "")

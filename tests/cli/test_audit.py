@@ -64,6 +64,7 @@ def test_engine_with_another_distribution_fails_the_verdict(capsys, monkeypatch)
     assert "distinct_mates" in verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flip", "more", "zero"),
     [("0.5", [], True), ("0", [], False), ("0.1", ["--delta", "0"], False), ("0.1", ["--delta", "0.999"], True)],

@@ -21,6 +21,7 @@ def asked(capsys, *arguments):
     return status, *capsys.readouterr()
 
 
+@pytest.mark.slow
 def test_users_table_is_compared_and_trusted_parties_are_named(people, capsys):
     status, out, err = asked(capsys, *NAMED, "--epsilon", "2", "--trials", "2")
     assert status == 0

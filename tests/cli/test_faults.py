@@ -65,6 +65,7 @@ def test_each_seed_chooses_an_adversary_unless_one_is_given(capsys):
     assert adversary("--mechanism", "masked_counts") is None
 
 
+@pytest.mark.slow
 def test_the_fault_of_the_released_rule_is_found_and_the_printed_command_repeats_it(capsys):
     status, out, _ = faults(capsys, "--seed", "6", "--faults", "split", "--adversary", "released", "--scenarios", "2")
     assert status == 1

@@ -155,6 +155,7 @@ def test_a_model_of_no_use_says_how_many_rows_or_which_epsilon_it_would_take(cap
     assert "the columns say little about the label" in result(capsys, "--seed=2")["verdict"]["advice"][0]
 
 
+@pytest.mark.slow
 def test_a_good_auc_on_few_rows_says_how_many_would_confirm_it(capsys):
     verdict = result(capsys, *CLEAR, "--set=data.test_share=0.04")["verdict"]
     assert verdict["risk"]["auc"]["value"] >= 0.7

@@ -30,6 +30,7 @@ def result(capsys, *arguments, engine="population"):
     return json.loads(told(capsys, "--json", "--quiet", *arguments, engine=engine).out)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_stdout_has_only_the_json_object(capsys, engine):
     out, err = told(capsys, "--json", "--quiet", engine=engine)
@@ -92,6 +93,7 @@ def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_l
     assert [line.split("p2p-labeldp ")[1].split()[0] for line in lines[-2:]] == ["measure", "deploy"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "helped"),
     [

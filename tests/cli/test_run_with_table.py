@@ -64,6 +64,7 @@ def test_table_uses_peer_processes_by_default_and_the_learner_signs_the_guarante
     assert checks["receipts"]["text"].startswith("20, one for each accepted report")
 
 
+@pytest.mark.slow
 def test_seeded_run_says_that_it_has_no_privacy(capsys, csv):
     arguments = ("--csv", csv, "--label", "outcome", *FEW, "--engine", "population", "--seed", "5")
     out, err = told(capsys, *arguments)
@@ -82,6 +83,7 @@ def named(exchanged, events):
     return exchanged.peer, "learner" if exchanged.to == learner else exchanged.to
 
 
+@pytest.mark.slow
 def test_saved_run_has_neither_requests_nor_accuracy_of_true_labels(capsys, tmp_path, csv):
     arguments = ("--csv", csv, "--label", "outcome", *FEW, "--engine", "virtual")
     out, err = told(capsys, *arguments, "--out", str(tmp_path / "kept"))
@@ -132,6 +134,7 @@ def test_suggestion_does_not_change_if_labels_are_permuted(capsys, tmp_path):
     )  # changed features do change it
 
 
+@pytest.mark.slow
 def test_clusters_and_epsilon_can_be_given(capsys, csv):
     said = result(
         capsys, "--csv", csv, "--label", "outcome", "--engine", "population", "--clusters", "2", "--epsilon", "0.5"

@@ -28,7 +28,6 @@ def shard_of(**changes):
     return {**values, "peers": [peer | changes.pop("peer", {})], **changes}
 
 
-@pytest.mark.slow
 @pytest.mark.processes
 def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
     at, *ports = free_ports(4)

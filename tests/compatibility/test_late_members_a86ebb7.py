@@ -53,6 +53,7 @@ def test_the_same_numbers_fail_in_a_statement_of_this_version(tmp_path):
     assert "epsilons" in why_not(changed(tmp_path, lambda stated: stated["versions"].update(p2p_labeldp="0.2.0")))
 
 
+@pytest.mark.slow
 def test_a_flip_probability_that_was_too_small_for_the_earlier_formula_still_fails(tmp_path):
     assert "epsilons" in why_not(changed(tmp_path, lambda stated: stated["clusters"][0].update(flip_probability=0.05)))
 

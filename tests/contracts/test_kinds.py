@@ -175,6 +175,7 @@ def test_each_mechanism_of_the_table_works_at_each_entry_point(key, add_file, ca
     assert ("curator" in repr(fitted.accountant_)) == (kind.trusted == "a curator")
 
 
+@pytest.mark.slow
 def test_a_comparison_has_the_table_a_new_file_and_a_users_class(add_file, capsys):
     add_file(NEW_FILE)
     found = json.loads(printed(capsys, "compare", "--trials", "2", *SMALL, "--mechanism", "mine.py:Mine", "--json"))

@@ -39,6 +39,7 @@ VALUES = st.sampled_from([0.0, -0.0, 1.0, -2.5])
 ROWS = st.lists(st.tuples(st.tuples(VALUES, VALUES, VALUES), st.integers(0, 2)), min_size=1, max_size=40)
 
 
+@pytest.mark.slow
 @settings(derandomize=True)
 @given(ROWS, st.randoms())
 def test_every_order_of_the_rows_gives_the_same_order(rows, random):

@@ -326,6 +326,7 @@ def test_the_learner_needs_no_file_that_a_setting_names(deployed, table, setting
     assert not re.search("patients|edges", " ".join(arguments))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("platform", "program"), [("compose", "docker"), ("k8s", "kubectl")])
 def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_result(table, capsys, platform, program):
     Path("my round-result").mkdir()

@@ -27,6 +27,7 @@ def shards():
     return [json.loads(file.read_text()) for file in sorted(Path("run/secrets").glob("shard-*.json"))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("platform", [["compose"], ["k8s", "--storage-class", "shared"]])
 def test_no_protected_cell_changes_a_public_file_or_a_note(monkeypatch, capsys, platform):
     def public_side(lines):

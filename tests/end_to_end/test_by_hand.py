@@ -28,6 +28,7 @@ def start(tmp_path):
         yield lambda *arguments, **options: running.enter_context(Command(*arguments, logs=next(logs), **options))
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 @pytest.mark.parametrize("kind", ["open", "allowlist", "of a manifest"])
 def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, start, kind):

@@ -36,6 +36,7 @@ def options(*settings):
     return [word for setting in settings for word in ("--set", setting)]
 
 
+@pytest.mark.slow
 def test_conditions_of_zero_change_neither_the_hash_nor_the_result():
     zeros = [f"conditions.{name}=0" for name in ("message_loss", "delay", "leaving", "outage_share", "region_delay")]
     assert b"conditions" not in config.canonical_json(config.load("iris", zeros))
@@ -45,6 +46,7 @@ def test_conditions_of_zero_change_neither_the_hash_nor_the_result():
     assert summary.conditions(result) == summary.other_rules(result) == []
 
 
+@pytest.mark.slow
 def test_every_virtual_run_has_its_conditions_in_the_json_and_no_other_run(capsys):
     found = {}
     for engine in ("virtual", "population"):

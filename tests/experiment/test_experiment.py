@@ -86,6 +86,7 @@ def test_the_result_has_the_guarantee_of_each_cluster_on_both_engines():
         )
 
 
+@pytest.mark.slow
 def test_no_epsilon_is_above_its_target():
     c = config.from_mapping(
         {"data": {"name": "synthetic", "peers": 1400}, "clusters": {"count": 90, "minimum_size": 2}}
@@ -97,6 +98,7 @@ def test_no_epsilon_is_above_its_target():
     assert all(0.99 < cluster.epsilon <= 1 for cluster in result.clusters)
 
 
+@pytest.mark.slow
 def test_a_given_flip_is_used_in_every_cluster_and_its_epsilon_worked_out_for_the_tolerated_loss():
     done = run_small("mechanism.flip_probability=0.2", "mechanism.tolerated_loss=0.3", engine="population", seed=0)
     assert {cluster.flip_probability for cluster in done.result.clusters} == {0.2}
@@ -330,6 +332,7 @@ def test_limits_of_peers_are_refused_on_an_engine_without_peers(overrides):
         run_small(*overrides, engine="population", seed=0)
 
 
+@pytest.mark.slow
 def test_peers_keep_the_limits_of_the_configuration():
     """At epsilon 1 these clusters have a local epsilon near 2.5. A limit of 1 stops all peers, a limit of 5 none."""
     for limit, outcome in ((1, "refused"), (5, "reported")):

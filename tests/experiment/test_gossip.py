@@ -32,6 +32,7 @@ def test_in_the_demo_peers_know_their_cluster_and_the_result_says_so():
     assert results.from_json(results.to_json(found)).gossip == found.gossip
 
 
+@pytest.mark.slow
 def test_the_terminal_and_the_report_page_have_the_sentence(tmp_path, capsys):
     small = ["--set=data.peers=40", "--set=clusters.count=1", "--engine=virtual"]
     assert main(["run", *small, "--out", str(tmp_path / "run")]) == 0

@@ -36,6 +36,7 @@ def test_a_configuration_without_a_method_is_saved_as_before():
     assert config.config_hash(default) != config.config_hash(plain)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mechanism", "method", "fitted_to"),
     [

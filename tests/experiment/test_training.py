@@ -70,6 +70,7 @@ def test_scores_are_risks_and_the_threshold_finds_cases(table, kind):
     assert done.result.verdict.risk.case == "ill"
 
 
+@pytest.mark.slow
 def test_terms_find_a_u_shape_that_a_straight_line_misses(table):
     low, middle, high = run(table).model.predict_proba([[1, -2.2, 0], [1, 0, 0], [1, 2.2, 0]])[:, 0]
     assert min(low, high) > 2 * middle
@@ -156,6 +157,7 @@ def test_built_in_data_keep_their_model():
     assert done.result.verdict.risk is None
 
 
+@pytest.mark.slow
 def test_the_model_of_simulate_is_a_scikit_learn_pipeline():
     done = p2p_labeldp.simulate(X=FEATURES[:1500], y=ILL[:1500], seed=0, labels="as given")
     assert 0.08 < done.predict(NEW).mean() < 0.2
@@ -163,6 +165,7 @@ def test_the_model_of_simulate_is_a_scikit_learn_pipeline():
     assert clone(done.model).fit(FEATURES, ILL.astype(int)).score(FEATURES, ILL) > 0.9
 
 
+@pytest.mark.slow
 def test_compare_has_the_auc_of_each_mechanism():
     found = p2p_labeldp.compare(X=FEATURES[:1000], y=ILL[:1000], trials=2, seed=0)
     aucs = {row.key: row.auc for row in found.rows}
@@ -171,6 +174,7 @@ def test_compare_has_the_auc_of_each_mechanism():
     assert "highest AUC" in repr(found)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::RuntimeWarning:sklearn")
 @pytest.mark.parametrize("name", ["logistic_regression", "naive_bayes"])
 @pytest.mark.parametrize("flip", [0.0, 0.5])

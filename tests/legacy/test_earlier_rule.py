@@ -36,6 +36,7 @@ def tolerant(round_of):
     return round_of(seed=1, sizes=(20,), tolerated_loss=0.4)
 
 
+@pytest.mark.slow
 def test_without_faults_all_peers_report_and_each_asks_one_member(round_of):
     scene = Scene(round_of()).play()
     assert scene.ends() == dict.fromkeys(range(80), REPORTED)

@@ -18,6 +18,7 @@ def test_the_search_finds_no_schedule_that_shows_the_selection(kind):
     assert faults == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["manifest", "timetable", "restart", "short closing"])
 def test_every_message_of_a_round_leaves_at_the_same_time_whichever_called_member_is_selected(kind):
     schedule = schedules.drawn(1, kind)

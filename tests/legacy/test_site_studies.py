@@ -46,6 +46,7 @@ async def test_a_round_that_loses_a_site_is_repeated_without_it_and_with_the_sam
     assert (len(releases("Graz")), len(set(releases("Graz").values()))) == (rounds, 1)
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_site_that_is_away_at_the_end_of_the_round_reports_when_it_returns():
     study = Released(start=OF_THREE)

@@ -40,6 +40,7 @@ def test_epsilon_allows_for_every_count_that_a_label_changes(classes, scale):
     assert 0.5 * (1 - 1e-12) <= mechanism.epsilon <= 0.5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("one_group", [True, False])
 @pytest.mark.parametrize("classes", [2, 3])
 def test_counts_have_the_noise_of_all_members(one_group, classes):

@@ -50,6 +50,7 @@ def test_without_the_recipient_in_the_seal_a_box_for_another_member_is_accepted(
     assert outcomes(with_boxes(study, monkeypatch, lambda _, others: others)) == {REPORTED: 12}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wrong", [lambda *_: b"", lambda box, _: box[:-1], lambda box, _: box + b"\0"])
 def test_a_box_of_another_length_is_no_answer(study, monkeypatch, wrong):
     scene = with_boxes(study, monkeypatch, wrong)
@@ -59,6 +60,7 @@ def test_a_box_of_another_length_is_no_answer(study, monkeypatch, wrong):
 # -- messages that the network repeats --------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("nonce", "end"), [(NEXT_ROUND, NOT_IN_POOL), (bytes(16), REPORTED)])
 def test_a_recorded_reply_to_a_call_counts_only_in_its_own_round(study, nonce, end):
     before = Scene(study).play()

@@ -57,6 +57,7 @@ def test_a_round_without_its_quorum_follows_the_manifest(adversary):
     assert ends_at(played) > WITHOUT_TIMETABLE[adversary]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lost", [RosterReply, Begin, (RosterReply, Begin)])
 @pytest.mark.parametrize("adversary", TIMED)
 def test_if_all_peers_lose_the_learners_messages_all_report_by_the_manifest(lost, adversary):

@@ -116,6 +116,7 @@ FORGERIES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("why", FORGERIES)
 def test_every_peer_refuses_a_forged_round_and_no_label_is_released(round_of, monkeypatch, why):
     scene = forged(round_of, why, monkeypatch)

@@ -126,6 +126,7 @@ def a_second_cluster(small):
     return forge
 
 
+@pytest.mark.slow
 def test_a_peer_with_records_in_two_clusters_is_in_neither_roster(round_of):
     study, small, large = in_two_clusters(round_of)
     scene = told(study, a_second_cluster(small), to=small)

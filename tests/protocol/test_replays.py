@@ -29,6 +29,7 @@ def requests_of(study):
     return {Digest, GetRoster, Report, *([Ask] if study.terms.adversary is None else [Call, GetPool])}
 
 
+@pytest.mark.slow
 def test_messages_of_another_round_are_refused_and_change_nothing(study):
     scene, replies = replayed(study, NEXT_ROUND)
     kinds = {type(message) for message, _ in replies}

@@ -91,6 +91,7 @@ def test_only_this_module_imports_matplotlib():
     assert importers == {"reports/plots.py"}
 
 
+@pytest.mark.slow
 def test_the_legend_fits_into_the_figure_also_with_a_long_name():
     figure = bands_against_size([*BANDS[:2], ESTIMATED], title="t", stated="claimed by mine.py:Resampling, not proved")
     figure.draw_without_rendering()

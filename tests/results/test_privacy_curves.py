@@ -55,6 +55,7 @@ def test_curves_of_more_than_two_classes_agree_with_the_accountant(exchange, siz
     assert local[0.0] == pytest.approx(0.95 - 0.025)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("exchange", ["resample", "permute"])
 def test_epsilon_by_size_has_points_for_more_than_two_classes(exchange):
     one = cluster(size=60, flip_probability=0.05, local_epsilon=math.log(0.95 * 2 / 0.05))

@@ -51,12 +51,14 @@ def test_interrupted_run_repeats_no_cell(whole):
     assert len(ran) == len(set(ran)) == choices + drawn
 
 
+@pytest.mark.slow
 def test_finished_run_gives_the_same_table_at_once(whole, work, monkeypatch):
     monkeypatch.setattr(curves, "play", None)
     table, header = figure1.run(TINY, work, 1, None)
     assert (table, header) == whole[:2]
 
 
+@pytest.mark.slow
 def test_table_has_every_curve_and_trial(whole):
     table, _, _ = whole
     usual = [row for row in table if row["clusters"] == TINY.clusters and row["curve"] != "none"]
@@ -66,6 +68,7 @@ def test_table_has_every_curve_and_trial(whole):
     assert reference["normalised_accuracy"] == "1.0000"
 
 
+@pytest.mark.slow
 def test_header_has_the_choices_and_their_boxes(whole):
     _, header, _ = whole
     for curve in curves.BOXES:
@@ -73,6 +76,7 @@ def test_header_has_the_choices_and_their_boxes(whole):
         assert sum(line.startswith(f"chosen digits-10 {curve} ") for line in header) == 1
 
 
+@pytest.mark.slow
 def test_rows_for_choosing_and_for_curves_are_disjoint(whole, work):
     ours, theirs = (data.rows("digits-10", part, work) for part in (data.CURVES, data.CHOICE))
     seen = {row.tobytes() for row in ours.features}

@@ -25,6 +25,7 @@ def test_committed_table_supports_every_claim(table):
     assert max(run.rounds for run in table if run.cell == Cell(peers=CLAIMED)) <= math.log2(CLAIMED) + 4
 
 
+@pytest.mark.slow
 def test_same_seed_gives_the_same_run_and_another_seed_another_one():
     cell = Cell(peers=32, loss=0.2, churn=0.25)
     run = World(cell, 1).run(1)

@@ -75,6 +75,7 @@ def test_the_learner_of_a_study_uses_and_names_its_method(monkeypatch, capsys):
     assert json.loads(Path("heart/result.json").read_text())["learner"]["method"] == "plain"
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_later(monkeypatch):
     study, write = Small(start=OF_THREE), Store.__call__
@@ -99,6 +100,7 @@ async def test_a_site_without_disk_space_stops_before_a_round(monkeypatch):
     assert "1 MB more disk space for a round. Labels free" in ending.line
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_a_site_outside_the_allowed_networks_is_named_and_left_out_with_a_free_label():
     study = Small(start=OF_THREE)

@@ -36,6 +36,7 @@ def test_both_engines_train_the_same_model_from_one_seed(name):
     assert here.parameters_digest != done(name=name, seed=4).parameters_digest
 
 
+@pytest.mark.slow
 def test_both_engines_train_the_same_model_with_several_local_steps():
     steps = ["updates.local_steps=3", "updates.magnitude=relative"]
     here, there = (done(*steps, engine=engine) for engine in ("population", "virtual"))
@@ -60,6 +61,7 @@ def test_the_three_ledgers_are_those_of_the_rounds_that_were_run():
     assert result.reconstruction.prior < result.reconstruction.success < 1e-5  # e^(12 - 24.3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_no_peer_reports_if_the_budget_is_below_one_report(engine):
     result = done("updates.budget=5.9", engine=engine)

@@ -87,6 +87,7 @@ def test_large_clusters_have_the_tabulated_epsilon(size, flip_probability, expec
     assert found == pytest.approx(expected, abs=5e-5)
 
 
+@pytest.mark.slow
 def test_epsilon_inverts_the_profile_for_a_million_members():
     found = epsilon(cluster_size=10**6, flip_probability=0.01, delta=1e-12)
     (at,) = profile(cluster_size=10**6, flip_probability=0.01, epsilons=[found])

@@ -73,6 +73,7 @@ def test_noise_whose_square_is_out_of_range_counts_as_zero_or_as_the_maximum():
         assert found(noise) == found(1e100) < 1e-5
 
 
+@pytest.mark.slow
 def test_a_moment_that_is_nan_gives_no_guarantee(monkeypatch):
     usual = renyi.epsilon(noise_multiplier=1.25, sampling_probability=0.1, steps=3, delta=1e-9)
     assert usual < math.inf

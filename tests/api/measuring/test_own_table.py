@@ -68,6 +68,7 @@ def test_an_error_names_the_option_and_leaves_no_directory(table, given, said, c
     assert not (tmp_path / "measured").exists()
 
 
+@pytest.mark.slow
 def test_three_classes_have_two_bounds_and_an_accuracy_with_its_interval():
     X, y = rows(classes=3)
     found = p2p_labeldp.measure(X=X, y=y, **QUICK)

@@ -4,6 +4,7 @@ import json
 import logging
 import sys
 
+import pytest
 from support.network.own_clock import on_own_clock
 from support.rounds.socket_round import play
 
@@ -28,6 +29,7 @@ def without_times(lines):
     return sorted((str(line["peer"]), json.dumps(line)) for line in timeless if line["event"] != "traffic")
 
 
+@pytest.mark.slow
 @on_own_clock
 async def test_both_labels_give_the_same_lines_up_to_times(tmp_path, capsys):
     first, second = [await lines_of_a_round(tmp_path, capsys, label) for label in (0, 1)]

@@ -72,6 +72,7 @@ def test_many_such_columns_share_a_line():
     assert len(diagnostics(columns, tuple("abcdefghi"), ILL.astype(int))) == 6
 
 
+@pytest.mark.slow
 def test_commands_and_functions_warn_and_no_file_has_the_warning(tmp_path, capsys):
     frame = pd.DataFrame({"weight": NORMAL, "severe": 1 * (ILL & (OTHER < 0.4))})
     for call in (lambda: simulate(X=frame, y=ILL), lambda: release_labels(frame, ILL)):

@@ -77,6 +77,7 @@ def test_a_malicious_member_that_events_name_by_its_id_still_counts_as_malicious
     assert run.verdict().broken == []
 
 
+@pytest.mark.slow
 def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
     """Otherwise some invariants would not be tested."""
     ends = {text.split()[0] for text in hostile.outcomes}
@@ -131,6 +132,7 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
     assert found.failed
 
 
+@pytest.mark.slow
 def test_a_failing_scenario_is_reduced_to_the_faults_it_needs(monkeypatch):
     BUGS["strangers_answered"](monkeypatch)
     (failure,) = search.search(288, "mixed", 1, adversary="released").failures

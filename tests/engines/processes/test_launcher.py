@@ -64,6 +64,7 @@ def rounds(round_of):
         return dict(pool.map(play, range(len(ROUNDS))))
 
 
+@pytest.mark.slow
 def test_three_engines_give_the_same_round(rounds):
     for local, played in rounds.values():
         transcript, reports = on_arrays(local)
@@ -75,6 +76,7 @@ def test_three_engines_give_the_same_round(rounds):
         assert accuracy(local, features, reports) == accuracy(local, local.features, reports)
 
 
+@pytest.mark.slow
 def test_every_peer_reports(rounds):
     for local, played in rounds.values():
         ends = [event for event in played.facts if isinstance(event, Ended)]

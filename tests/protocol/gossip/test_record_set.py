@@ -68,6 +68,7 @@ def test_merging_is_idempotent(entries):
     assert says(merged(entries, into=once)) == before == says(merged(entries + entries))
 
 
+@pytest.mark.slow
 @given(HONEST, HONEST, HONEST)
 def test_merging_sets_is_associative(a, b, c):
     first = merged([*merged([*merged(a), *merged(b)]), *merged(c)])
@@ -226,6 +227,7 @@ def test_a_record_that_hides_another_one_for_one_salt_does_not_for_the_next_salt
         assert poor.missing_from(both.have(salt), salt)[1] == salted_id(names[honest.envelope], salt)
 
 
+@pytest.mark.slow
 @given(ENTRIES, ENTRIES, st.integers(0, (1 << 63) - 1))
 def test_two_sets_have_the_same_root_exactly_if_they_are_equal(left, right, salt):
     a, b = merged(left), merged(right)

@@ -257,6 +257,7 @@ def test_a_peer_that_crashes_at_its_pool_or_later_still_gets_its_receipt(adversa
         assert len({report.sealed for report in cluster.sent_by(0, Report)}) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", ["before", "after"])
 @pytest.mark.parametrize(("adversary", "kind"), [("curious", Pooled), ("malicious", Pooled), ("malicious", Certified)])
 def test_a_restarted_learner_keeps_its_pool_and_gets_all_reports(adversary, kind, when):

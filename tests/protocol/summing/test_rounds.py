@@ -95,6 +95,7 @@ def test_counts_that_labels_and_noise_cannot_explain_are_dropped(masked, monkeyp
     assert virtual.play(masked()).collected.counted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("refuses", "accepts"),
     [

@@ -56,6 +56,7 @@ def test_the_gaussian_has_the_first_two_moments_of_drawn_reports(exact, gaussian
     assert furthest(exact, gaussian) < LIMIT
 
 
+@pytest.mark.slow
 def test_the_comparison_detects_a_gaussian_with_a_fifth_less_noise(exact, gaussian):
     """Control: shows that the test above can detect a difference."""
     mean = exact.mean(0)
@@ -70,6 +71,7 @@ def test_a_projection_that_shrinks_has_the_same_moments_in_both(gaussian):
     assert furthest(one, gaussian) > LIMIT
 
 
+@pytest.mark.slow
 def test_the_mean_of_the_sum_is_the_sum_of_the_updates_clipped_as_whole_vectors(exact, gaussian):
     long = UPDATES[1] * 2.0 / np.linalg.norm(UPDATES[1])
     expected = UPDATES[0] + long

@@ -76,6 +76,7 @@ def test_in_one_dimension_the_cosine_is_a_sign():
     assert not s.any()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("dimension", [2, 3, 5, 40_000])
 @pytest.mark.parametrize("dtype", [np.float64, np.float32])
 def test_a_placed_vector_has_its_length_and_cosine_to_the_last_digits(dimension, dtype):

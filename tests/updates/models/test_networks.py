@@ -59,6 +59,7 @@ def loss_by_hand(network, parameters, features, labels):
     return -(logits - np.log(np.exp(logits).sum(1, keepdims=True)))[np.arange(len(labels)), labels].mean()
 
 
+@pytest.mark.slow
 def test_the_networks_have_the_published_number_of_parameters():
     assert (MNIST.dimension, CIFAR.dimension) == (3_274_634, 1_068_298) == (MNIST_PARAMETERS, CIFAR_PARAMETERS)
     assert (MNIST.inputs, CIFAR.inputs) == (784, 1728)
@@ -146,16 +147,19 @@ class TestWithJax:
             assert together == pytest.approx(alone, abs=1e-6)
         assert np.abs(alone[0] - alone[1]).max() > 1e-3
 
+    @pytest.mark.slow
     def test_no_peers_give_no_gradients(self):
         features, labels = images(TINY, 0, 3)
         assert list(TINY.gradients(TINY.initial(0), features, labels)) == []
 
+    @pytest.mark.slow
     def test_another_shape_is_refused(self):
         features, labels = images(TINY, 2, 3)
         for wrong in ((features[..., 1:], labels), (features, labels[:1]), (features[0], labels[0])):
             with pytest.raises(ConfigurationError, match="features"):
                 list(TINY.gradients(TINY.initial(0), *wrong))
 
+    @pytest.mark.slow
     def test_a_network_is_a_model_of_the_rounds(self):
         assert isinstance(TINY, Model)
         features, labels = images(TINY, 4)
