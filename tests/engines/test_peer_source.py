@@ -148,7 +148,6 @@ def test_processes_are_measured_one_round_at_a_time(capsys, tmp_path):
     assert not (tmp_path / "new").exists()
 
 
-@pytest.mark.slow
 @pytest.mark.processes
 def test_real_processes_show_the_rounds_of_the_virtual_ones():
     labels = none_one_or_all(3, 8)

@@ -287,7 +287,7 @@ def read_config(data):
 
 ROW = row.Row(
     **{
-        name: {int: 3, int | None: 3, str: "pass", str | None: "text"}.get(kind, 0.5)
+        name: {int: 3, int | None: 3, str: "pass", str | None: "text", bool | None: True}.get(kind, 0.5)
         for name, kind in typing.get_type_hints(row.Row, include_extras=False).items()
     }
 )
