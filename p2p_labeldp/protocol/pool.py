@@ -1,9 +1,9 @@
 """The agreed pool: the one set of members from which all reports of a cluster draw their labels.
 
 Members can leave in the middle of a round, so the others have to decide who still counts. It is not safe for each peer
-to decide that alone. A learner could arrange, by blocking messages, that most peers leave out Ann while a few count
-her. The reports of the first group would show the learner the labels of everyone else, which are the very noise that
-should hide Ann's label in the reports of the second group. So the members agree on one set before anyone reports:
+to decide that alone. A learner could arrange, by blocking messages, that most peers leave out member A while a few
+count it. The reports of the first group would show the learner the labels of everyone else, which are the very noise
+that should hide A's label in the reports of the second group. So the members agree on one set before anyone reports:
 
 1. Each peer calls members (``peer.calls``). Its *reach* is all members except those that have not answered its call.
 2. The learner collects the reaches, and fixes one set of members, the *pool*.
@@ -13,9 +13,9 @@ should hide Ann's label in the reports of the second group. So the members agree
 5. A cleared peer reports if the pool is large enough, lies within its reach, and contains both the peer itself and the
    member that it selected (``may_report``). Otherwise it abstains.
 
-For example, a roster lists Ann, Bob, Carl, Dora and Emil, and requires a pool of at least four. Emil crashes before he
+For example, a roster lists A, B, C, D and E, and requires a pool of at least four. E crashes before it
 answers any call. The other four reach each other, so the learner proposes these four, and three endorsements make the
-certificate. Ann, who selected Carl, reports. Bob, who selected Emil, abstains.
+certificate. Peer A has selected C, so it reports. Peer B has selected E, so it abstains.
 
 A learner gains nothing by sending different pools to different peers. Any two majorities share a member, and a member
 endorses only once, so all cleared peers have the same pool. The learner cannot choose the pool to suit the selections

@@ -2,17 +2,17 @@
 
 A report joins two things from different peers: the features of the reporting peer, and the flipped label of the member
 that this peer selected. The reporting peer must not read that label, and the learner must not learn where it came from.
-So a report has two layers of encryption (HPKE), both for the learner's key of this round. If Ann has selected Carl:
+So a report has two layers of encryption (HPKE), both for the learner's key of this round. If peer A has selected C:
 
-    Carl seals     his flipped label                  for this round, this roster and Ann    (``answer_info``)
-    Ann seals      her features and Carl's result     for this round, this roster and Ann    (``report_info``)
+    C seals    its flipped label              for this round, this roster and A    (``answer_info``)
+    A seals    its features and C's result    for this round, this roster and A    (``report_info``)
 
 ``make`` adds the outer layer, and ``open_report`` removes both. The right column is the *context* of a layer: the
-learner can open the layer only if it names the same context. So Bob cannot report a label that was sealed for Ann, and
-a report cannot be used in another round. Carl appears in neither context, so the learner does not find out who sealed
+learner can open the layer only if it names the same context. So B cannot report a label that was sealed for A, and
+a report cannot be used in another round. C appears in neither context, so the learner does not find out who sealed
 the label.
 
-Ann cannot check what Carl has sealed, and any peer can be malicious. So ``open_report`` checks that the label is one of
+Peer A cannot check what C has sealed, and any peer can be malicious. So ``open_report`` checks that the label is one of
 the round's classes, and that the features cannot break the training.
 
 A *receipt* is the learner's signature on the round, the roster, the reporting peer and the hash of the report. With it,

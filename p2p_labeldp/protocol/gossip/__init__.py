@@ -5,13 +5,13 @@ It needs the address and the key of every member of its own cluster. The learner
 could then not notice if the learner left members out. So the peers tell each other, and later compare the learner's
 roster with what they have heard.
 
-Each peer signs a *peer record* with its cluster, its address and its key. Suppose that Ann is in cluster 3, and knows
-only Bob, who is in cluster 7:
+Each peer signs a *peer record* with its cluster, its address and its key. Suppose that peer A is in cluster 3, and
+knows only peer B, which is in cluster 7:
 
-1. Ann asks Bob about cluster 3. Bob remembers her address, and names Carl, a member of cluster 3 who asked him earlier.
-2. Ann sends Carl a short list of the records that she has. Carl replies with the records that she lacks, and asks for
-   those that he lacks.
-3. Ann repeats step 2 with other members, until nobody has anything new for her.
+1. Peer A asks B about cluster 3. B remembers A's address, and names C, a member of cluster 3 that asked earlier.
+2. Peer A sends C a short list of the records that it has. C replies with the records that A lacks, and asks for those
+   that it lacks itself.
+3. Peer A repeats step 2 with other members, until nobody has anything new for it.
 
 The modules, in the order in which to read them:
 

@@ -4,18 +4,18 @@ A round can have so many peers that no peer should store or verify them all. But
 contacts (``id@host:port``), which are usually in other clusters, and these must be able to help it on. So a peer keeps
 the signed record of each member of its own cluster, and only a few addresses for each other cluster.
 
-Suppose that Ann, of cluster 3, asks Bob, of cluster 7. Bob remembers her address for the next member of cluster 3 who
-asks him. In his reply (``Directory.reply``) he names up to four peers:
+Suppose that peer A, of cluster 3, asks peer B, of cluster 7. B remembers A's address for the next member of cluster 3
+that asks. In its reply (``Directory.reply``), B names up to four peers:
 
-* Two members of cluster 3, if he knows any.
+* Two members of cluster 3, if it knows any.
 * Two other peers that may know more members of cluster 3.
 
-In each pair, one peer is the nearest that he knows to the rendezvous point of cluster 3 (``rendezvous``). All members
+In each pair, one peer is the nearest that it knows to the rendezvous point of cluster 3 (``rendezvous``). All members
 of the cluster are sent towards that point, so they find each other there. The other peer is random, because attackers
 could choose ids near the point, and would otherwise block all paths.
 
-Ann need not trust Bob, because a contact is only an address. The peer at that address proves its id when it replies,
-and Ann verifies the signature of its record. Peers send each other records only within their cluster, so no peer has a
+Peer A need not trust B, because a contact is only an address. The peer at that address proves its id when it replies,
+and A verifies the signature of its record. Peers send each other records only within their cluster, so no peer has a
 list of all peers.
 """
 

@@ -2,12 +2,12 @@
 
 Every member of a cluster needs the record of every other member. Sending each record to each member directly would need
 the very addresses that the records contain. So a peer repeatedly picks a partner that it already knows, and both give
-each other the records that the other lacks. If Ann has the records of Ann and Bob, and Carl has those of Bob and Carl,
+each other the records that the other lacks. If peer A has the records of A and B, and C has those of B and C,
 one exchange looks like this:
 
-    Ann  -> Carl    Digest    "I have Ann and Bob", as short ids
-    Carl -> Ann     Offer     the record of Carl, and "I lack Ann"
-    Ann  -> Carl    Push      the record of Ann
+    A -> C    Digest    "I have A and B", as short ids
+    C -> A    Offer     the record of C, and "I lack A"
+    A -> C    Push      the record of A
 
 A timer (``pace``) starts such exchanges with ``fan_out`` partners at each tick. Who is chosen depends on what the peer
 knows so far:

@@ -3,12 +3,12 @@
 ``roster_signer`` has the first half, which ends when each cluster has a signed roster. The members then call each
 other, which the learner does not see. It helps each cluster to agree on a pool (``cluster_pool``), and from then on it
 accepts reports. The model should get exactly one example from each peer that may report, although messages can be
-repeated and peers can be malicious. So when Ann's report arrives, ``_take_report`` goes through these steps:
+repeated and peers can be malicious. So when the report of a peer arrives, ``_take_report`` goes through these steps:
 
-1. If the learner already has this very report, Ann has missed the reply, and gets the same receipt again. A different
-   second report is refused.
-2. Ann must be in the roster that her report names, her cluster must have agreed on its pool, and she must be in it. If
-   there is no agreement yet, she is told to try again.
+1. If the learner already has this very report, the peer has missed the reply, and gets the same receipt again. A
+   different second report is refused.
+2. The peer must be in the roster that its report names, and in the pool on which its cluster has agreed. If there is
+   no agreement yet, the peer is told to try again.
 3. The learner decrypts the report, and checks its features and its label (``protocol.report``).
 4. It stores the example, and only then replies with a signed receipt. So a crash cannot lose a confirmed report.
 

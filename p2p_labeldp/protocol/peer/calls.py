@@ -1,22 +1,22 @@
 """Calls between members: a peer fetches the sealed label of its selected member, and answers the calls of others.
 
-The selection must stay secret. If the learner saw that Ann called only Carl, it would know that her report holds Carl's
-flipped label. It could also find this out by blocking her messages to Carl, and watching whether she still reports. How
+The selection must stay secret. If the learner saw that peer A called only C, it would know that A's report holds C's
+flipped label. It could also find this out by blocking A's messages to C, and watching whether A still reports. How
 a peer prevents this depends on the adversary that its roster names.
 
 A **malicious** learner may watch and block any message. So a peer calls *all* other members, in random order. Each call
-has one encrypted bit that says whether the label is wanted (``channel``). If Ann has selected Carl:
+has one encrypted bit that says whether the label is wanted (``channel``). If A has selected C:
 
-    Ann -> Bob     not wanted    Bob replies with a sealed 0, which Ann never uses
-    Ann -> Carl    wanted        Carl replies with his sealed flipped label
+    A -> B     not wanted    B replies with a sealed 0, which A never uses
+    A -> C     wanted        C replies with its sealed flipped label
 
 All calls have one length and cost the same work, and so do all replies. Lost calls are repeated by a rule that does not
 know which one is wanted (``retries``). So nothing that the learner can see or cause shows the selection. The price is
 s (s - 1) calls in a cluster of s members.
 
 A **curious** learner follows the protocol and does not watch the network, so a peer calls only the selected member. A
-peer that selected itself would need no call at all, but that would open a leak. Suppose that Ann's network is broken,
-so that all her calls fail. She could then report only if she had selected herself, and her report would reveal her own
+peer that selected itself would need no call at all, but that would open a leak. Suppose that A's network is broken,
+so that all its calls fail. It could then report only if it had selected itself, and its report would reveal its own
 flipped label. So a peer that selected itself calls a few random members, its *stand-ins*. It needs their answers just
 as another peer needs the answer of its selected member.
 

@@ -1,14 +1,14 @@
 """Encrypts the calls between two members, and their replies, so that the learner cannot read them on the network.
 
-A sealed label is already encrypted, but it is encrypted *for the learner*. If the learner copied Carl's reply to Ann
-from the network, it could open the label and would know that it is Carl's. From Ann's call it could also read whether
-she wants that label. TLS does not solve this, because it is optional. So calls and replies have a second layer of
+A sealed label is already encrypted, but it is encrypted *for the learner*. If the learner copied peer C's reply to A
+from the network, it could open the label and would know that it is C's. From A's call it could also read whether
+A wants that label. TLS does not solve this, because it is optional. So calls and replies have a second layer of
 encryption, which only the two members can remove:
 
-    Ann     call = channel_to_carl.call(wanted=True)
-    Carl    wanted = channel_to_ann.open_call(call)
-    Carl    reply = channel_to_ann.reply(sealed_label)
-    Ann     sealed_label = channel_to_carl.open_reply(reply)
+    A    call = channel_to_c.call(wanted=True)
+    C    wanted = channel_to_a.open_call(call)
+    C    reply = channel_to_a.reply(sealed_label)
+    A    sealed_label = channel_to_c.open_reply(reply)
 
 No handshake is needed. Each member's signed peer record has an X25519 key, so any two members can compute a secret that
 only they know. Each message is encrypted with a key of its own. That key derives from the secret, the purpose (call or

@@ -20,9 +20,9 @@ Such a peer calls too few members to know who answers, and naming them would giv
 only whether it is *ready*: whether it had its roster in time and was not suspended, so that it could answer every call.
 
 One rule matters for every change to this module: until it is cleared, a peer must not exit, abstain or log anything
-because of its selection. Suppose that Ann gave up as soon as she got a pool without the member that she selected. The
-learner could then send her a pool without Carl, and learn from her reaction whether she selected him. So the selection
-is first compared with the pool in ``_on_cleared``, when the learner can no longer change the pool.
+because of its selection. Suppose that a peer gave up as soon as it got a pool without the member that it selected. The
+learner could then send it a pool without some member, and see from its reaction whether that member was selected. So
+the selection is first compared with the pool in ``_on_cleared``, when the learner can no longer change the pool.
 """
 
 from p2p_labeldp.errors import ProtocolError

@@ -1,20 +1,20 @@
 """The two random choices of a peer: it flips its label, and it selects the member whose flipped label it will report.
 
-This is the algorithm itself, as one peer sees it. Suppose that Ann, Bob and Carl form a cluster:
+This is the algorithm itself, as one peer sees it. Suppose that the peers A, B and C form a cluster:
 
 1. Each of them flips its own label with the roster's flip probability (``Exchange.flip``).
-2. Each selects one of the three, uniformly and possibly itself (``Exchange.draw``). Say that Ann selects Carl.
-3. Ann calls Carl (``calls``). He encrypts his flipped label so that only the learner can read it (``Exchange.seal``).
+2. Each selects one of the three, uniformly and possibly itself (``Exchange.draw``). Say that A selects C.
+3. Peer A calls C (``calls``). C encrypts its flipped label so that only the learner can read it (``Exchange.seal``).
    This is a *sealed label*, which fields and messages call ``box``.
-4. Ann reports her own features with that sealed label (``report_delivery``).
+4. Peer A reports its own features with that sealed label (``report_delivery``).
 
-Ann cannot read Carl's label. The learner can read it, but cannot tell whether it is Ann's, Bob's or Carl's: all sealed
+Peer A cannot read C's label. The learner can read it, but cannot tell whether it is A's, B's or C's: all sealed
 labels have the same length and a new ephemeral key, and none names the peer that sealed it. Each is bound to the member
-that asked for it, so Bob could not report the one that Carl sealed for Ann.
+that asked for it, so B could not report the one that C sealed for A.
 
-Both choices are made only once, and are stored so that they survive a restart. If Carl flipped anew for each caller,
-the learner would get several independent copies of his label, and the flips would average out. If Ann selected another
-member when Carl does not answer, her selection would no longer be uniform. The guarantee assumes neither, so Ann then
+Both choices are made only once, and are stored so that they survive a restart. If C flipped anew for each caller,
+the learner would get several independent copies of its label, and the flips would average out. If A selected another
+member when C does not answer, its selection would no longer be uniform. The guarantee assumes neither, so A then
 sends no report.
 
 Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering", arXiv 2110.02159,
