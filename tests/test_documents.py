@@ -183,10 +183,20 @@ def test_links_have_a_target(name):
     assert list(dead_links(name)) == []
 
 
+def with_whole_paths(line):
+    """In a row of the README's map of the code, puts the row's folder before each of its files."""
+    row = re.fullmatch(r"\| `([\w/]+/)` \|([^|]*)\|([^|]*)\|", line)
+    if row is None:
+        return line
+    return f"`{row[1]}`{row[2]}" + re.sub(r"`([\w/]+(?:\.py|\.html|\.js|/))`", rf"`{row[1]}\1`", row[3])
+
+
 @pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md"])
 def test_named_files_exist(name):
     """Paths in code style are relative to the repository, or to the package."""
     text = (ROOT / name).read_text(encoding="utf-8")
+    if name == "README.md":
+        text = "\n".join(map(with_whole_paths, text.splitlines()))
     for path in re.findall(r"`(?:python )?([\w.]+/[\w./]*(?:\.py|\.toml|/))(?: [^`]*)?`", text):
         if not path.startswith("runs/") and "NAME" not in path:
             assert any((root / path).exists() for root in (ROOT, ROOT / "p2p_labeldp")), path
