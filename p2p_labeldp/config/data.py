@@ -62,8 +62,8 @@ class Data(Section, frozen=True, kw_only=True):
     The image sets ignore this key, because they come with their own test rows."""
 
     verify: Annotated[bool, Truth()] = True
-    """Whether to refuse a file of an image set whose content is not the published one. With false, such a file is used,
-    and every result is marked ``unverified``."""
+    """Whether to refuse an image data file that differs from its official version. With false, such a file is used, and
+    every result is marked ``unverified``."""
 
     def __post_init__(self) -> None:
         super().__post_init__()

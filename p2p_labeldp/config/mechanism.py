@@ -40,8 +40,8 @@ class Mechanism(Section, frozen=True, kw_only=True):
     target_epsilon: Annotated[float | None, Real(above=0)] = None
     """The epsilon that each label should have against the learner alone. A smaller value protects better and needs more
     noise. For ``resampling`` it holds at delta = 1/s^2 in a cluster of s members. For ``masked_feature_sums`` it holds
-    at the key ``delta``, and for the other mechanisms at delta = 0. Unless you give a ``flip_probability``, the default
-    is 1, the value at which publications usually compare mechanisms."""
+    at the delta that ``mechanism.delta`` sets, and for the other mechanisms at delta = 0. Unless you give a
+    ``flip_probability``, the default is 1, the value at which publications usually compare mechanisms."""
 
     tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = 0.05
     """Share of a cluster's members that may drop out of a round. The noise is chosen so that the guarantee still holds
@@ -62,8 +62,9 @@ class Mechanism(Section, frozen=True, kw_only=True):
     floor: Annotated[float, Real(above=0, at_most=0.5)] = 0.01
     """For ``cluster_rr``: smallest probability that each class gets when a label is redrawn, called tau in the paper.
     With K classes it must be at most 1/K. A larger value makes more of the redrawn labels wrong, and a smaller one
-    requires that more labels are redrawn. Do not choose it by looking at the labels, because it is public. The default
-    is about the share of atypical labels in well-chosen clusters."""
+    requires that more labels are redrawn. This value is published, so do not choose it by looking at the labels: the
+    choice would reveal something about them. The default is about the share of atypical labels in well-chosen
+    clusters."""
 
     noise_share: Annotated[float, Real(above=0, below=1)] = 0.5
     """For ``cluster_rr``: share of epsilon that is spent on publishing the noisy distribution of each cluster. The rest
@@ -76,8 +77,8 @@ class Mechanism(Section, frozen=True, kw_only=True):
     colluders: Annotated[int | None, Whole(at_least=0)] = None
     """For ``masked_counts``: number of malicious members that every group must tolerate, even if ``colluding_share``
     would give fewer. A share alone is not enough, because the learner decides who is in a group and could put all its
-    helpers into a small one. By default, ``deploy`` uses ``colluding_share`` of all its peers, and a ``learner`` with
-    one group uses that share of ``exchange.quorum``. In other cases the default is 0."""
+    helpers into a small one. For ``deploy``, the default is ``colluding_share`` times the number of peers. For
+    ``learner`` with one group, it is ``colluding_share`` times ``exchange.quorum``. Otherwise it is 0."""
 
     def __post_init__(self) -> None:
         super().__post_init__()

@@ -74,7 +74,8 @@ class Updates(Section, frozen=True, kw_only=True):
 
     budget: Annotated[float | None, Real(above=0)] = None
     """Largest local epsilon that a peer spends on all its reports together. When it is used up, the peer sends only
-    zeros, in messages that look the same from outside. By default there is no limit."""
+    empty answers, which look like reports to everyone but the learner. For a table, a default is chosen that usually
+    allows three reports. Otherwise there is no limit by default."""
 
     breach_distance: Annotated[float, Real(above=0, at_most=2)] = 0.5
     """Largest distance from the true direction of an update at which a guess counts as a reconstruction. The default

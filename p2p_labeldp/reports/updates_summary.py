@@ -40,7 +40,8 @@ def figures(result: SharedResult) -> list[tuple[str, str]]:
 def guarantees(result: SharedResult) -> list[tuple[str, str]]:
     """Returns the central and the local guarantee, rounded up, each with its adversary."""
     central, local = result.central, result.local
-    reports = f"a peer sends at most {local.reports} report{'s' * (local.reports != 1)} at {local.epsilon_report:g}"
+    count = f"{local.reports} report{'s' * (local.reports != 1)}"
+    reports = f"a peer sends at most {count} with epsilon {local.epsilon_report:g}{' each' * (local.reports != 1)}"
     return [
         (
             "central",

@@ -23,7 +23,7 @@ NAMES = {
     "learner+1": "learner and 1 member that follows the protocol",
     "learner+site": "learner and a site, or the study's office",
     "learner+relay": "learner and a relay",
-    "learner+all": "learner and a malicious member, or all",
+    "learner+all": "learner and one or more malicious members",
     "mates": "members without the learner",
     "curator": "trusted curator",
 }

@@ -236,7 +236,7 @@ def test_each_row_of_the_table_names_its_adversary(capsys):
     assert [line.split("  ")[0] for line in capsys.readouterr().out.split("\n\n")[1].splitlines()[1:]] == [
         "learner alone",
         "learner and 2 members that follow the protocol",
-        "learner and a malicious member, or all",
+        "learner and one or more malicious members",
         "members without the learner",
     ]
 
@@ -249,7 +249,7 @@ _MASKED = "account masked-counts --cluster-size 50 --classes 2 --epsilon 1"
     ("command", "line", "adversary"),
     [
         ("account resampling --cluster-size 10 --flip 0.1", "epsilon", "the learner alone"),
-        ("account resampling --cluster-size 10 --flip 0.1", "local", "the learner and a malicious member, or all"),
+        ("account resampling --cluster-size 10 --flip 0.1", "local", "the learner and one or more malicious members"),
         (_MASKED, "epsilon", "the learner and 3 malicious members"),
         (_MASKED, "epsilon with all", "the learner and any number of malicious members"),
         (f"{_MASKED} --honest 9", "epsilon", "3 malicious members, if honest members add 9 of the values"),

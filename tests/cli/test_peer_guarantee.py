@@ -91,7 +91,7 @@ def test_the_guarantee_of_resampling_is_printed_once_with_its_adversaries(run, c
     assert [line for line in run(command, events=events * 2) if "epsilon " in line and "warning" not in line] == [
         "epsilon 0.370646 at delta 0.111 against the learner alone, if it follows the protocol, with 0 of the 3 members"
         " colluding",
-        "local epsilon 1.09861 at delta 0 against the learner and a malicious member, or all",
+        "local epsilon 1.09861 at delta 0 against the learner and one or more malicious members",
         str(RULES[None]),
         ANYONE,
     ]

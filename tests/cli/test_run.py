@@ -97,7 +97,7 @@ def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_l
 @pytest.mark.parametrize(
     ("setting", "helped"),
     [
-        ("mechanism.kind=resampling", ["1 member that follows the protocol", "a malicious member, or all"]),
+        ("mechanism.kind=resampling", ["1 member that follows the protocol", "one or more malicious members"]),
         ("exchange.kind=permute", ["1 member that follows the protocol", "the shuffler, or all members"]),
         ("mechanism.kind=masked_counts", ["3 malicious members", "any number of malicious members"]),
         ("mechanism.kind=masked_feature_sums", ["3 malicious members", "any number of malicious members"]),

@@ -100,7 +100,7 @@ def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verifi
 @pytest.mark.parametrize(
     ("kind", "adversaries"),
     [
-        ("resampling", ["learner and 1 member that follows the protocol", "learner and a malicious member, or all"]),
+        ("resampling", ["learner and 1 member that follows the protocol", "learner and one or more malicious members"]),
         ("masked_counts", ["learner and 6 malicious members", "learner and any number of malicious members"]),
     ],
 )

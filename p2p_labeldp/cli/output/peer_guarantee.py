@@ -52,7 +52,7 @@ def _lines(guarantee: Guaranteed) -> Iterator[str]:
         rule = None if guarantee.flip_probability is None else rule_of(guarantee.adversary)  # a sum has no rule
         whom = "learner alone" if rule is None else rule.learner
         yield f"{stated} against the {whom}, with 0 of the {size} members colluding"
-        yield f"{local} against the learner and a malicious member, or all"
+        yield f"{local} against the learner and one or more malicious members"
         if rule is not None:
             yield str(rule)
     if guarantee.open_to_all:

@@ -55,7 +55,7 @@ def test_the_table_has_all_lines():
         "who learns what                                 epsilon  at delta  method",
         "learner alone, if it follows the protocol         1.235   1.24e-2  exact",
         "learner and 1 member that follows the protocol    1.235   1.13e-1  upper bound",
-        "learner and a malicious member, or all            2.905         0  own flip only",
+        "learner and one or more malicious members         2.905         0  own flip only",
         "members without the learner                       0.000         0  encryption",
         "Rule: that of version 0.2.0 and earlier. Epsilon holds only if the learner follows the protocol and",
         "does not watch the network, and the remaining members reach each other. Otherwise the local epsilon",
