@@ -43,8 +43,10 @@ are not ready. f is the flip probability, K the number of classes, q = f/(K-1).
    the round.
 
 The delta of missing members is raised by the part of X above the reserve, that of late members by all of X. At
-epsilon <= 1 and a tolerated loss of .05, X is at most .02/s^2. Steps 1 to 3 are proved for the reports of the cut-off
-peers alone. Three claims are checked numerically, not proved: that a smaller u gains nothing, step 4, and that the
+epsilon <= 1 and a tolerated loss of 0.05, X is at most 0.02/s^2.
+
+Steps 1 to 3 are proved for the reports of the cut-off peers alone.
+Three claims are checked numerically, not proved: that a smaller u gains nothing, step 4, and that the
 total delta covers these reports together with all others. ``tests/accounting/test_probes.py`` enumerates the draws, and
 the exact distribution of all reports for many such arrangements.
 """
@@ -64,7 +66,7 @@ from p2p_labeldp.accounting.roster_cases import Case
 FEW, MORE = 5, 7  # probes of a peer in a cluster of at most LARGE members, and in a larger one
 LARGE = 190
 USUAL_LOSS = 0.05  # share of members that may be missing; each further twentieth takes one more probe
-RESERVE = 0.02  # share of 1/s^2; in all computed cases with X > 0, at least .046 was available
+RESERVE = 0.02  # share of 1/s^2; in all computed cases with X > 0, at least 0.046 was available
 MAX_LOSS_FOR_RESERVE = 0.25
 CELLS = 1024  # numbers of reachable members that are tried; in larger clusters each bounds a range of numbers
 

@@ -99,7 +99,7 @@ class EarlierRule:
         self.comparing.take_proof(proof, now)
 
     def erase(self) -> None:
-        """Does nothing, because the peer's exchange holds all boxes, and members still need the ready records."""
+        """Does nothing, because the peer's exchange holds all sealed labels, and members need the ready records."""
 
     def _on_gossip(self, now: float) -> None:
         if self._peer.state is PeerState.CLOSING:

@@ -114,15 +114,15 @@ class LabelRequests(ABC):
 
     # -- after a restart, and at the end ---------------------------------------------------------------------------
 
-    def _resume_requests(self, box: bytes | None, given: Mapping[bytes, tuple[bytes, bytes]]) -> None:
+    def _resume_requests(self, sealed_label: bytes | None, given: Mapping[bytes, tuple[bytes, bytes]]) -> None:
         """Restores the sealed label of the selected member (``box``), if it was stored, and the answers to others.
 
         ``given`` has the request id and sealed label of each answer that was sent, by the id of the requesting member.
         The request id is empty if the answer was only prepared.
         """
-        if box is not None:
+        if sealed_label is not None:
             self._go("box")
-            self.box = box
+            self.box = sealed_label
         self._given.update(given)
 
     def _erase_requests(self) -> None:

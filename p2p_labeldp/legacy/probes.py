@@ -8,8 +8,8 @@ Whom a peer calls, and when, must not depend on its selection:
 
 * It calls k + 1 different other members in random order. The selected member gets the label request, the others a
   probe. A peer that selected itself probes one more member instead, the stand-in.
-* All calls leave together, and are repeated on the same beats by a rule that does not know their kind (``retries``).
-  No reply or failure moves the beats, and no reply is stored while a call is open.
+* All calls leave together, and are repeated at the same moments by a rule that does not know their kind (``retries``).
+  No reply or failure moves those moments, and no reply is stored while a call is open.
 * A member does the same work for both kinds of call (``exchange_phase``).
 
     silent    called members that have not confirmed their call
@@ -32,7 +32,9 @@ from p2p_labeldp.protocol.stored_events import AskedFor, HeldBox
 from p2p_labeldp.randomness import Randomness, probes
 
 ALARM = "calls"
-BEATS = 32  # of the calls in an exchange phase; at 20 % loss, the last call to begin needs about eight tries
+# Number of moments in an exchange phase at which calls can be repeated. At 20 % loss, the last call to begin has to be
+# sent about eight times.
+BEATS = 32
 
 
 def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness, selected: bytes | None = None) -> list[bytes]:
