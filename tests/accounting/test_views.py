@@ -19,13 +19,13 @@ def by_view(**question):
 def test_a_cluster_has_four_views():
     stated = views(cluster_size=20, flip_probability=0.1)
     assert [guarantee.view for guarantee in stated] == ["learner", "learner+1", "learner+all", "mates"]
-    learner, one, everyone, mates = stated
+    learner, one, everyone, members = stated
     assert learner.epsilon == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
     assert (learner.delta, learner.method) == (1 / 400, "exact: resampling")
     assert one.delta == pytest.approx(0.9 / 20 + 1 / 400)
     assert one.epsilon < 1.5 * learner.epsilon
     assert (everyone.epsilon, everyone.delta) == (pytest.approx(math.log(9)), 0.0)
-    assert (mates.epsilon, mates.delta) == (0.0, 0.0)
+    assert (members.epsilon, members.delta) == (0.0, 0.0)
 
 
 def test_a_given_delta_is_that_of_every_coalition():

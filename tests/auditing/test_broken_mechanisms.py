@@ -94,15 +94,15 @@ def test_two_peers_of_different_clusters_with_the_same_seed_are_detected():
         conformance(with_clusters(shown, clusters, shown.mates), flip_probability=FLIP).verdict
         is ConformanceVerdict.PASS
     )
-    mates = shown.mates.copy().reshape(rounds, clusters, size)
-    mates[:, 6, 3] = mates[:, 1, 9]
-    result = conformance(with_clusters(shown, clusters, mates.reshape(-1, size)), flip_probability=FLIP)
+    selected = shown.mates.copy().reshape(rounds, clusters, size)
+    selected[:, 6, 3] = selected[:, 1, 9]
+    result = conformance(with_clusters(shown, clusters, selected.reshape(-1, size)), flip_probability=FLIP)
     assert result.failed == ("shared_coins",)
 
 
-def with_clusters(shown, clusters, mates):
-    reports = np.take_along_axis(shown.flipped, mates, axis=1)
-    return Rounds(labels=shown.labels, flipped=shown.flipped, mates=mates, reports=reports, clusters=clusters)
+def with_clusters(shown, clusters, selected):
+    reports = np.take_along_axis(shown.flipped, selected, axis=1)
+    return Rounds(labels=shown.labels, flipped=shown.flipped, mates=selected, reports=reports, clusters=clusters)
 
 
 def test_reports_alone_show_two_members_with_the_same_seed():
@@ -113,7 +113,7 @@ def test_reports_alone_show_two_members_with_the_same_seed():
 
 def test_member_that_always_selects_the_same_one_is_detected():
     shown = broken.Simulator(flip_probability=FLIP, seed=1)(labels=broken.halves(100, 16))
-    mates = shown.mates.copy()
-    mates[:, 4] = 11
-    result = conformance(with_clusters(shown, 1, mates), flip_probability=FLIP)
+    selected = shown.mates.copy()
+    selected[:, 4] = 11
+    result = conformance(with_clusters(shown, 1, selected), flip_probability=FLIP)
     assert "mate_uniformity" in result.failed

@@ -18,7 +18,7 @@ def votes(signers, pool=ALL, roster=ROSTER.digest):
     return frozenset(SeenEndorsement(signer, roster, hashlib.sha256(pool).digest()) for signer in signers)
 
 
-def round_with(*facts, pool=ALL, selected=1, adversary="malicious", **changes):
+def round_with(*events, pool=ALL, selected=1, adversary="malicious", **changes):
     """Returns a round in which peers 0 and 1 report. The other arguments change what peer 0 did."""
 
     def conduct(peer, taken):
@@ -39,7 +39,7 @@ def round_with(*facts, pool=ALL, selected=1, adversary="malicious", **changes):
         facts=[
             *(Flipped(peer=peer, **flip) for peer in MEMBERS),
             *(Asked(peer=0, mate=selected), Took(peer=0, pool=pool), Asked(peer=1, mate=2), Took(peer=1, pool=ALL)),
-            *facts,
+            *events,
         ],
         reports={},
         rosters={0: ROSTER},

@@ -17,9 +17,9 @@ def facts_of(rounds, name=int):
         run = []
         for c in range(rounds.clusters):
             for i in range(size):
-                peer, mate = name(c * size + i), name(c * size + int(rounds.mates[start + c, i]))
+                peer, member = name(c * size + i), name(c * size + int(rounds.mates[start + c, i]))
                 label = int(rounds.reports[start + c, i])
-                run += [Asked(peer=peer, mate=mate, at=1.0), Answered(peer=mate, asker=peer)]
+                run += [Asked(peer=peer, mate=member, at=1.0), Answered(peer=member, asker=peer)]
                 run += [Accepted(peer=peer, cluster=c, label=label), Ended(peer=peer, outcome=Outcome.REPORTED)]
         yield run[::-1]
 

@@ -74,8 +74,8 @@ def _earlier_learner(monkeypatch):
     [(None, (Outcome.REPORTED, None)), (2.1, (Outcome.REPORTED, None)), (TARGET, (Outcome.REFUSED, Reason.POLICY))],
 )
 def test_a_peer_accepts_an_earlier_roster_unless_its_true_epsilon_is_above_the_peers_limit(round_of, limit, end):
-    study = round_of(seed=3, sizes=(SIZE,), target_epsilon=TARGET, adversary=None)
-    scene = Scene(study, own=lambda _, party: dataclasses.replace(party, policy=Policy(epsilon=limit))).play()
+    run = round_of(seed=3, sizes=(SIZE,), target_epsilon=TARGET, adversary=None)
+    scene = Scene(run, own=lambda _, party: dataclasses.replace(party, policy=Policy(epsilon=limit))).play()
     assert scene.ends() == dict.fromkeys(range(SIZE), end)
     (signed,) = scene.collector.rosters.values()
     accepted, opened = roster.reopen(signed.envelope, keys=scene.rings[0]), scene.collector.opened

@@ -44,15 +44,15 @@ class HostDriver:
             for name in machines:
                 stored = []
 
-                def store(fact, name=name, stored=stored):
+                def store(event, name=name, stored=stored):
                     if broken_store:
                         raise StoreFailed
-                    stored.append(fact)
-                    journal.append(("persisted", name, fact))
+                    stored.append(event)
+                    journal.append(("persisted", name, event))
 
-                def sink(fact, name=name, stored=stored):
-                    if not any(fact is one for one in stored):
-                        journal.append(("observed", name, fact))
+                def sink(event, name=name, stored=stored):
+                    if not any(event is one for one in stored):
+                        journal.append(("observed", name, event))
 
                 hosts[name] = Host(key=keys[name].signing_key, client=client, sink=sink, store=store)
                 places[name] = ("127.0.0.1", await hosts[name].listen("127.0.0.1", 0))

@@ -33,11 +33,11 @@ class VirtualDriver:
         persisted, owner = [], {}
 
         class Facts(list):
-            def append(self, fact):
-                durable = any(fact is one for one in persisted)
+            def append(self, event):
+                durable = any(event is one for one in persisted)
                 if durable and broken_store:
                     raise StoreFailed
-                journal.append(("persisted" if durable else "observed", owner[id(fact)], fact))
+                journal.append(("persisted" if durable else "observed", owner[id(event)], event))
 
         network.facts = Facts()
         for name in silent:

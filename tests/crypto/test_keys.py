@@ -34,11 +34,11 @@ def test_other_keys_can_verify_a_signature():
 
 def test_only_the_recipient_can_decrypt():
     ada, ben, eve = Keys(SECRET), Keys(bytes(32)), Keys(b"\x01" * 32)
-    box = ada.seal(ben.sealing_public, b"\x01", info=INFO)
-    assert ben.open(box, info=INFO) == b"\x01"
+    ciphertext = ada.seal(ben.sealing_public, b"\x01", info=INFO)
+    assert ben.open(ciphertext, info=INFO) == b"\x01"
     for keys in (ada, eve):
         with pytest.raises(AuthenticationFailed):
-            keys.open(box, info=INFO)
+            keys.open(ciphertext, info=INFO)
 
 
 def test_keys_are_derived_when_they_are_first_used():

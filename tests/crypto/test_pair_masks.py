@@ -13,9 +13,9 @@ def test_only_the_members_of_a_pair_share_its_secret():
 
 
 def test_a_ciphertext_opens_only_unchanged_and_with_its_secret_and_purpose():
-    box = encrypt(b"s" * 32, b"share", info=b"x")
-    assert decrypt(b"s" * 32, box, info=b"x") == b"share"
-    for secret, other, info in ((b"t", box, b"x"), (b"s", box[::-1], b"x"), (b"s", box, b"y")):
+    ciphertext = encrypt(b"s" * 32, b"share", info=b"x")
+    assert decrypt(b"s" * 32, ciphertext, info=b"x") == b"share"
+    for secret, other, info in ((b"t", ciphertext, b"x"), (b"s", ciphertext[::-1], b"x"), (b"s", ciphertext, b"y")):
         with pytest.raises(AuthenticationFailed):
             decrypt(secret * 32, other, info=info)
 

@@ -39,27 +39,27 @@ def test_sealing_key_has_the_public_key_of_rfc_9180_a_2_1():
 
 @given(st.binary(max_size=200))
 def test_length_of_sealed_data_depends_only_on_the_length_of_the_content(plaintext):
-    box = seal(KEY.public, plaintext, info=INFO)
-    assert len(box) == len(plaintext) + OVERHEAD_BYTES
-    assert KEY.open(box, info=INFO) == plaintext
+    ciphertext = seal(KEY.public, plaintext, info=INFO)
+    assert len(ciphertext) == len(plaintext) + OVERHEAD_BYTES
+    assert KEY.open(ciphertext, info=INFO) == plaintext
 
 
 def test_sealed_data_does_not_open_with_another_key_or_info():
-    box = seal(KEY.public, b"\x01", info=INFO)
-    assert KEY.open(box, info=INFO) == b"\x01"
+    ciphertext = seal(KEY.public, b"\x01", info=INFO)
+    assert KEY.open(ciphertext, info=INFO) == b"\x01"
     with pytest.raises(AuthenticationFailed):
-        SealingKey(bytes(32)).open(box, info=INFO)
+        SealingKey(bytes(32)).open(ciphertext, info=INFO)
     for info in (b"", INFO + b"\x00", box_info("label", b"round", b"other")):
         with pytest.raises(AuthenticationFailed):
-            KEY.open(box, info=info)
+            KEY.open(ciphertext, info=info)
 
 
 def test_sealed_data_with_any_changed_bit_does_not_open():
     # This includes the top bit of the ephemeral key. X25519 ignores it (RFC 7748, section 5), but HPKE's KEM context
     # does not.
-    box = seal(KEY.public, b"\x01", info=INFO)
-    for i in range(8 * len(box)):
-        altered = bytearray(box)
+    ciphertext = seal(KEY.public, b"\x01", info=INFO)
+    for i in range(8 * len(ciphertext)):
+        altered = bytearray(ciphertext)
         altered[i // 8] ^= 1 << i % 8
         with pytest.raises(AuthenticationFailed):
             KEY.open(bytes(altered), info=INFO)
@@ -114,9 +114,9 @@ def test_equal_contents_give_different_results_even_in_forked_processes():
     deadlock."""
     command = [sys.executable, "-c", FORKING, KEY.public.hex(), INFO.hex()]
     said = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    boxes = [bytes.fromhex(line) for line in said.splitlines()]
-    assert [KEY.open(box, info=INFO) for box in boxes] == [b"\x01"] * 4
-    assert len({box[:32] for box in boxes}) == 4
+    ciphertexts = [bytes.fromhex(line) for line in said.splitlines()]
+    assert [KEY.open(ciphertext, info=INFO) for ciphertext in ciphertexts] == [b"\x01"] * 4
+    assert len({ciphertext[:32] for ciphertext in ciphertexts}) == 4
 
 
 @given(st.lists(st.binary(max_size=5), max_size=4), st.lists(st.binary(max_size=5), max_size=4))

@@ -98,14 +98,14 @@ class Capture:
         """Yields caller, called member, the context of the box and the box, as the caller sees it, for each answer
         whose label is ``wanted``, or for each other one."""
         round_id = next(self.reports())[1].round_id
-        for asker, mate, call, reply in self.calls():
-            is_wanted, box = True, as_sent(reply)
+        for asker, member, call, reply in self.calls():
+            is_wanted, sealed_label = True, as_sent(reply)
             if isinstance(call, Call):
                 roster = SimpleNamespace(digest=call.roster, roster=SimpleNamespace(round_id=round_id))
-                is_wanted = self._channel(mate, asker, roster).open_call(call)
-                box = self._channel(asker, mate, roster).open_reply(reply)
+                is_wanted = self._channel(member, asker, roster).open_call(call)
+                sealed_label = self._channel(asker, member, roster).open_reply(reply)
             if is_wanted == wanted:
-                yield asker, mate, answer_info(round_id, call.roster, self.rings[asker].peer_id), box
+                yield asker, member, answer_info(round_id, call.roster, self.rings[asker].peer_id), sealed_label
 
     def _channel(self, own, other, roster):
         theirs = self.rings[other]
@@ -184,14 +184,14 @@ def read(directory):
 
 @pytest.fixture(scope="module", params=["malicious", "curious", None])
 def captures(request, round_of, tmp_path_factory):
-    study = round_of(seed=8, sizes=SIZES, flip_probability=FLIP, adversary=request.param)
-    study = dataclasses.replace(study, simulated_clock=True)
+    run = round_of(seed=8, sizes=SIZES, flip_probability=FLIP, adversary=request.param)
+    run = dataclasses.replace(run, simulated_clock=True)
     place = tmp_path_factory.mktemp("taps")
 
     def play(name):
         (place / name).mkdir()
         TAP.round = place / name, name
-        return name, Capture(study, launcher.play(study), *read(place / name))
+        return name, Capture(run, launcher.play(run), *read(place / name))
 
     rounds = ("nothing", *DEFENCES_OFF)
     with pytest.MonkeyPatch.context() as patch, ThreadPoolExecutor(len(rounds)) as pool:
@@ -204,21 +204,21 @@ def captures(request, round_of, tmp_path_factory):
 # -- the search -----------------------------------------------------------------------------------------------------
 
 
-def label_in(box, ring, info):
+def label_in(sealed_label, ring, info):
     """Returns the label in sealed data, which is not sealed at all or for this key; None if it can't be read."""
     try:
-        opened = [box, ring.open(box, info=info)]
+        opened = [sealed_label, ring.open(sealed_label, info=info)]
     except ProtocolError:
-        opened = [box]
+        opened = [sealed_label]
     return next((content[0] for content in opened if len(content) == 1 and content[0] < 2), None)
 
 
 def labels_found(capture, rings):
     """Maps requesting peers to the labels in their answers, as far as the keys ``rings``, or no keys, can open them."""
     found = {}
-    for asker, _, info, box in capture.answers():
+    for asker, _, info, sealed_label in capture.answers():
         for ring in rings:
-            label = label_in(box, ring, info)
+            label = label_in(sealed_label, ring, info)
             if label is not None:
                 found[asker] = label
     return found
@@ -251,18 +251,22 @@ def flipped(study):
 
 def askers(capture):
     """Maps each peer that selected another member to that member. The other peers get no answer over the network."""
-    return {fact.peer: fact.mate for fact in capture.played.facts if isinstance(fact, Asked) and fact.mate != fact.peer}
+    return {
+        event.peer: event.mate
+        for event in capture.played.facts
+        if isinstance(event, Asked) and event.mate != event.peer
+    }
 
 
 def accepted(capture):
     """Maps each of the ``askers`` to the label in its report."""
-    reports = (fact for fact in capture.played.facts if isinstance(fact, Accepted))
-    return {fact.peer: fact.label for fact in reports if fact.peer in askers(capture)}
+    reports = (event for event in capture.played.facts if isinstance(event, Accepted))
+    return {event.peer: event.label for event in reports if event.peer in askers(capture)}
 
 
 def told(capture, labels):
     """Maps each of the ``askers`` to the label of the member that it asked."""
-    return {peer: int(labels[mate]) for peer, mate in askers(capture).items()}
+    return {peer: int(labels[member]) for peer, member in askers(capture).items()}
 
 
 # -- rounds with all defences -----------------------------------------------------------------------------------------
@@ -283,9 +287,9 @@ def test_the_capture_is_complete(captures):
             names = capture.name_of(message.sender), message.receiver.hex()[:SHORT_ID], type(asked).__name__
             seen[(*names, len(message.asked), len(message.replied))] += 1
         told = Counter(
-            (fact.peer, fact.to, fact.about, fact.sent, fact.received)
-            for fact in capture.played.facts
-            if isinstance(fact, Exchanged) and fact.received
+            (event.peer, event.to, event.about, event.sent, event.received)
+            for event in capture.played.facts
+            if isinstance(event, Exchanged) and event.received
         )
         assert told.total() > 10 * len(capture.study)
         assert not told - seen
@@ -316,14 +320,16 @@ def test_the_learner_can_open_no_call_of_the_agreed_pool_and_unwanted_boxes_hold
         label_in(as_sent(reply), capture.round_key, infos[asker]) is not None for asker, *_, reply in capture.calls()
     }
     assert readable == {capture.study.terms.adversary is None}
-    unwanted = [label_in(box, capture.round_key, info) for *_, info, box in capture.answers(wanted=False)]
+    unwanted = [
+        label_in(sealed_label, capture.round_key, info) for *_, info, sealed_label in capture.answers(wanted=False)
+    ]
     assert set(unwanted) == (set() if capture.study.terms.adversary is None else {0})
 
 
 def test_events_for_the_launcher_contain_no_label(captures):
     for line in b"".join(captures["nothing"].pipes).splitlines():
-        fact = events.decode(line)
-        assert not isinstance(fact, Flipped | Accepted)
+        event = events.decode(line)
+        assert not isinstance(event, Flipped | Accepted)
 
 
 def test_all_sealed_labels_and_all_reports_have_the_same_length(captures):

@@ -71,7 +71,7 @@ def test_a_real_round_passes_with_the_calculated_selections_although_its_logs_ar
             outcomes = [[json.loads(line)] for line in peers.output().splitlines()]
         learner.output()
     learnt = [events.decode(line) for line in (tmp_path / "out" / "facts.jsonl").read_bytes().splitlines()]
-    found = [fact for one in state.glob("*.state") for fact in on_disk(one)]
+    found = [event for one in state.glob("*.state") for event in on_disk(one)]
     with pytest.raises(AssertionError, match="reported without having sent a request"):
         check(outcomes, found, learnt)
     assert check(outcomes, [*found, *selections([file.read_bytes()], found, learnt)], learnt) == {"reported": 24}

@@ -94,12 +94,12 @@ def played(study, hosts, seed):
 
 
 def test_hosts_with_latency_and_packet_loss_give_the_same_round_as_the_virtual_engine(round_of):
-    study = round_of(seed=3, sizes=SIZES, **UNHURRIED)
-    with Hosts(len(study) + 1, delay=DELAY, loss=LOSS, seed=3) as hosts:
+    run = round_of(seed=3, sizes=SIZES, **UNHURRIED)
+    with Hosts(len(run) + 1, delay=DELAY, loss=LOSS, seed=3) as hosts:
         assert round_trip(hosts) >= 2 * DELAY
-        transcript = events.transcript(played(study, hosts, 3))
+        transcript = events.transcript(played(run, hosts, 3))
         assert hosts.lost() > 0
-    assert transcript == events.transcript(virtual.play(study).facts)
+    assert transcript == events.transcript(virtual.play(run).facts)
 
 
 def test_hosts_on_a_plain_bridge_have_no_latency():

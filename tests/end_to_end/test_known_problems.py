@@ -140,7 +140,7 @@ async def test_4_a_message_is_processed_once_even_after_more_messages_than_the_c
 
 @pytest.mark.parametrize("adversary", ["curious", "malicious"])
 def test_5_after_a_lost_answer_a_repeated_call_gives_the_same_reports(round_of, adversary):
-    study, lost = round_of(seed=5, sizes=(12,), adversary=adversary), set()
+    run, lost = round_of(seed=5, sizes=(12,), adversary=adversary), set()
 
     def tamper(machine, message, sender, reply):
         if isinstance(reply, CallReply) and (sender, machine.peer_id) not in lost:
@@ -148,10 +148,10 @@ def test_5_after_a_lost_answer_a_repeated_call_gives_the_same_reports(round_of, 
             return Refusal("lost", retry=True)
         return reply
 
-    scene = Scene(study, tamper=tamper).play()
+    scene = Scene(run, tamper=tamper).play()
     assert len(lost) >= 12
     assert set(scene.ends().values()) == {REPORTED}
-    assert transcript(scene.network.facts) == transcript(Scene(study).play().network.facts)
+    assert transcript(scene.network.facts) == transcript(Scene(run).play().network.facts)
 
 
 def test_5_under_the_rule_of_0_2_0_a_repeated_label_request_gets_the_same_bytes(round_of):
@@ -168,7 +168,7 @@ def test_5_under_the_rule_of_0_2_0_a_repeated_label_request_gets_the_same_bytes(
     scene = Scene(round_of(seed=5, sizes=(12,), adversary=None), tamper=tamper).play()
     assert len(lost) == 12
     assert all(len(replies) >= 2 and len(set(replies)) == 1 for replies in given.values())
-    counts = collections.Counter(type(fact) for fact in scene.network.facts)
+    counts = collections.Counter(type(event) for event in scene.network.facts)
     assert counts[Asked] == counts[Answered] == 12
     assert set(scene.ends().values()) == {REPORTED}
 
@@ -180,34 +180,34 @@ def test_5_under_the_rule_of_0_2_0_a_repeated_label_request_gets_the_same_bytes(
 @pytest.mark.processes
 def test_6_peers_that_selected_a_suspended_member_abstain_and_the_round_ends_in_time(round_of):
     deadlines = Deadlines(join=16.0, exchange=26.0, closing=32.0, report=34.0)
-    study = round_of(seed=7, sizes=(12,), deadlines=deadlines, gossip_period=0.4, tolerated_loss=0.5)
-    drawn = {fact.peer: fact.mate for fact in virtual.play(study).facts if isinstance(fact, Asked)}
-    mate, _ = collections.Counter(mate for peer, mate in drawn.items() if peer != mate).most_common(1)[0]
+    run = round_of(seed=7, sizes=(12,), deadlines=deadlines, gossip_period=0.4, tolerated_loss=0.5)
+    drawn = {event.peer: event.mate for event in virtual.play(run).facts if isinstance(event, Asked)}
+    member, _ = collections.Counter(member for peer, member in drawn.items() if peer != member).most_common(1)[0]
     joined, ended, stopped = set(), set(), []
 
     def suspend(pid):
         os.kill(pid, signal.SIGSTOP)
         stopped.append(pid)
 
-    def stop_one(fact):
+    def stop_one(event):
         """Suspends the member in the middle of the join phase, until all others have ended."""
-        if isinstance(fact, Joined):
-            joined.add(fact.peer)
-            if len(joined) == len(study):
-                pid = in_the_order_of_their_forks(processes_of(os.getpid()))[mate]
-                threading.Timer((deadlines.join - fact.at) / 2, suspend, (pid,)).start()
-        elif isinstance(fact, Ended) and fact.peer != mate:
-            ended.add(fact.peer)
-            if len(ended) == len(study) - 1:
+        if isinstance(event, Joined):
+            joined.add(event.peer)
+            if len(joined) == len(run):
+                pid = in_the_order_of_their_forks(processes_of(os.getpid()))[member]
+                threading.Timer((deadlines.join - event.at) / 2, suspend, (pid,)).start()
+        elif isinstance(event, Ended) and event.peer != member:
+            ended.add(event.peer)
+            if len(ended) == len(run) - 1:
                 os.kill(*stopped, signal.SIGCONT)
 
-    played = launcher.play(study, on_fact=stop_one)  # on the real clock: a suspended process holds the simulated one
-    ends = {fact.peer: fact for fact in played.facts if isinstance(fact, Ended)}
-    assert len(ends) == len(study)
-    asked_it = [ends[peer] for peer in drawn if drawn[peer] == mate != peer]
+    played = launcher.play(run, on_fact=stop_one)  # on the real clock: a suspended process holds the simulated one
+    ends = {event.peer: event for event in played.facts if isinstance(event, Ended)}
+    assert len(ends) == len(run)
+    asked_it = [ends[peer] for peer in drawn if drawn[peer] == member != peer]
     assert asked_it
     assert {(end.outcome, end.reason) for end in asked_it} == {NOT_IN_POOL}
-    assert all(end.at <= deadlines.report + GRACE_SECONDS for peer, end in ends.items() if peer != mate)
+    assert all(end.at <= deadlines.report + GRACE_SECONDS for peer, end in ends.items() if peer != member)
 
 
 def in_the_order_of_their_forks(pids):
@@ -222,16 +222,16 @@ def in_the_order_of_their_forks(pids):
 # -- 7: an answer two rounds late -----------------------------------------------------------------------------------
 
 
-def late_by_two_rounds(study, nonces):
+def late_by_two_rounds(run, nonces):
     """Each peer gets the answer that the same member gave it two rounds before."""
-    first = Scene(study, nonce=nonces[0]).play()
+    first = Scene(run, nonce=nonces[0]).play()
     answers = Answer | CallReply
-    boxes = {(to, sender): reply for _, sender, to, _, reply in first.traffic if isinstance(reply, answers)}
+    sealed_labels = {(to, sender): reply for _, sender, to, _, reply in first.traffic if isinstance(reply, answers)}
 
     def tamper(machine, message, sender, reply):
-        return boxes[machine.peer_id, sender] if isinstance(reply, answers) else reply
+        return sealed_labels[machine.peer_id, sender] if isinstance(reply, answers) else reply
 
-    return Scene(study, nonce=nonces[-1], tamper=tamper).play()
+    return Scene(run, nonce=nonces[-1], tamper=tamper).play()
 
 
 @pytest.mark.slow
@@ -242,10 +242,10 @@ def late_by_two_rounds(study, nonces):
 def test_7_an_answer_that_arrives_two_rounds_late_is_refused_by_the_round_in_its_encryption(
     round_of, adversary, ending
 ):
-    study = round_of(seed=5, sizes=(12,), adversary=adversary)
+    run = round_of(seed=5, sizes=(12,), adversary=adversary)
     nonces = [bytes([i]) * 16 for i in range(3)]
-    assert set(late_by_two_rounds(study, nonces).ends().values()) == {ending}
-    assert set(late_by_two_rounds(study, nonces[:1]).ends().values()) == {REPORTED}  # the control: the same round
+    assert set(late_by_two_rounds(run, nonces).ends().values()) == {ending}
+    assert set(late_by_two_rounds(run, nonces[:1]).ends().values()) == {REPORTED}  # the control: the same round
 
 
 # -- 8: ten thousand hosts ------------------------------------------------------------------------------------------

@@ -295,10 +295,10 @@ def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(ro
         asked = [event for event in virtual.play(local).facts if isinstance(event, Asked)]
         assert len(asked) == 16
         for event in asked:
-            mates = members[clusters[event.peer]]
-            own, other = mates.index(event.peer), mates.index(event.mate)
-            shifts[len(mates)][(other - own) % len(mates)] += 1
-            places[len(mates)][other] += 1
+            own_cluster = members[clusters[event.peer]]
+            own, other = own_cluster.index(event.peer), own_cluster.index(event.mate)
+            shifts[len(own_cluster)][(other - own) % len(own_cluster)] += 1
+            places[len(own_cluster)][other] += 1
     for counts in (shifts, places):
         for size in (5, 11):
             observed = [counts[size][i] for i in range(size)]

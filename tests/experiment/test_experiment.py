@@ -320,7 +320,7 @@ def test_an_interrupt_passes_through(monkeypatch):
 )
 def test_an_impossible_experiment_is_refused_before_anything_starts(monkeypatch, engine, overrides, line):
     monkeypatch.setattr(launcher, "play", lambda *_, **__: pytest.fail("processes were started"))
-    monkeypatch.setattr(virtual, "play", lambda _study: pytest.fail("a round was played"))
+    monkeypatch.setattr(virtual, "play", lambda _run: pytest.fail("a round was played"))
     with pytest.raises(ConfigurationError) as caught:
         run(small(*overrides), engine=engine, seed=0)
     assert str(caught.value).startswith(line)

@@ -17,7 +17,7 @@ IN_EXCHANGE = 23.0  # all have their roster, and the exchange (16 to 24 s) still
 
 
 @pytest.fixture
-def study(round_of):
+def local_run(round_of):
     """One cluster of twelve."""
     return round_of(seed=5, sizes=(12,))
 
@@ -31,8 +31,8 @@ def swapped(scene_of):
 
     def tamper(machine, message, sender, reply):
         if isinstance(message, Ask) and isinstance(reply, Answer):
-            owner, box = first.setdefault(machine.peer_id, (sender, reply))
-            return reply if owner == sender else box
+            owner, sealed_label = first.setdefault(machine.peer_id, (sender, reply))
+            return reply if owner == sender else sealed_label
         return reply
 
     return scene_of(tamper)
@@ -48,70 +48,70 @@ def robbed(scene):
     return found
 
 
-def test_an_answer_for_another_member_is_not_accepted(study):
-    scene = swapped(lambda tamper: Scene(study, tamper=tamper).play())
+def test_an_answer_for_another_member_is_not_accepted(local_run):
+    scene = swapped(lambda tamper: Scene(local_run, tamper=tamper).play())
     thieves = robbed(scene)
     assert len(thieves) >= 2
     assert scene.ends() == {i: BAD_BOX if i in thieves else REPORTED for i in range(12)}
     assert abouts(scene)["bad_box"] == len(thieves)
 
 
-def test_without_the_recipient_in_the_seal_answers_for_others_are_accepted(study, monkeypatch):
+def test_without_the_recipient_in_the_seal_answers_for_others_are_accepted(local_run, monkeypatch):
     unbound(monkeypatch, binds=(True, True, False))
-    scene = swapped(lambda tamper: Scene(study, tamper=tamper).play())
+    scene = swapped(lambda tamper: Scene(local_run, tamper=tamper).play())
     assert len(robbed(scene)) >= 2
     assert outcomes(scene) == {REPORTED: 12}
 
 
-def from_another_round(study):
+def from_another_round(local_run):
     """Each peer gets the answer that the same member gave it in the round before."""
-    before = Scene(study).play()
-    boxes = {(to, sender): reply for _, sender, to, ask, reply in before.traffic if isinstance(ask, Ask)}
+    before = Scene(local_run).play()
+    sealed_labels = {(to, sender): reply for _, sender, to, ask, reply in before.traffic if isinstance(ask, Ask)}
     used = []
 
     def tamper(machine, message, sender, reply):
-        old = boxes.get((machine.peer_id, sender))
+        old = sealed_labels.get((machine.peer_id, sender))
         if isinstance(message, Ask) and isinstance(reply, Answer) and isinstance(old, Answer):
             used.append(sender)
             return old
         return reply
 
-    scene = Scene(study, tamper=tamper, nonce=NEXT_ROUND).play()
+    scene = Scene(local_run, tamper=tamper, nonce=NEXT_ROUND).play()
     return scene, {scene.ids.index(sender) for sender in used}
 
 
-def test_an_answer_of_another_round_is_not_accepted(study):
-    scene, victims = from_another_round(study)
+def test_an_answer_of_another_round_is_not_accepted(local_run):
+    scene, victims = from_another_round(local_run)
     assert victims  # seeded peers select the same members in both rounds
     assert scene.ends() == {i: BAD_BOX if i in victims else REPORTED for i in range(12)}
 
 
-def test_without_the_round_in_the_seal_old_answers_are_accepted(study, monkeypatch):
+def test_without_the_round_in_the_seal_old_answers_are_accepted(local_run, monkeypatch):
     unbound(monkeypatch, binds=(False, False, True))
-    scene, victims = from_another_round(study)
+    scene, victims = from_another_round(local_run)
     assert victims
     assert outcomes(scene) == {REPORTED: 12}
 
 
-def garbled(study, box):
+def garbled(local_run, sealed_label):
     """One peer gets this invalid answer from its selected member."""
 
     def tamper(_, message, sender, reply):
         mine = isinstance(message, Ask) and sender == scene.ids[VICTIM]
-        return Answer(box) if mine else reply
+        return Answer(sealed_label) if mine else reply
 
-    scene = Scene(study, tamper=tamper)
+    scene = Scene(local_run, tamper=tamper)
     return scene.play()
 
 
 @pytest.mark.parametrize("box", [b"", b"garbage", bytes(96), bytes(256)])
-def test_an_invalid_sealed_label_ends_the_round_only_for_its_recipient(study, box):
-    scene = garbled(study, box)
+def test_an_invalid_sealed_label_ends_the_round_only_for_its_recipient(local_run, box):
+    scene = garbled(local_run, box)
     assert scene.ends() == {i: BAD_BOX if i == VICTIM else REPORTED for i in range(12)}
     assert len(scene.facts(Accepted)) == 11
 
 
-def test_if_the_learner_does_not_open_sealed_labels_an_invalid_one_is_accepted(study, monkeypatch):
+def test_if_the_learner_does_not_open_sealed_labels_an_invalid_one_is_accepted(local_run, monkeypatch):
     """Control: the learner uses some label for data that it cannot open."""
     opened = report.open_report
 
@@ -126,7 +126,7 @@ def test_if_the_learner_does_not_open_sealed_labels_an_invalid_one_is_accepted(s
         return opened(message, reporter, keys=Gullible(), dimension=dimension, num_classes=num_classes)
 
     monkeypatch.setattr(collector.report, "open_report", lax)
-    scene = garbled(study, b"garbage")
+    scene = garbled(local_run, b"garbage")
     assert outcomes(scene) == {REPORTED: 12}
     assert len(scene.facts(Accepted)) == 12
 
@@ -134,9 +134,9 @@ def test_if_the_learner_does_not_open_sealed_labels_an_invalid_one_is_accepted(s
 # -- label requests ---------------------------------------------------------------------------------------------------
 
 
-def asked_again(study):
+def asked_again(local_run):
     """After its answer, each peer asks the same member again with another id. Returns the replies."""
-    scene, replies = Scene(study), []
+    scene, replies = Scene(local_run), []
 
     def again():
         for _, sender, to, ask, reply in list(scene.traffic):
@@ -147,15 +147,15 @@ def asked_again(study):
     return scene.play(), replies
 
 
-def test_a_second_label_request_is_refused_and_logged_and_changes_nothing_else(study):
-    scene, replies = asked_again(study)
+def test_a_second_label_request_is_refused_and_logged_and_changes_nothing_else(local_run):
+    scene, replies = asked_again(local_run)
     assert replies == [Refusal("second_ask")] * 12
     assert abouts(scene) == {"second_ask": 12}
     assert outcomes(scene) == {REPORTED: 12}
     assert len(scene.facts(Answered)) == 12
 
 
-def test_if_answers_are_forgotten_a_second_label_request_is_answered(study, monkeypatch):
+def test_if_answers_are_forgotten_a_second_label_request_is_answered(local_run, monkeypatch):
     remember = Exchange.answer
 
     def forgetful(self, asker, ask):
@@ -163,13 +163,13 @@ def test_if_answers_are_forgotten_a_second_label_request_is_answered(study, monk
         return remember(self, asker, ask)
 
     monkeypatch.setattr(Exchange, "answer", forgetful)
-    _, replies = asked_again(study)
+    _, replies = asked_again(local_run)
     assert [type(reply) for reply in replies] == [Answer] * 12
 
 
-def test_a_label_request_sent_by_another_peer_gives_it_no_usable_answer(study):
+def test_a_label_request_sent_by_another_peer_gives_it_no_usable_answer(local_run):
     """The answer is sealed for the authenticated sender. A peer outside the roster gets none."""
-    scene, replies = Scene(study), []
+    scene, replies = Scene(local_run), []
 
     def forge():
         _, sender, to, ask, reply = next(
@@ -192,10 +192,10 @@ def asked_before(scene, sender, to):
     return any(isinstance(said[3], Ask) and said[1:3] == (sender, to) for said in scene.traffic)
 
 
-def doubled(study):
+def doubled(local_run):
     """Each request arrives twice, as after a retry of an HTTP client. Returns both replies."""
     pairs = []
-    scene = Scene(study)
+    scene = Scene(local_run)
 
     def tamper(machine, message, sender, reply):
         if not isinstance(message, GetManifest):
@@ -206,18 +206,18 @@ def doubled(study):
     return scene.play(), pairs
 
 
-def test_a_request_that_arrives_twice_counts_once_and_gets_the_same_bytes(study):
-    scene, pairs = doubled(study)
+def test_a_request_that_arrives_twice_counts_once_and_gets_the_same_bytes(local_run):
+    scene, pairs = doubled(local_run)
     repeats = [(first, second) for message, first, second in pairs if isinstance(message, Ask | Report | GetRoster)]
     assert len(repeats) >= 36
     assert all(first == second for first, second in repeats)
     assert {Answer, Receipt} <= {type(first) for first, _ in repeats}
     counts = collections.Counter(type(event) for event in scene.network.facts)
     assert counts[Answered] == counts[Accepted] == counts[Asked] == counts[Ended] == 12
-    assert transcript(scene.network.facts) == transcript(Scene(study).play().network.facts)
+    assert transcript(scene.network.facts) == transcript(Scene(local_run).play().network.facts)
 
 
-def test_if_answers_are_forgotten_a_repeated_request_counts_twice(study, monkeypatch):
+def test_if_answers_are_forgotten_a_repeated_request_counts_twice(local_run, monkeypatch):
     monkeypatch.setattr(Exchange, "has_answered", lambda *_: False)
-    scene, _ = doubled(study)
+    scene, _ = doubled(local_run)
     assert len(scene.facts(Answered)) > 12

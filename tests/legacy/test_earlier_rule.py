@@ -87,19 +87,19 @@ def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(toler
 
 def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(round_of):
     """A request without a reply is repeated after its timeout."""
-    study = round_of(seed=1, sizes=(20,), deadlines=Deadlines(join=16.0, exchange=56.0, closing=64.0, report=70.0))
-    members = Scene(study).play().mates()
-    scene = Scene(study, deaf={i: lambda now: now < 42.0 for i in range(20)}).play()
+    run = round_of(seed=1, sizes=(20,), deadlines=Deadlines(join=16.0, exchange=56.0, closing=64.0, report=70.0))
+    members = Scene(run).play().mates()
+    scene = Scene(run, deaf={i: lambda now: now < 42.0 for i in range(20)}).play()
     assert scene.unheard
     assert scene.ends() == dict.fromkeys(range(20), REPORTED)
     assert scene.mates() == members
 
 
 def test_if_only_one_member_answers_no_peer_reports(round_of):
-    study = round_of(seed=1, sizes=(20,))
-    _, hearing, _ = popular(study)
+    run = round_of(seed=1, sizes=(20,))
+    _, hearing, _ = popular(run)
     deaf = {i: lambda _: True for i in range(20) if i != hearing}
-    scene = Scene(study, deaf=deaf).play()
+    scene = Scene(run, deaf=deaf).play()
     assert set(scene.ends()) == set(range(20))
     reasons = collections.Counter(reason for _, reason in scene.ends().values())
     holding = sum(member in (peer, hearing) for peer, member in scene.mates().items())
@@ -109,8 +109,8 @@ def test_if_only_one_member_answers_no_peer_reports(round_of):
 
 
 def test_peers_report_if_the_losses_are_within_the_tolerated_share(round_of):
-    study = round_of(seed=2, sizes=(40,), tolerated_loss=0.15)
-    scene = Scene(study)
+    run = round_of(seed=2, sizes=(40,), tolerated_loss=0.15)
+    scene = Scene(run)
     for i in (3, 17):
         scene.lose(i, AFTER_ASKS)
     ends = scene.play().ends()
@@ -123,9 +123,9 @@ def test_peers_report_if_the_losses_are_within_the_tolerated_share(round_of):
 @pytest.mark.slow
 def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(round_of):
     """Peers that selected a crashed member lose its answer too, so about one in ten does not report."""
-    study = round_of(seed=1, sizes=(60,), tolerated_loss=0.15, target_epsilon=1.0)
-    usual = Scene(study).play()
-    scene = Scene(study)
+    run = round_of(seed=1, sizes=(60,), tolerated_loss=0.15, target_epsilon=1.0)
+    usual = Scene(run).play()
+    scene = Scene(run)
     for stopped in range(3):
         scene.lose(stopped, AFTER_ASKS)
     ends = scene.play().ends()
@@ -141,8 +141,8 @@ def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(ro
 
 
 def test_all_peers_abstain_below_the_holding_minimum(round_of):
-    study = round_of(seed=2, sizes=(40,), tolerated_loss=0.05)
-    scene = Scene(study)
+    run = round_of(seed=2, sizes=(40,), tolerated_loss=0.05)
+    scene = Scene(run)
     for i in (3, 17, 25, 31):
         scene.lose(i, AFTER_ASKS)
     ends = scene.play().ends()

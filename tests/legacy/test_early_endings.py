@@ -140,8 +140,8 @@ def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypa
 
 
 def test_two_timetables_are_a_proof_and_no_peer_reports():
-    study = make_round(seed=4, sizes=(12,), quorum=12, deadlines=LATEST, adversary=None)
-    played = Scene(study, made=lambda ordinal, machine: Misled(machine, played) if ordinal < 6 else None)
+    run = make_round(seed=4, sizes=(12,), quorum=12, deadlines=LATEST, adversary=None)
+    played = Scene(run, made=lambda ordinal, machine: Misled(machine, played) if ordinal < 6 else None)
     ends = played.play().ends()
     assert set(ends.values()) == {(Outcome.REFUSED, Reason.ROSTER_MISMATCH)}
 

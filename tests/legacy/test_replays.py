@@ -13,19 +13,19 @@ from p2p_labeldp.protocol.peer.peer import PeerState
 
 
 @pytest.fixture
-def study(round_of):
+def local_run(round_of):
     """One cluster of twelve."""
     return round_of(seed=5, sizes=(12,))
 
 
-def test_a_label_request_after_the_exchange_is_too_late(study):
-    scene, replies = replayed(study, bytes(16), late=8.0)
+def test_a_label_request_after_the_exchange_is_too_late(local_run):
+    scene, replies = replayed(local_run, bytes(16), late=8.0)
     asks = {reply for message, reply in replies if isinstance(message, Ask)}
     assert asks == {Refusal("too_late")}
     assert scene.ends() == dict.fromkeys(range(12), REPORTED)
 
 
-def test_without_the_check_of_phases_a_late_label_request_is_answered(study, monkeypatch):
+def test_without_the_check_of_phases_a_late_label_request_is_answered(local_run, monkeypatch):
     """Control of ``test_a_label_request_after_the_exchange_is_too_late``."""
     answer = ExchangePhase.reply
 
@@ -40,14 +40,14 @@ def test_without_the_check_of_phases_a_late_label_request_is_answered(study, mon
             peer.state = state
 
     monkeypatch.setattr(ExchangePhase, "reply", any_time)
-    _, replies = replayed(study, bytes(16), late=8.0)
+    _, replies = replayed(local_run, bytes(16), late=8.0)
     assert any(isinstance(reply, Answer) for message, reply in replies if isinstance(message, Ask))
 
 
 AFTER_EXCHANGE = 24.5
 
 
-def late_answers(study):
+def late_answers(local_run):
     """The selected member of one peer answers only after the exchange, although the request was in time."""
     held_back = []
 
@@ -61,7 +61,7 @@ def late_answers(study):
         victim = scene.peers[VICTIM]
         victim.rule.exchanging._calls._take(victim.my.exchange.mate, held_back[0], "", scene.network.now)
 
-    scene = Scene(study, tamper=tamper)
+    scene = Scene(local_run, tamper=tamper)
     scene.network.at(AFTER_EXCHANGE, deliver)
     return scene.play()
 

@@ -23,7 +23,7 @@ NOW = DEADLINES.join + 5.0
 
 
 @pytest.fixture
-def study(round_of):
+def local_run(round_of):
     """One cluster of twelve. Two answers are enough, so without a proof some peers with each roster could report."""
     return round_of(seed=5, sizes=(12,), tolerated_loss=0.85)
 
@@ -36,7 +36,7 @@ def resigned(envelope):
     return learner.sign(roster.KIND, padded)
 
 
-def split(study, share):
+def split(local_run, share):
     """The learner sends another roster to the peers in ``share``."""
 
     def tamper(machine, message, sender, reply):
@@ -44,27 +44,27 @@ def split(study, share):
             return RosterReply(resigned(reply.roster))
         return reply
 
-    scene = Scene(study, tamper=tamper)
+    scene = Scene(local_run, tamper=tamper)
     return scene.play()
 
 
-def test_in_a_cluster_with_two_rosters_no_peer_reports(study):
-    scene = split(study, range(6))
+def test_in_a_cluster_with_two_rosters_no_peer_reports(local_run):
+    scene = split(local_run, range(6))
     assert collections.Counter(scene.ends().values()) == {MISMATCH: 12}
     assert scene.facts(Reported) == []
 
 
-def test_one_peer_with_another_roster_is_enough(study):
-    assert collections.Counter(split(study, (3,)).ends().values()) == {MISMATCH: 12}
+def test_one_peer_with_another_roster_is_enough(local_run):
+    assert collections.Counter(split(local_run, (3,)).ends().values()) == {MISMATCH: 12}
 
 
-def test_with_one_roster_all_report(study):
-    assert set(split(study, ()).ends().values()) == {(Outcome.REPORTED, None)}
+def test_with_one_roster_all_report(local_run):
+    assert set(split(local_run, ()).ends().values()) == {(Outcome.REPORTED, None)}
 
 
-def test_if_no_peer_requests_the_other_roster_reports_are_sent(study, monkeypatch):
+def test_if_no_peer_requests_the_other_roster_reports_are_sent(local_run, monkeypatch):
     monkeypatch.setattr(ready_records, "MAX_ELSEWHERE", 0)
-    scene = split(study, range(6))
+    scene = split(local_run, range(6))
     assert MISMATCH not in scene.ends().values()
     assert scene.facts(Reported)
 

@@ -69,7 +69,7 @@ async def replies(store, count):
 
 
 async def test_an_answer_whose_flip_was_not_stored_is_never_sent():
-    def full(_fact):
+    def full(_event):
         raise OSError(28, "No space left on device")
 
     (first, *repeats), heard, ended = await replies(full, 3)
@@ -110,7 +110,7 @@ async def test_without_the_check_the_repeated_request_is_answered(monkeypatch):
     monkeypatch.setattr(Host, "_carry_out", forgetful)
     failures = iter([True])
 
-    def once(_fact):
+    def once(_event):
         if next(failures, False):
             raise OSError(28, "No space left on device")
 

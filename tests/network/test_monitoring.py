@@ -71,7 +71,7 @@ async def test_a_learner_is_ready_when_its_round_is_open():
 
 
 async def test_a_peer_whose_disk_fails_is_neither_healthy_nor_ready():
-    def full(_fact):
+    def full(_event):
         raise OSError(28, "No space left on device")
 
     async def test(host, operator):

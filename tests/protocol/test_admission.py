@@ -110,11 +110,11 @@ def test_a_peer_refuses_a_round_with_another_kind_of_admission(given, expected, 
 INTRUDER = 4  # of twelve
 
 UNENROLLED = {
-    "nothing": lambda me, mate: b"",
-    "the enrolment of a mate": lambda me, mate: enrol(mate, KEY),
-    "an enrolment by another key": lambda me, mate: enrol(me, OTHER_KEY),
-    "an enrolment by itself": lambda me, mate: enrol(me, transparent_keys(b"itself")),
-    "a signature for another purpose": lambda me, mate: KEY.sign(
+    "nothing": lambda me, member: b"",
+    "the enrolment of a mate": lambda me, member: enrol(member, KEY),
+    "an enrolment by another key": lambda me, member: enrol(me, OTHER_KEY),
+    "an enrolment by itself": lambda me, member: enrol(me, transparent_keys(b"itself")),
+    "a signature for another purpose": lambda me, member: KEY.sign(
         "peer", enrol(me, KEY)[len(KEY.sign(admission.KIND, b"")) :]
     ),
 }
@@ -128,7 +128,7 @@ def round_of(round_of, request):
 
 def intruded(round_of, brings):
     """A round with an allowlist in which one peer without enrolment behaves as if it were enrolled."""
-    study = round_of(seed=5, sizes=(12,), enrolment_key=KEY.peer_id, minimum_size=6)
+    run = round_of(seed=5, sizes=(12,), enrolment_key=KEY.peer_id, minimum_size=6)
 
     def own(ordinal, party):
         me = party.keys.peer_id
@@ -139,7 +139,7 @@ def intruded(round_of, brings):
         if ordinal == INTRUDER:
             machine._not_admitted = None
 
-    scene = Scene(study, own=own, made=made)
+    scene = Scene(run, own=own, made=made)
     return scene.play()
 
 
@@ -178,7 +178,7 @@ def test_peers_refuse_a_roster_with_a_member_that_is_not_enrolled(round_of, monk
 
 
 def test_a_round_with_enrolments_differs_from_an_open_one_only_in_its_records(round_of):
-    study = round_of(seed=5, sizes=(12,))
-    usual = Scene(study).play()
+    run = round_of(seed=5, sizes=(12,))
+    usual = Scene(run).play()
     listed = intruded(round_of, lambda me, _: enrol(me, KEY))
     assert collections.Counter(listed.ends().values()) == collections.Counter(usual.ends().values())

@@ -106,8 +106,8 @@ SAID = st.one_of(
 
 def sealed_answer(asker):
     """The sealed label of a member for another one."""
-    box = keys(5).seal(ROUND.sealing_public, b"\1", info=answer_info(OPENED.round_id, ROSTER.digest, asker))
-    return Answer(box)
+    sealed_label = keys(5).seal(ROUND.sealing_public, b"\1", info=answer_info(OPENED.round_id, ROSTER.digest, asker))
+    return Answer(sealed_label)
 
 
 class PeerUnderAnyInput(AnyInput):
@@ -215,8 +215,8 @@ class CollectorUnderAnyInput(AnyInput):
     def report_of(self, reporter, label=1, features=(0.1, 0.2)):
         opened = little.open_roster(self.machine.rosters[0].envelope)
         info = answer_info(OPENED.round_id, opened.digest, keys(reporter).peer_id)
-        box = keys(5).seal(ROUND.sealing_public, bytes([label]), info=info)
-        return report.make(features, box, roster=opened, keys=keys(reporter), round_key=ROUND.sealing_public)
+        sealed_label = keys(5).seal(ROUND.sealing_public, bytes([label]), info=info)
+        return report.make(features, sealed_label, roster=opened, keys=keys(reporter), round_key=ROUND.sealing_public)
 
     def right_reply(self, send):
         return Offer(tuple(record(i) for i in MEMBERS), b"")
@@ -278,8 +278,8 @@ class PeerWithACuriousLearner(PeerUnderAnyInput):
         return st.builds(self.pool_reply, BITMAPS, BITMAPS, st.lists(st.integers(1, 6), max_size=5))
 
     def messages(self):
-        boxes = st.sampled_from([b"", bytes(1 + sealing.OVERHEAD_BYTES)])
-        replies = st.builds(lambda member, box: self.channel(member).reply(box), MESSAGE_SENDERS, boxes)
+        sealed_labels = st.sampled_from([b"", bytes(1 + sealing.OVERHEAD_BYTES)])
+        replies = st.builds(lambda member, box: self.channel(member).reply(box), MESSAGE_SENDERS, sealed_labels)
         return st.one_of(SAID, replies, self.pool_replies(), st.just(RosterReply(self.roster.envelope)))
 
     def right_reply(self, send):

@@ -14,7 +14,7 @@ NOT_IN_POOL = (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
 
 
 @pytest.fixture(params=ADVERSARIES)
-def study(round_of, request):
+def local_run(round_of, request):
     """One cluster of twelve."""
     return round_of(seed=5, sizes=(12,), adversary=request.param)
 
@@ -22,15 +22,15 @@ def study(round_of, request):
 # -- members that send a wrong box ------------------------------------------------------------------------------------
 
 
-def with_boxes(study, patch, wrong, **options):
+def with_boxes(local_run, patch, wrong, **options):
     """Plays a round in which the victim gets ``wrong(right box, box for another member)`` from all other members."""
-    scene, seal = Scene(study, **options), Exchange.seal
+    scene, seal = Scene(local_run, **options), Exchange.seal
 
     def sealed(self, caller, *, wanted):
-        box = seal(self, caller, wanted=wanted)
+        sealed_label = seal(self, caller, wanted=wanted)
         if caller != scene.ids[VICTIM] or self is scene.peers[VICTIM].my.exchange:
-            return box
-        return wrong(box, seal(self, scene.ids[VICTIM + 1], wanted=wanted))
+            return sealed_label
+        return wrong(sealed_label, seal(self, scene.ids[VICTIM + 1], wanted=wanted))
 
     patch.setattr(Exchange, "seal", sealed)
     scene.play()
@@ -39,21 +39,21 @@ def with_boxes(study, patch, wrong, **options):
 
 
 @pytest.mark.parametrize("wrong", [lambda _, others: others, lambda box, _: bytes(len(box))], ids=["others", "zeros"])
-def test_a_box_that_the_learner_cannot_open_ends_the_round_only_for_its_recipient(study, monkeypatch, wrong):
-    scene = with_boxes(study, monkeypatch, wrong)
+def test_a_box_that_the_learner_cannot_open_ends_the_round_only_for_its_recipient(local_run, monkeypatch, wrong):
+    scene = with_boxes(local_run, monkeypatch, wrong)
     assert scene.ends() == {i: BAD_BOX if i == VICTIM else REPORTED for i in range(12)}
     assert abouts(scene)["bad_box"] == 1
 
 
-def test_without_the_recipient_in_the_seal_a_box_for_another_member_is_accepted(study, monkeypatch):
+def test_without_the_recipient_in_the_seal_a_box_for_another_member_is_accepted(local_run, monkeypatch):
     unbound(monkeypatch, binds=(True, True, False))
-    assert outcomes(with_boxes(study, monkeypatch, lambda _, others: others)) == {REPORTED: 12}
+    assert outcomes(with_boxes(local_run, monkeypatch, lambda _, others: others)) == {REPORTED: 12}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("wrong", [lambda *_: b"", lambda box, _: box[:-1], lambda box, _: box + b"\0"])
-def test_a_box_of_another_length_is_no_answer(study, monkeypatch, wrong):
-    scene = with_boxes(study, monkeypatch, wrong)
+def test_a_box_of_another_length_is_no_answer(local_run, monkeypatch, wrong):
+    scene = with_boxes(local_run, monkeypatch, wrong)
     assert scene.ends() == {i: NOT_IN_POOL if i == VICTIM else REPORTED for i in range(12)}
 
 
@@ -62,8 +62,8 @@ def test_a_box_of_another_length_is_no_answer(study, monkeypatch, wrong):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("nonce", "end"), [(NEXT_ROUND, NOT_IN_POOL), (bytes(16), REPORTED)])
-def test_a_recorded_reply_to_a_call_counts_only_in_its_own_round(study, nonce, end):
-    before = Scene(study).play()
+def test_a_recorded_reply_to_a_call_counts_only_in_its_own_round(local_run, nonce, end):
+    before = Scene(local_run).play()
     victim = before.ids[VICTIM]
     recorded = {
         to: reply for _, sender, to, _, reply in before.traffic if sender == victim and isinstance(reply, CallReply)
@@ -72,11 +72,11 @@ def test_a_recorded_reply_to_a_call_counts_only_in_its_own_round(study, nonce, e
     def tamper(machine, message, sender, reply):
         return recorded[machine.peer_id] if sender == victim and isinstance(reply, CallReply) else reply
 
-    scene = Scene(study, tamper=tamper, nonce=nonce).play()
+    scene = Scene(local_run, tamper=tamper, nonce=nonce).play()
     assert scene.ends() == {i: end if i == VICTIM else REPORTED for i in range(12)}
 
 
-def test_a_call_that_another_peer_repeats_as_its_own_gets_no_answer(study):
+def test_a_call_that_another_peer_repeats_as_its_own_gets_no_answer(local_run):
     replies = []
 
     def tamper(machine, message, sender, reply):
@@ -86,14 +86,14 @@ def test_a_call_that_another_peer_repeats_as_its_own_gets_no_answer(study):
                 replies.append(machine._machine.receive(message, name, scene.network.now))
         return reply
 
-    scene = Scene(study, tamper=tamper)
+    scene = Scene(local_run, tamper=tamper)
     assert outcomes(scene.play()) == {REPORTED: 12}
     again, others, strangers = replies
     assert isinstance(again, CallReply)  # the control: the right sender's repeat
     assert (others, strangers) == (Refusal("malformed"), Refusal("not_in_roster"))
 
 
-def test_a_request_that_arrives_twice_counts_once(study):
+def test_a_request_that_arrives_twice_counts_once(local_run):
     """An HTTP client can repeat a request."""
     pairs = []
 
@@ -101,11 +101,11 @@ def test_a_request_that_arrives_twice_counts_once(study):
         pairs.append((message, reply, machine._machine.receive(message, sender, scene.network.now)))
         return reply
 
-    scene = Scene(study, tamper=tamper)
+    scene = Scene(local_run, tamper=tamper)
     scene.play()
     repeats = [(first, second) for message, first, second in pairs if isinstance(message, Report | GetRoster)]
     assert len(repeats) >= 24
     assert all(first == second for first, second in repeats)
     counts = collections.Counter(type(event) for event in scene.network.facts)
     assert counts[Answered] == counts[Accepted] == counts[Asked] == counts[Ended] == 12
-    assert transcript(scene.network.facts) == transcript(Scene(study).play().network.facts)
+    assert transcript(scene.network.facts) == transcript(Scene(local_run).play().network.facts)

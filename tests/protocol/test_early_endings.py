@@ -40,12 +40,12 @@ def said(facts):
 )
 @pytest.mark.parametrize("adversary", RULES)
 def test_with_a_quorum_all_report_earlier_the_same_labels_of_the_same_members(seed, sizes, adversary):
-    study = make_round(seed=seed, sizes=sizes, adversary=adversary)
-    early = msgspec.structs.replace(study.terms, quorum=sum(sizes))
-    usual, fast = (virtual.play(replace(study, terms=parameters)).facts for parameters in (study.terms, early))
+    run = make_round(seed=seed, sizes=sizes, adversary=adversary)
+    early = msgspec.structs.replace(run.terms, quorum=sum(sizes))
+    usual, fast = (virtual.play(replace(run, terms=parameters)).facts for parameters in (run.terms, early))
     assert said(fast) == said(usual)
     assert len(said(fast)[1]) == sum(sizes)
-    last = [max(event.at for event in facts if isinstance(event, events.Ended)) for facts in (fast, usual)]
+    last = [max(event.at for event in recorded if isinstance(event, events.Ended)) for recorded in (fast, usual)]
     assert last[0] < 17
     assert last[1] > WITHOUT_TIMETABLE[adversary]
 

@@ -35,7 +35,7 @@ def round_of(round_of, request):
 
 
 @pytest.fixture
-def study(round_of):
+def local_run(round_of):
     """One cluster of twelve, which tolerates the loss of two."""
     return round_of(seed=5, sizes=(12,), tolerated_loss=0.2, minimum_size=6)
 
@@ -46,9 +46,9 @@ def content_of(peer):
     return entry.content
 
 
-def told(study, forge, *, at=SAID_AT, to=range(12), **scene_options):
+def told(local_run, forge, *, at=SAID_AT, to=range(12), **scene_options):
     """``forge`` creates records from the malicious peer's state. They are sent to the other members."""
-    scene = Scene(study, **scene_options)
+    scene = Scene(local_run, **scene_options)
 
     def say():
         records = tuple(forge(scene, scene.peers[LIAR]))
@@ -86,9 +86,9 @@ def contradicting(scene, liar):
 
 
 @pytest.mark.parametrize("told_to", [[0], range(12)])
-def test_contradictory_records_exclude_their_signer_everywhere_and_the_others_report(study, told_to):
+def test_contradictory_records_exclude_their_signer_everywhere_and_the_others_report(local_run, told_to):
     """This holds even if only one peer gets the second record: members that have one of the two get the other."""
-    scene = told(study, contradicting, to=told_to)
+    scene = told(local_run, contradicting, to=told_to)
     assert scene.ids[LIAR] not in members(scene)
     assert len(members(scene)) == 11
     assert honest_ends(scene) == {REPORTED}
@@ -96,9 +96,9 @@ def test_contradictory_records_exclude_their_signer_everywhere_and_the_others_re
     assert {"learner", *range(12)} - {LIAR} <= refused_by
 
 
-def test_without_the_check_for_contradictions_the_signer_stays_in_the_roster(study, monkeypatch):
+def test_without_the_check_for_contradictions_the_signer_stays_in_the_roster(local_run, monkeypatch):
     monkeypatch.setattr(GossipSet, "_check_history", lambda *_: None)
-    scene = told(study, contradicting, to=range(12))
+    scene = told(local_run, contradicting, to=range(12))
     assert scene.ids[LIAR] in members(scene)
     assert REPORTED in honest_ends(scene)
 
@@ -106,12 +106,12 @@ def test_without_the_check_for_contradictions_the_signer_stays_in_the_roster(stu
 def in_two_clusters(round_of):
     """Two clusters, of 5 and 12 peers. The malicious peer is in the larger one, and also sends a record for the smaller
     one."""
-    study = round_of(seed=5, sizes=(5, 12), tolerated_loss=0.2, minimum_size=4)
-    probe = Scene(study).play()
+    local_run = round_of(seed=5, sizes=(5, 12), tolerated_loss=0.2, minimum_size=4)
+    probe = Scene(local_run).play()
     cluster = {i: peer.cluster for i, peer in probe.peers.items()}
     assert cluster[LIAR] == 1
     small = [i for i in cluster if cluster[i] == 0]
-    return study, small, [i for i in cluster if cluster[i] == 1]
+    return local_run, small, [i for i in cluster if cluster[i] == 1]
 
 
 def a_second_cluster(small):
@@ -128,8 +128,8 @@ def a_second_cluster(small):
 
 @pytest.mark.slow
 def test_a_peer_with_records_in_two_clusters_is_in_neither_roster(round_of):
-    study, small, large = in_two_clusters(round_of)
-    scene = told(study, a_second_cluster(small), to=small)
+    local_run, small, large = in_two_clusters(round_of)
+    scene = told(local_run, a_second_cluster(small), to=small)
     rosters = scene.collector.rosters
     assert all(scene.ids[LIAR] not in roster.members for roster in rosters.values())
     assert (len(rosters[0].members), len(rosters[1].members)) == (5, 11)
@@ -139,22 +139,22 @@ def test_a_peer_with_records_in_two_clusters_is_in_neither_roster(round_of):
 
 
 def test_without_the_comparison_of_clusters_it_is_in_both_rosters(round_of, monkeypatch):
-    study, small, _ = in_two_clusters(round_of)
+    local_run, small, _ = in_two_clusters(round_of)
     monkeypatch.setattr(Directory, "_check_one_cluster", lambda *_: None)
 
     def add(self, entry):
         return self._clusters.setdefault(entry.content.cluster, GossipSet()).add(entry)
 
     monkeypatch.setattr(PeerRecords, "add", add)
-    scene = told(study, a_second_cluster(small), to=small)
+    scene = told(local_run, a_second_cluster(small), to=small)
     assert all(scene.ids[LIAR] in roster.members for roster in scene.collector.rosters.values())
 
 
 def test_without_the_learners_proofs_members_that_know_one_record_refuse_the_roster(round_of, monkeypatch):
     """This is why the roster comes with the proofs."""
-    study, small, large = in_two_clusters(round_of)
+    local_run, small, large = in_two_clusters(round_of)
     monkeypatch.setattr(PeerRecords, "_proofs", property(lambda _: {}, lambda *_: None), raising=False)
-    scene = told(study, a_second_cluster(small), to=small)
+    scene = told(local_run, a_second_cluster(small), to=small)
     ends = {scene.ends()[i] for i in small + large if i != LIAR}
     assert (Outcome.REFUSED, Reason.ROSTER_MISMATCH) in ends
 
@@ -180,15 +180,15 @@ def hosts_known(scene):
     return found
 
 
-def test_a_record_with_an_older_sequence_number_is_refused(study):
-    scene = told(study, older)
+def test_a_record_with_an_older_sequence_number_is_refused(local_run):
+    scene = told(local_run, older)
     assert hosts_known(scene) == {"after"}
     assert {f.peer for f in scene.facts(Rejected) if "older" in f.about} == set(range(12)) - {LIAR}
     assert scene.ids[LIAR] in members(scene)
     assert honest_ends(scene) == {REPORTED}
 
 
-def test_without_the_comparison_of_sequence_numbers_an_older_record_is_accepted(study, monkeypatch):
+def test_without_the_comparison_of_sequence_numbers_an_older_record_is_accepted(local_run, monkeypatch):
     add = GossipSet.add
 
     def latest_wins(self, entry):
@@ -200,7 +200,7 @@ def test_without_the_comparison_of_sequence_numbers_an_older_record_is_accepted(
     monkeypatch.setattr(GossipSet, "add", latest_wins)
     monkeypatch.setattr(GossipSet, "knows", lambda *_: False)
     monkeypatch.setattr(PeerDiscovery, "records_for", lambda *_: ())
-    scene = told(study, older, at=15.9)  # the last word; gossip would go on swapping them
+    scene = told(local_run, older, at=15.9)  # the last word; gossip would go on swapping them
     assert "before" in hosts_known(scene)
 
 
@@ -227,9 +227,9 @@ FORGED = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("why", FORGED)
-def test_a_forged_record_is_refused_and_logged_without_an_exception(study, why):
-    scene = told(study, lambda *there: [FORGED[why](*there)])
-    usual = Scene(study).play()
+def test_a_forged_record_is_refused_and_logged_without_an_exception(local_run, why):
+    scene = told(local_run, lambda *there: [FORGED[why](*there)])
+    usual = Scene(local_run).play()
     assert NOBODY.peer_id not in members(scene)
     assert scene.ends() == usual.ends() == dict.fromkeys(range(12), REPORTED)
     assert {event.peer for event in scene.facts(Rejected)} == set(range(12)) - {LIAR}
@@ -237,7 +237,7 @@ def test_a_forged_record_is_refused_and_logged_without_an_exception(study, why):
 
 
 @pytest.mark.parametrize("why", [why for why in FORGED if why not in ("malformed", "empty")])
-def test_without_the_checks_of_records_a_forged_one_counts(study, monkeypatch, why):
+def test_without_the_checks_of_records_a_forged_one_counts(local_run, monkeypatch, why):
     judged = directory.open_record
     loose = msgspec.defstruct("Loose", [(name, object) for name in PeerRecord.__struct_fields__], array_like=True)
 
@@ -250,15 +250,15 @@ def test_without_the_checks_of_records_a_forged_one_counts(study, monkeypatch, w
             return Entry(hashlib.sha256(envelope[:32]).digest(), envelope, record)
 
     monkeypatch.setattr(directory, "open_record", unjudged)
-    scene = told(study, lambda *there: [FORGED[why](*there)])
+    scene = told(local_run, lambda *there: [FORGED[why](*there)])
     assert all(NOBODY.peer_id in peer.directory.mates for peer in scene.peers.values())
 
 
 @pytest.mark.parametrize("why", FORGED)
-def test_if_refusals_are_not_caught_a_forged_record_stops_its_recipient(study, monkeypatch, why):
+def test_if_refusals_are_not_caught_a_forged_record_stops_its_recipient(local_run, monkeypatch, why):
     monkeypatch.setattr(directory, "ProtocolError", ZeroDivisionError)
     with pytest.raises(ProtocolError):
-        told(study, lambda *there: [FORGED[why](*there)])
+        told(local_run, lambda *there: [FORGED[why](*there)])
 
 
 # -- ids that don't derive from their key ----------------------------------------------------------------------------

@@ -19,17 +19,17 @@ def one_record(offer):
     return Offer(offer.records[:1], b"", (), cluster=offer.cluster)
 
 
-def reports_with_lying_hubs(study, says):
+def reports_with_lying_hubs(run, says):
     """Returns the number of reports of peers that are not hubs."""
 
     def tamper(machine, message, sender, reply):
         lies = isinstance(message, Digest) and machine.peer_id in liars and isinstance(reply, Offer)
         return says(reply) if lies and sender != scene.learner else reply
 
-    scene = Scene(study, tamper=tamper)
+    scene = Scene(run, tamper=tamper)
     round_id = scene.collector.opened.round_id
     members = {}
-    for peer_id, cluster in zip(scene.ids, scene.collector.opened.clustering.assign(study.features), strict=True):
+    for peer_id, cluster in zip(scene.ids, scene.collector.opened.clustering.assign(run.features), strict=True):
         members.setdefault(int(cluster), []).append(peer_id)
     liars = {hub for cluster, ids in members.items() for hub in hubs(ids, meeting_point(round_id, cluster))}
     ends = scene.play().ends()

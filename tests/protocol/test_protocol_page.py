@@ -136,8 +136,8 @@ def test_the_page_is_enough_to_open_a_call_and_its_reply():
 
     assert (len(call.wanted), len(reply.sealed_label)) == (17, 65)
     assert opened(b"call", IDS[0], IDS[1], call.nonce, call.wanted) == b"\1"
-    box = opened(b"answer", IDS[1], IDS[0], reply.nonce, reply.sealed_label)
-    assert ROUND.open(box, info=report.answer_info(cluster.opened.round_id, call.roster, IDS[0])) == b"\1"
+    sealed_label = opened(b"answer", IDS[1], IDS[0], reply.nonce, reply.sealed_label)
+    assert ROUND.open(sealed_label, info=report.answer_info(cluster.opened.round_id, call.roster, IDS[0])) == b"\1"
 
 
 def example():

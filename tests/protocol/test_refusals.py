@@ -117,7 +117,9 @@ def summed(label, opened):
 # Each function runs a peer with the given label until it refuses.
 REFUSED = {
     **{
-        f"manifest: {why[:40]}": lambda label, terms=terms, own=own: joins(label, opened=open_round(**terms), **own)
+        f"manifest: {why[:40]}": lambda label, parameters=terms, own=own: joins(
+            label, opened=open_round(**parameters), **own
+        )
         for why, terms, own in refused_manifests.DISAGREEMENTS
     },
     "a short exchange phase": lambda label: joins(label, opened=HURRIED, study=False),

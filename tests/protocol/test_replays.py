@@ -16,7 +16,7 @@ NEXT_ROUND = b"\1" * 16
 
 
 @pytest.fixture(params=RULES)
-def study(round_of, request):
+def local_run(round_of, request):
     """One cluster of twelve, under each rule."""
     return round_of(seed=5, sizes=(12,), adversary=request.param)
 
@@ -24,16 +24,16 @@ def study(round_of, request):
 # -- other rounds ---------------------------------------------------------------------------------------------------
 
 
-def requests_of(study):
+def requests_of(local_run):
     """Returns the kinds of requests that every round of this rule has."""
-    return {Digest, GetRoster, Report, *([Ask] if study.terms.adversary is None else [Call, GetPool])}
+    return {Digest, GetRoster, Report, *([Ask] if local_run.terms.adversary is None else [Call, GetPool])}
 
 
 @pytest.mark.slow
-def test_messages_of_another_round_are_refused_and_change_nothing(study):
-    scene, replies = replayed(study, NEXT_ROUND)
+def test_messages_of_another_round_are_refused_and_change_nothing(local_run):
+    scene, replies = replayed(local_run, NEXT_ROUND)
     kinds = {type(message) for message, _ in replies}
-    assert kinds >= requests_of(study)
+    assert kinds >= requests_of(local_run)
     for message, reply in replies:
         if isinstance(message, Call | GetPool):  # they name their round only through its roster
             assert isinstance(reply, Refusal)
@@ -41,11 +41,11 @@ def test_messages_of_another_round_are_refused_and_change_nothing(study):
         else:
             assert reply == Refusal("another_round")
     assert scene.ends() == dict.fromkeys(range(12), REPORTED)
-    undisturbed = Scene(study, nonce=NEXT_ROUND).play()
+    undisturbed = Scene(local_run, nonce=NEXT_ROUND).play()
     assert transcript(scene.network.facts) == transcript(undisturbed.network.facts)
 
 
-def test_messages_repeated_in_their_own_round_are_answered_and_change_nothing(study):
+def test_messages_repeated_in_their_own_round_are_answered_and_change_nothing(local_run):
     """Control. The messages are those of the same run, because another run seals its reports with other bytes."""
     replies, repeated = [], set()
 
@@ -58,11 +58,11 @@ def test_messages_repeated_in_their_own_round_are_answered_and_change_nothing(st
             scene.network.at(scene.network.now + 0.3, again, *said)
         return reply
 
-    scene = Scene(study, tamper=tamper)
+    scene = Scene(local_run, tamper=tamper)
     scene.play()
     served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
-    assert served >= requests_of(study)
-    assert transcript(scene.network.facts) == transcript(Scene(study).play().network.facts)
+    assert served >= requests_of(local_run)
+    assert transcript(scene.network.facts) == transcript(Scene(local_run).play().network.facts)
 
 
 def believed(monkeypatch):
@@ -90,15 +90,15 @@ def believed(monkeypatch):
 
 
 @pytest.mark.slow
-def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered(study, monkeypatch):
+def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered(local_run, monkeypatch):
     believed(monkeypatch)
-    _, replies = replayed(study, NEXT_ROUND, late=0.3)
+    _, replies = replayed(local_run, NEXT_ROUND, late=0.3)
     assert Refusal("another_round") not in {reply for _, reply in replies}
     served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
     assert served >= {Digest, GetRoster}
     # Before this round's own requests to the same members.
-    _, replies = replayed(study, NEXT_ROUND, late=-0.2, said=Ask | Call)
-    if study.terms.adversary is None:
+    _, replies = replayed(local_run, NEXT_ROUND, late=-0.2, said=Ask | Call)
+    if local_run.terms.adversary is None:
         assert any(isinstance(reply, Answer) for _, reply in replies)
     else:  # the key of a call derives from the round, so even then it cannot be decrypted
         assert GetPool in served
@@ -109,7 +109,7 @@ def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered
 # -- late -----------------------------------------------------------------------------------------------------------
 
 
-def late_reports(study):
+def late_reports(local_run):
     """One report is delayed until the round is over. Returns the reply to it."""
     held_back, replies = [], []
 
@@ -127,7 +127,7 @@ def late_reports(study):
             held_back.extend(e for e in effects if isinstance(e, Send) and isinstance(e.message, Report))
             return [e for e in effects if not (isinstance(e, Send) and isinstance(e.message, Report))]
 
-    scene = Scene(study)
+    scene = Scene(local_run)
 
     def silence():
         node = scene.network._processes[scene.ids[VICTIM]]
@@ -142,15 +142,15 @@ def request_of(scene, held_back):
     return scene.network.request(scene.learner, held_back[0].message, scene.ids[VICTIM])
 
 
-def test_a_report_after_the_round_is_not_accepted(study):
-    scene, replies = late_reports(study)
+def test_a_report_after_the_round_is_not_accepted(local_run):
+    scene, replies = late_reports(local_run)
     assert replies == [Refusal("too_late")]
     assert VICTIM not in {event.peer for event in scene.facts(Accepted)}
     assert scene.ends()[VICTIM] == (Outcome.FAILED, Reason.NO_RECEIPT)
 
 
-def test_without_the_check_of_phases_a_late_report_is_accepted(study, monkeypatch):
+def test_without_the_check_of_phases_a_late_report_is_accepted(local_run, monkeypatch):
     monkeypatch.setattr(Collector, "close", lambda *_: None)
-    scene, replies = late_reports(study)
+    scene, replies = late_reports(local_run)
     assert [type(reply) for reply in replies] == [Receipt]
     assert VICTIM in {event.peer for event in scene.facts(Accepted)}

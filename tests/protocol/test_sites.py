@@ -137,9 +137,9 @@ def test_a_call_gets_a_label_only_for_a_row_of_the_same_cluster(monkeypatch, req
 
     def first_label(wanted):
         reply = called([wanted, 255])
-        boxes = channel.decrypt("answer", reply.nonce, reply.sealed_labels)
+        sealed_labels = channel.decrypt("answer", reply.nonce, reply.sealed_labels)
         info = answer_info(one.opened.round_id, rosters.roster_of[own[0]].digest, own[0])
-        return one.keys.open(boxes[: len(boxes) // 2], info=info)[0]
+        return one.keys.open(sealed_labels[: len(sealed_labels) // 2], info=info)[0]
 
     same = [rosters.roster_of[row] is rosters.roster_of[own[0]] for row in theirs]
     assert [first_label(wanted) for wanted in (0, 1, 2, 255)] == [*same, 0, 0]

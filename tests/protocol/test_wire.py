@@ -228,6 +228,6 @@ def test_a_sealed_payload_that_is_not_a_report_is_refused(payload):
     message = Report(OPENED.round_id, digest, sealed)
     with pytest.raises(ProtocolError):
         report.open_report(message, reporter, keys=ROUND, dimension=2, num_classes=2)
-    box = keys(1).seal(ROUND.sealing_public, b"\1", info=answer_info(OPENED.round_id, digest, reporter))
-    good = report.make((0.0, 1.0), box, roster=open_roster(), keys=keys(1), round_key=ROUND.sealing_public)
+    sealed_label = keys(1).seal(ROUND.sealing_public, b"\1", info=answer_info(OPENED.round_id, digest, reporter))
+    good = report.make((0.0, 1.0), sealed_label, roster=open_roster(), keys=keys(1), round_key=ROUND.sealing_public)
     assert report.open_report(good, reporter, keys=ROUND, dimension=2, num_classes=2).label == 1

@@ -87,8 +87,8 @@ def test_the_learner_sees_rosters_and_one_label_for_each_report(local):
 def test_members_see_their_own_label_requests_and_no_label(local):
     recorded = played(local)
     lines = seen(recorded, MATES)
-    mate = asked(recorded)
-    expected = {(asker, chosen) for asker, chosen in mate.items() if {asker, chosen} & {3, 11}}
+    selected = asked(recorded)
+    expected = {(asker, chosen) for asker, chosen in selected.items() if {asker, chosen} & {3, 11}}
     assert {(one["asker"], one["mate"]) for one in of(lines, "ask")} == expected
     assert {(one["asker"], one["origin"]) for one in of(lines, "box")} == expected
     assert len(of(lines, "ask")) == len(of(lines, "box")) == len(expected)  # once, even if two members see it

@@ -134,9 +134,9 @@ def test_the_scale_of_features_comes_from_public_rows():
 
 def test_bulk_sampling_equals_the_choice_of_each_peer():
     words = bulk_sampling_words(3, 0, 200, 0)
-    terms = prepared().study.terms
+    parameters = prepared().study.terms
     for rate in (0.25, 0.4, 1.0):
-        manifest = msgspec.structs.replace(terms, sampling_rate=rate).manifest(run_key=bytes(32), opened=0.0)
+        manifest = msgspec.structs.replace(parameters, sampling_rate=rate).manifest(run_key=bytes(32), opened=0.0)
         bulk = population.sampled(words, manifest)
         assert bulk.tolist() == [manifest.takes_part(int(word)) for word in words]
 

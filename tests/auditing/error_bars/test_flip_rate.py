@@ -20,9 +20,9 @@ def measured(name, seed=0, rows=8, size=64, flip=0.1, confidence=0.99):
     peers, labels = getattr(planted_faults, name)(), none_one_or_all(rows, size)
     peers.flip_probability = flip
     words = randomness.bulk_label_words(seed, 0, rows * size).reshape(rows, size, -1)
-    mates = peers.mates(words[..., randomness.MATE_WORD] / 2.0**64)
-    reports = peers.reports(labels, words[..., randomness.FLIP_WORD] / 2.0**64, mates)
-    rounds = Rounds(labels=labels, mates=mates, reports=reports)
+    selected = peers.mates(words[..., randomness.MATE_WORD] / 2.0**64)
+    reports = peers.reports(labels, words[..., randomness.FLIP_WORD] / 2.0**64, selected)
+    rounds = Rounds(labels=labels, mates=selected, reports=reports)
     return by_flip_rate(rounds, words, delta=size**-2, confidence=confidence)
 
 

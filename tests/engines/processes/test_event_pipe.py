@@ -84,13 +84,13 @@ def tallied(members, peer=1):
 @pytest.mark.parametrize("members", [12_000, 13_000, 30_000, 100_000])
 async def test_a_long_event_arrives_in_order(writes, members):
     pipe, found = writes
-    facts_told = [exchanged(1), tallied(members), Answered(peer=1, asker=2)]
-    for event in facts_told:
+    events_told = [exchanged(1), tallied(members), Answered(peer=1, asker=2)]
+    for event in events_told:
         pipe(event)
     written = [data for _, data in found]
     assert all(len(data) <= select.PIPE_BUF for data in written)
     assert any(data[:1].isdigit() for data in written) == (members > 12_000)  # 12,000 just fit into one
-    assert list(told(b"".join(written).splitlines(keepends=True))) == facts_told
+    assert list(told(b"".join(written).splitlines(keepends=True))) == events_told
 
 
 async def test_pieces_of_several_writers_are_joined_correctly(writes, monkeypatch):

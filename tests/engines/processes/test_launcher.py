@@ -102,10 +102,10 @@ def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(ro
             members[cluster[peer]].append(peer)
         for event in played.facts:
             if isinstance(event, Asked):
-                mates = members[cluster[event.peer]]
-                ranks[len(mates)][mates.index(event.mate)] += 1
+                own_cluster = members[cluster[event.peer]]
+                ranks[len(own_cluster)][own_cluster.index(event.mate)] += 1
                 selves += event.mate == event.peer
-                expected_selves += 1 / len(mates)
+                expected_selves += 1 / len(own_cluster)
         assert len(local) == len(cluster)
     total = sum(sum(counts.values()) for counts in ranks.values())
     assert total == 520
@@ -254,8 +254,8 @@ def test_forked_processes_draw_different_ephemeral_keys():
     This uses another process, because the one that runs the tests can have threads, and forking it could deadlock.
     """
     said = subprocess.run([sys.executable, "-c", WARM_FORKS], capture_output=True, text=True, check=True).stdout
-    boxes = [bytes.fromhex(line) for line in said.splitlines()]
+    ciphertexts = [bytes.fromhex(line) for line in said.splitlines()]
     keys = Keys(bytes(32))
-    assert len(boxes[0]) == len(boxes[1]) > 32
-    assert boxes[0] != boxes[1]
-    assert [keys.open(sealed, info=b"i") for sealed in boxes] == [b"1", b"1"]
+    assert len(ciphertexts[0]) == len(ciphertexts[1]) > 32
+    assert ciphertexts[0] != ciphertexts[1]
+    assert [keys.open(sealed, info=b"i") for sealed in ciphertexts] == [b"1", b"1"]

@@ -179,14 +179,14 @@ def test_a_different_second_report_is_refused():
 
 def test_after_an_invalid_report_a_valid_one_is_accepted():
     hand = accepting()
-    others_box = keys(2).seal(
+    others_sealed_label = keys(2).seal(
         ROUND.sealing_public,
         b"\1",
         info=answer_info(OPENED.round_id, hand.machine.rosters[0].digest, keys(3).peer_id),
     )
     for bad in (
         report(hand, box=b"garbage"),
-        report(hand, box=others_box),
+        report(hand, box=others_sealed_label),
         report(hand, label=len(CLASSES)),
         report(hand, features=(1.0,)),
         report(hand, features=(1.0, float("nan"))),

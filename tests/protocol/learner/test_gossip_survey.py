@@ -93,12 +93,12 @@ def test_the_learner_asks_each_member_about_once_and_a_complete_member_pauses():
 
 
 def test_a_peer_that_nobody_knows_gets_the_records_from_the_learner_after_a_limited_wait():
-    study = local()
-    members = first_cluster(Scene(study))
-    alone = [[j for j in known if members[0] not in (i, j)] for i, known in enumerate(study.neighbours)]
+    run = local()
+    members = first_cluster(Scene(run))
+    alone = [[j for j in known if members[0] not in (i, j)] for i, known in enumerate(run.neighbours)]
     wrong = (Address(bytes(32), "nowhere", 1),)
     scene = Scene(
-        replace(study, neighbours=alone), fan_out=1, own=lambda _, peer: replace(peer, contacts=peer.contacts or wrong)
+        replace(run, neighbours=alone), fan_out=1, own=lambda _, peer: replace(peer, contacts=peer.contacts or wrong)
     )
     scene.play()
     assert MAX_PERIODS < signed_at(scene) < MAX_PERIODS + 2
@@ -153,9 +153,9 @@ def test_a_peer_that_comes_after_the_quorum_is_told_that_joining_is_over():
 @pytest.mark.slow
 @pytest.mark.parametrize("quorum", [PEERS, 0])
 def test_the_learners_own_events_give_nearly_the_result_of_all_events(quorum):
-    facts = Scene(local(quorum=quorum), fan_out=2).play().network.facts
-    exact = gossip_spread.of_events(facts, fan_out=2)
-    seen = gossip_spread.of_events([event for event in facts if event.peer == "learner"], fan_out=2)
+    recorded = Scene(local(quorum=quorum), fan_out=2).play().network.facts
+    exact = gossip_spread.of_events(recorded, fan_out=2)
+    seen = gossip_spread.of_events([event for event in recorded if event.peer == "learner"], fan_out=2)
     assert (exact.knew_cluster, exact.members, exact.fan_out) == (PEERS, PEERS, 2)
     assert msgspec.structs.replace(seen, periods=exact.periods) == exact
     assert exact.periods <= seen.periods < exact.periods + 1.5 if quorum else seen.periods is None

@@ -56,10 +56,10 @@ def test_without_faults_all_peers_report_after_calls_to_the_members_that_the_rul
 @pytest.mark.slow
 @pytest.mark.parametrize("adversary", ADVERSARIES)
 def test_only_peers_that_selected_a_crashed_member_abstain(round_of, adversary):
-    study = round_of(seed=1, sizes=(20,), tolerated_loss=0.4, adversary=adversary)
-    usual, member, askers = popular(study)
+    run = round_of(seed=1, sizes=(20,), tolerated_loss=0.4, adversary=adversary)
+    usual, member, askers = popular(run)
     assert len(askers - {member}) >= 2
-    scene = Scene(study)
+    scene = Scene(run)
     scene.lose(member, BEFORE_ROSTERS)
     ends = scene.play().ends()
     assert ends == {i: NOT_IN_POOL if i in askers else REPORTED for i in range(20) if i != member}
@@ -79,11 +79,11 @@ def test_all_peers_abstain_below_the_holding_minimum(round_of, adversary):
 def test_directories_converge_without_the_learner(round_of):
     """Gossip is random: in the seeds 0 to 13, one of 1,120 peers lacks records at the deadline. It is in seed 4."""
     for seed in (0, 1, 2, 3, 5):
-        study = round_of(seed=seed)
-        scene = Scene(study)
+        run = round_of(seed=seed)
+        scene = Scene(run)
         scene.lose_learner(1.01)  # every peer has the manifest by then
         scene.play()
-        clusters = Clustering.from_payload(study.terms.clustering).assign(study.features)
+        clusters = Clustering.from_payload(run.terms.clustering).assign(run.features)
         sizes = collections.Counter(clusters.tolist())
         assert {f.peer: f.records for f in scene.facts(Gathered)} == {i: sizes[clusters[i]] for i in range(80)}
         assert scene.ends() == dict.fromkeys(range(80), (Outcome.UNREACHABLE, None))
@@ -114,9 +114,9 @@ def test_a_late_peer_ends_as_late_and_the_others_report(round_of, adversary):
 @pytest.mark.slow
 @pytest.mark.parametrize("adversary", RULES)
 def test_a_cluster_below_the_minimum_abstains_and_the_others_report(round_of, adversary):
-    study = round_of(seed=1, minimum_size=6, adversary=adversary)
-    scene = Scene(study).play()
-    clusters = Clustering.from_payload(study.terms.clustering).assign(study.features)
+    run = round_of(seed=1, minimum_size=6, adversary=adversary)
+    scene = Scene(run).play()
+    clusters = Clustering.from_payload(run.terms.clustering).assign(run.features)
     for i, end in scene.ends().items():
         small = clusters[i] == 0
         assert end == ((Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL) if small else REPORTED)
@@ -140,7 +140,7 @@ def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member
     def play(label):
         labels = [0, 1] * 10
         labels[victim] = label
-        study = round_of(
+        run = round_of(
             seed=5,
             sizes=(20,),
             labels=labels,
@@ -148,7 +148,7 @@ def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member
             minimum_size=21 if fault == "small" else 20,
             adversary=adversary,
         )
-        scene = Scene(study, deaf={member: lambda _: True} if fault == "deaf" else {})
+        scene = Scene(run, deaf={member: lambda _: True} if fault == "deaf" else {})
         if fault == "gone":
             scene.lose(member, BEFORE_ROSTERS)
         if fault == "learner gone":
@@ -254,6 +254,6 @@ def test_a_first_contact_that_has_no_round_yet_is_asked_again_and_one_that_refus
         if ordinal == 0:
             machine.receive = not_yet
 
-    study = dataclasses.replace(round_of(seed=1, sizes=(5,)), neighbours=[[], [0], [0], [0], [0]])
-    ends = Scene(study, made=made).play().ends()
+    run = dataclasses.replace(round_of(seed=1, sizes=(5,)), neighbours=[[], [0], [0], [0], [0]])
+    ends = Scene(run, made=made).play().ends()
     assert (set(ends.values()) == {REPORTED}) is retry

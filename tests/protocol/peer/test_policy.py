@@ -147,37 +147,37 @@ def test_an_impossible_limit_is_rejected_with_its_field(field, limits):
 # -- on an engine ---------------------------------------------------------------------------------------------------
 
 
-def with_policy(study, policy):
-    return type(study)(**{name: getattr(study, name) for name in study.__dataclass_fields__} | {"policy": policy})
+def with_policy(run, policy):
+    return type(run)(**{name: getattr(run, name) for name in run.__dataclass_fields__} | {"policy": policy})
 
 
 def test_peers_of_a_local_run_have_its_policy(round_of):
     """Two clusters, of 5 and 23 peers, with the same target. The larger one has a smaller flip probability, and so a
     larger local epsilon."""
-    study = round_of(seed=3, sizes=(5, 23), target_epsilon=1.0)
-    free = virtual.play(study)
+    run = round_of(seed=3, sizes=(5, 23), target_epsilon=1.0)
+    free = virtual.play(run)
     assert {event.outcome for event in free.facts if isinstance(event, Ended)} == {Outcome.REPORTED}
     small, large = (local_epsilon(found.flip_probability) for found in free.collected.rosters)
-    limited = virtual.play(with_policy(study, Policy(local_epsilon=(small + large) / 2)))
+    limited = virtual.play(with_policy(run, Policy(local_epsilon=(small + large) / 2)))
     ends = [(event.outcome, event.reason) for event in limited.facts if isinstance(event, Ended)]
     assert sorted(ends, key=str) == sorted([(Outcome.REPORTED, None)] * 5 + [REFUSED] * 23, key=str)
     assert sum(isinstance(event, Rejected) for event in limited.facts) >= 23
-    strict = virtual.play(with_policy(study, Policy(local_epsilon=small / 2)))
+    strict = virtual.play(with_policy(run, Policy(local_epsilon=small / 2)))
     assert not [f for f in strict.facts if isinstance(f, Asked | Answered | Reported | Flipped)]
     assert strict.collected.reports == ()
 
 
 def test_a_satisfied_policy_changes_nothing(round_of):
-    study = round_of(seed=3, sizes=(5, 12))
-    assert virtual.play(with_policy(study, Policy(local_epsilon=9.0))).facts == virtual.play(study).facts
+    run = round_of(seed=3, sizes=(5, 12))
+    assert virtual.play(with_policy(run, Policy(local_epsilon=9.0))).facts == virtual.play(run).facts
 
 
 def test_whole_rounds_of_both_labels_are_the_same_when_some_refuse(round_of):
     def played(label):
         labels = [0, 1] * 14
         labels[2] = label
-        study = round_of(seed=5, sizes=(5, 23), labels=labels, target_epsilon=1.0)
-        return virtual.play(with_policy(study, Policy(local_epsilon=2.6)))
+        run = round_of(seed=5, sizes=(5, 23), labels=labels, target_epsilon=1.0)
+        return virtual.play(with_policy(run, Policy(local_epsilon=2.6)))
 
     zero, one = played(0), played(1)
     refused = [event for event in zero.facts if isinstance(event, Ended) and event.reason is Reason.POLICY]

@@ -63,32 +63,32 @@ def test_a_label_request_of_a_peer_outside_the_roster_is_refused():
 
 def test_a_sealed_label_is_valid_only_for_the_member_that_requested_it():
     one = exchange()
-    box = one.answer(keys(2).peer_id, ask(2)).box
-    assert len(opened_box(box, 2)) == 1
+    sealed_label = one.answer(keys(2).peer_id, ask(2)).box
+    assert len(opened_box(sealed_label, 2)) == 1
     for thief in (1, 3, 4, 5):
         with pytest.raises(AuthenticationFailed):
-            opened_box(box, thief)
+            opened_box(sealed_label, thief)
     for wrong in (
         answer_info(bytes(32), ROSTER.digest, keys(2).peer_id),
         answer_info(OPENED.round_id, bytes(32), keys(2).peer_id),
     ):
         with pytest.raises(AuthenticationFailed):
-            ROUND.open(box, info=wrong)
+            ROUND.open(sealed_label, info=wrong)
 
 
 def test_only_the_round_key_opens_a_sealed_label():
-    box = exchange().answer(keys(2).peer_id, ask(2)).box
+    sealed_label = exchange().answer(keys(2).peer_id, ask(2)).box
     info = answer_info(OPENED.round_id, ROSTER.digest, keys(2).peer_id)
     for nosy in (keys(1), keys(2), keys(3)):
         with pytest.raises(AuthenticationFailed):
-            nosy.open(box, info=info)
-    assert ROUND.open(box, info=info) in (b"\0", b"\1")
+            nosy.open(sealed_label, info=info)
+    assert ROUND.open(sealed_label, info=info) in (b"\0", b"\1")
 
 
 def test_sealed_labels_have_the_same_length_and_look_unrelated():
-    boxes = [exchange(label=label).answer(keys(i).peer_id, ask(i)).box for label in (0, 1) for i in MEMBERS]
-    assert {len(box) for box in boxes} == {1 + sealing.OVERHEAD_BYTES}
-    assert len({box[:32] for box in boxes}) == len(boxes)  # a fresh ephemeral key each
+    sealed_labels = [exchange(label=label).answer(keys(i).peer_id, ask(i)).box for label in (0, 1) for i in MEMBERS]
+    assert {len(sealed_label) for sealed_label in sealed_labels} == {1 + sealing.OVERHEAD_BYTES}
+    assert len({one[:32] for one in sealed_labels}) == len(sealed_labels)  # a fresh ephemeral key each
 
 
 # -- asking ---------------------------------------------------------------------------------------------------------

@@ -58,22 +58,22 @@ IN_TIME, SLOW, NEXT_PHASE = 0.3, 2.5, 9.0  # seconds until the restart; phases t
 
 
 @pytest.fixture(scope="module", params=RULES)
-def study(round_of, request):
+def local_run(round_of, request):
     """One cluster of eight that needs six members, under each rule. The exchange is long enough for a restart."""
     deadlines = Deadlines(join=16.0, exchange=32.0, closing=40.0, report=48.0)
     return round_of(seed=5, sizes=(PEERS,), tolerated_loss=0.3, deadlines=deadlines, adversary=request.param)
 
 
 @pytest.fixture(scope="module")
-def undisturbed(study):
-    lives = Lives(study).play()
+def undisturbed(local_run):
+    lives = Lives(local_run).play()
     assert lives.violations() == []
     assert set(lives.ends().values()) == {REPORTED}
     return lives
 
 
 @pytest.fixture(scope="module")
-def deaths(study, undisturbed):
+def deaths(local_run, undisturbed):
     """Returns one round for each stored event of the kinds, in which this event causes a crash. Tests share the rounds,
     so they must not change them."""
 
@@ -88,7 +88,7 @@ def deaths(study, undisturbed):
     def play(before, away, kinds, **parameters):
         for kill, event in enumerate(stored):
             if isinstance(event, kinds) and event not in alike:
-                yield Lives(study, kill=kill, before=before, away=away, **parameters).play()
+                yield Lives(local_run, kill=kill, before=before, away=away, **parameters).play()
 
     def rounds(before, away, kinds=object, **parameters):
         return play(before, away, kinds, **parameters) if parameters else of_all(before, away)
@@ -133,7 +133,7 @@ def test_the_randomness_alone_repeats_a_flip_and_a_selection_that_were_not_store
         ((AcceptedFrom,), "is lost"),
     ],
 )
-def test_lost_events_and_new_randomness_are_detected(study, deaths, loses, found):
+def test_lost_events_and_new_randomness_are_detected(local_run, deaths, loses, found):
     """Control: without stored events and with new randomness, a restarted peer repeats actions with other results."""
     seen = [
         line
@@ -141,12 +141,12 @@ def test_lost_events_and_new_randomness_are_detected(study, deaths, loses, found
         for line in lives.violations()
     ]
     assert any(found in line for line in seen)
-    if loses is DRAW and study.terms.adversary is None:
+    if loses is DRAW and local_run.terms.adversary is None:
         assert "an ask left for a second member" in seen
 
 
 @pytest.mark.slow
-def test_a_party_that_restarts_at_once_resumes_the_round(study, deaths):
+def test_a_party_that_restarts_at_once_resumes_the_round(local_run, deaths):
     """All peers whose selected member restarts in time report."""
     took_part = collections.defaultdict(collections.Counter)
     for lives in deaths(False, IN_TIME):
@@ -156,7 +156,7 @@ def test_a_party_that_restarts_at_once_resumes_the_round(study, deaths):
         else:
             took_part[type(lives.fatal)][ends[lives.victim]] += 1
     whole = {REPORTED: PEERS}
-    if study.terms.adversary is not None:
+    if local_run.terms.adversary is not None:
         kinds = JoinedAs, GatheredThese, CommittedTo, Flipped, AskedFor, TookPool, ReportedAs, EndedIn
         assert took_part == dict.fromkeys(kinds, whole)
         return
@@ -168,10 +168,12 @@ def test_a_party_that_restarts_at_once_resumes_the_round(study, deaths):
 
 
 @pytest.mark.slow
-def test_a_restarted_learner_completes_its_round(study, deaths):
+def test_a_restarted_learner_completes_its_round(local_run, deaths):
     killed = [lives for lives in deaths(False, SLOW) if lives.victim == LEARNER]
     of_the_pool = {Introduced, Pooled, Settled}
-    of_the_rule = {None: set(), "curious": of_the_pool, "malicious": of_the_pool | {Certified}}[study.terms.adversary]
+    of_the_rule = {None: set(), "curious": of_the_pool, "malicious": of_the_pool | {Certified}}[
+        local_run.terms.adversary
+    ]
     assert {type(lives.fatal) for lives in killed} == {Heard, Rostered, AcceptedFrom, Closed, *of_the_rule}
     for lives in killed:
         assert set(lives.ends().values()) == {REPORTED}

@@ -42,8 +42,10 @@ def play(peers, *, gone=0):
     centres = np.arange(clusters, dtype=float)[:, None]
     clustering = Clustering(mean=[0.0], scale=[1.0], centroids=centres, cluster_of_centroid=np.arange(clusters))
     ends = Deadlines(join=1.0, exchange=31.0, closing=31.0 + 2 * pause, report=31.0 + 4 * pause)
-    terms = msgspec.structs.replace(TERMS, clustering=clustering.to_payload(), deadlines=ends, flip_probability=0.4)
-    manifest = terms.manifest(round_key=ROUND.sealing_public, opened=0.0)
+    parameters = msgspec.structs.replace(
+        TERMS, clustering=clustering.to_payload(), deadlines=ends, flip_probability=0.4
+    )
+    manifest = parameters.manifest(round_key=ROUND.sealing_public, opened=0.0)
     envelope = manifests.sign(msgspec.structs.replace(manifest, nonce=bytes(16)), LEARNER)  # fixes all random choices
     opened = manifests.open_manifest(envelope, keys=LEARNER, learner=LEARNER.peer_id)
     network, rng, signed = VirtualNetwork(rng=random.Random(0)), random.Random(1), []

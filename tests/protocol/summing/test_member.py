@@ -90,8 +90,8 @@ class Sum:
     def dealers(self, to, places, mask_keys=None):
         deals = [self.members[place].deal for place in places]
         listed = lists.MemberList(self.terms.roster, tuple(places), mask_keys or tuple(one.mask_key for one in deals))
-        boxes = b"".join(piece(deal.boxes, to, lists.BOX_BYTES) for deal in deals)
-        return Dealers(lists.sign_list(lists.DEALERS, listed, LEARNER), boxes)
+        encrypted_shares = b"".join(piece(deal.boxes, to, lists.BOX_BYTES) for deal in deals)
+        return Dealers(lists.sign_list(lists.DEALERS, listed, LEARNER), encrypted_shares)
 
     def summands(self, places):
         listed = lists.MemberList(lists.digest(self.lists[0]), tuple(places))

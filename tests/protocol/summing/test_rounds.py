@@ -42,13 +42,13 @@ def masked(round_of):
     return make
 
 
-def check_same_as_population(study, collected):
-    parameters = study.terms
+def check_same_as_population(run, collected):
+    parameters = run.terms
     mechanism = MaskedCounts.calibrated(
         num_classes=len(parameters.classes), epsilon=0.5, one_group=parameters.masking.one_group
     )
-    clusters = Clustering.from_payload(parameters.clustering).assign(study.features)
-    arrays = central_release.play(mechanism, study.labels, clusters, seed=study.seed)
+    clusters = Clustering.from_payload(parameters.clustering).assign(run.features)
+    arrays = central_release.play(mechanism, run.labels, clusters, seed=run.seed)
     assert [list(one.counts) for one in collected.counted] == arrays.counts.tolist()
     assert [report.label for report in collected.reports] == arrays.labels.tolist()
     return arrays.counts.tobytes()
@@ -62,7 +62,7 @@ def outcomes(played):
 @pytest.mark.parametrize("classes", [2, 3, 10])
 def test_a_seed_gives_the_same_sums_on_the_virtual_and_the_population_engine(masked, classes):
     studies = [masked(seed, classes, seed % 2 == 0, quorum=15 * (seed % 3 > 0)) for seed in range(20)]
-    assert len({check_same_as_population(study, virtual.play(study).collected) for study in studies}) > 15
+    assert len({check_same_as_population(run, virtual.play(run).collected) for run in studies}) > 15
 
 
 @pytest.mark.slow
@@ -72,9 +72,9 @@ def test_processes_give_the_same_sums(masked, classes):
     """``SUM_SEEDS=20`` tries so many seeds, which takes some minutes."""
     late = Deadlines(join=100.0, exchange=150.0, closing=200.0, report=250.0)  # steps end when all are done
     for seed in range(int(os.environ.get("SUM_SEEDS", "1"))):
-        study = masked(seed, classes, (seed + classes) % 2 == 0, deadlines=late, gossip_period=0.5)
-        played = launcher.play(dataclasses.replace(study, simulated_clock=True))
-        check_same_as_population(study, played.collected)
+        run = masked(seed, classes, (seed + classes) % 2 == 0, deadlines=late, gossip_period=0.5)
+        played = launcher.play(dataclasses.replace(run, simulated_clock=True))
+        check_same_as_population(run, played.collected)
         assert outcomes(played) == {("reported", None)}
 
 

@@ -30,9 +30,9 @@ class Simulator:
 
     def __call__(self, *, labels):
         flipped = self.flip(labels)
-        mates = self.draw(*labels.shape)
-        reports = self.report(labels, flipped, mates)
-        return Rounds(labels=labels, flipped=flipped, mates=mates, reports=reports, classes=self.classes)
+        selected = self.draw(*labels.shape)
+        reports = self.report(labels, flipped, selected)
+        return Rounds(labels=labels, flipped=flipped, mates=selected, reports=reports, classes=self.classes)
 
     def ones(self, size):
         """Returns only the number of ones among the reports."""
@@ -93,17 +93,19 @@ class SharedSeed(Simulator):
         return np.where(flips, 1 - labels, labels)
 
     def draw(self, rows, size):
-        mates = super().draw(rows, size)
-        mates[:, 5] = mates[:, 2]
-        return mates
+        selected = super().draw(rows, size)
+        selected[:, 5] = selected[:, 2]
+        return selected
 
 
 class OneCoinForFlipAndMate(Simulator):
     def __call__(self, *, labels):
         randomness = self.rng.random(labels.shape)
         flipped = np.where(randomness < self.flip_probability, 1 - labels, labels)
-        mates = (randomness * labels.shape[1]).astype(np.int64)
-        return Rounds(labels=labels, flipped=flipped, mates=mates, reports=np.take_along_axis(flipped, mates, axis=1))
+        selected = (randomness * labels.shape[1]).astype(np.int64)
+        return Rounds(
+            labels=labels, flipped=flipped, mates=selected, reports=np.take_along_axis(flipped, selected, axis=1)
+        )
 
 
 class RoundsRepeat(Simulator):
@@ -111,11 +113,13 @@ class RoundsRepeat(Simulator):
 
     def __call__(self, *, labels):
         flips = self.rng.random(labels.shape) < self.flip_probability
-        mates = self.draw(*labels.shape)
+        selected = self.draw(*labels.shape)
         for row in range(2, len(labels), 3):
-            flips[row], mates[row] = flips[row - 2], mates[row - 2]
+            flips[row], selected[row] = flips[row - 2], selected[row - 2]
         flipped = np.where(flips, 1 - labels, labels)
-        return Rounds(labels=labels, flipped=flipped, mates=mates, reports=np.take_along_axis(flipped, mates, axis=1))
+        return Rounds(
+            labels=labels, flipped=flipped, mates=selected, reports=np.take_along_axis(flipped, selected, axis=1)
+        )
 
 
 def halves(rows, size):

@@ -224,10 +224,10 @@ def calls_are_not_encrypted(patch):
 
 @bug("none", "the certified pool")
 def a_row_reports_the_box_of_its_own_site(patch):
-    box = SiteCalls.sealed_label
+    sealed_label = SiteCalls.sealed_label
 
     def own(self, row):
         self._selected = [(self._me, place) for _, place in self._selected]
-        return box(self, row)
+        return sealed_label(self, row)
 
     patch.setattr(SiteCalls, "sealed_label", own)

@@ -371,13 +371,17 @@ DECODERS = {
         lambda wanted: CALLED.open_call(msgspec.structs.replace(CALL, wanted=wanted)), CALL.wanted, form="bytes"
     ),
     "encrypted box of a call's reply": Case(
-        lambda box: CALLER.open_reply(m.CallReply(CALL_REPLY.nonce, box)), CALL_REPLY.sealed_label, form="bytes"
+        lambda sealed_label: CALLER.open_reply(m.CallReply(CALL_REPLY.nonce, sealed_label)),
+        CALL_REPLY.sealed_label,
+        form="bytes",
     ),
     "masked vector": Case(
         open_vector, msgspec.msgpack.encode(lists.MaskedVector((0.0, 1.0), bytes(4))), covers=(lists.MaskedVector,)
     ),
     "box": Case(
-        lambda box: ROUND.open(box, info=BOX_INFO), ME.seal(ROUND.sealing_public, b"\1", info=BOX_INFO), form="bytes"
+        lambda sealed_label: ROUND.open(sealed_label, info=BOX_INFO),
+        ME.seal(ROUND.sealing_public, b"\1", info=BOX_INFO),
+        form="bytes",
     ),
     "fields of a signed request": Case(read_request, text_of(REQUEST), form="bytes"),
     "fields of a signed response": Case(read_response, text_of(RESPONSE), form="bytes"),

@@ -31,5 +31,5 @@ def losing(lost, of=range(PEERS)):
 
 def scene(seed=1, *, sizes=SIZES, quorum=None, terms=None, adversary="curious", **changes):
     quorum = sum(sizes) if quorum is None else quorum
-    study = make_round(seed=seed, sizes=sizes, deadlines=LATEST, quorum=quorum, adversary=adversary, **(terms or {}))
-    return Scene(study, **changes)
+    run = make_round(seed=seed, sizes=sizes, deadlines=LATEST, quorum=quorum, adversary=adversary, **(terms or {}))
+    return Scene(run, **changes)

@@ -10,20 +10,20 @@ from p2p_labeldp.learning import erm
 from p2p_labeldp.protocol.roster import plan_for
 
 
-def on_arrays(study):
+def on_arrays(run):
     """Returns the transcript of the population engine, and its reports as (peer, cluster, label), sorted by peer."""
-    terms = study.terms
-    clusters = Clustering.from_payload(terms.clustering).assign(study.features)
-    plans = [plan_for(int(size), terms) for size in np.bincount(clusters)]
+    parameters = run.terms
+    clusters = Clustering.from_payload(parameters.clustering).assign(run.features)
+    plans = [plan_for(int(size), parameters) for size in np.bincount(clusters)]
     flips = [plan.flip_probability for plan in plans]
-    played = population.play(study.labels, clusters, flips, seed=study.seed, num_classes=len(terms.classes))
-    reports = list(zip(range(len(study)), clusters.tolist(), played.reports.tolist(), strict=True))
+    played = population.play(run.labels, clusters, flips, seed=run.seed, num_classes=len(parameters.classes))
+    reports = list(zip(range(len(run)), clusters.tolist(), played.reports.tolist(), strict=True))
     return events.transcript(played.facts()), reports
 
 
-def on_machines(study):
+def on_machines(run):
     """Returns transcript and reports of the virtual engine, and the features that the learner received."""
-    played = virtual.play(study)
+    played = virtual.play(run)
     reports = [(report.peer, report.cluster, report.label) for report in played.collected.reports]
     return events.transcript(played.facts), reports, np.array([report.features for report in played.collected.reports])
 

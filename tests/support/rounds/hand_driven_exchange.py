@@ -25,9 +25,9 @@ def ask(number, opened_roster=ROSTER):
     return exchange(number, opened_roster=opened_roster).ask()
 
 
-def opened_box(box, asker, opened_roster=ROSTER):
+def opened_box(sealed_label, asker, opened_roster=ROSTER):
     info = answer_info(OPENED.round_id, opened_roster.digest, keys(asker).peer_id)
-    return ROUND.open(box, info=info)
+    return ROUND.open(sealed_label, info=info)
 
 
 def expected_flip(number, label, seed):

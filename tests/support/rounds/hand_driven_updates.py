@@ -109,10 +109,10 @@ def content_of(contribution, ordinal=0, of=MANIFEST):
 
 def contribution(update, ordinal, round_id, of=MANIFEST):
     """Returns a valid sealed contribution."""
-    box = federation.seal_contribution(
+    sealed_update = federation.seal_contribution(
         update, ordinal=ordinal, dimension=of.dimension, run_key=of.run_key, round_id=round_id, keys=keys(ordinal)
     )
-    return Contribute(round_id, box)
+    return Contribute(round_id, sealed_update)
 
 
 def facts_of(effects, kind):

@@ -186,8 +186,8 @@ class Cluster:
         if self.away is not None:
             self.network.at(self.network.now + self.away, partial(self.start, self._numbers[party]))
 
-    def happened(self, party, fact):
-        self.events[self._numbers[party]].append(fact)
+    def happened(self, party, event):
+        self.events[self._numbers[party]].append(event)
 
     def sent(self, party, to, message, _now):
         self.messages.append((self._numbers[party], self._numbers[to], message))

@@ -15,15 +15,15 @@ from support.rounds.reporting_peer import reporting
 REPORTED, NOT_IN_POOL = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
 
 
-def askers_of(scene, mate):
-    return {peer for peer, asked in scene.mates().items() if asked == mate}
+def askers_of(scene, member):
+    return {peer for peer, asked in scene.mates().items() if asked == member}
 
 
-def popular(study):
+def popular(run):
     """Returns a round without faults, and the peer that most others selected."""
-    scene = Scene(study).play()
+    scene = Scene(run).play()
     assert set(scene.ends().values()) == {REPORTED}
-    member = max(range(len(study)), key=lambda i: len(askers_of(scene, i) - {i}))
+    member = max(range(len(run)), key=lambda i: len(askers_of(scene, i) - {i}))
     return scene, member, askers_of(scene, member)
 
 

@@ -73,7 +73,7 @@ def study_round(*, peers: int, seed: int) -> int:
     the transcript."""
     overrides = [*settings(peers), "clusters.count=2", "clusters.minimum_size=8", f"data.peers={peers}"]
     prepared = experiment.prepare(config.load("breast-cancer", overrides), engine="processes", seed=seed)
-    study = prepared.study
+    run = prepared.study
     tag = f"p2p-study-{os.getpid()}"
     docker("network", "create", "--internal", tag)
     running: list[subprocess.Popen[bytes]] = []
@@ -99,19 +99,19 @@ def study_round(*, peers: int, seed: int) -> int:
     def hear(process: subprocess.Popen[bytes]) -> None:
         assert process.stdout is not None
         for line in process.stdout:
-            fact = events.decode(line)
-            heard.append(fact)
-            if isinstance(fact, Listening):
+            event = events.decode(line)
+            heard.append(event)
+            if isinstance(event, Listening):
                 listening.release()
 
     try:
-        learner = start(LEARNER, msgspec.msgpack.encode(study.terms), "learner", LEARNER, "7800")
+        learner = start(LEARNER, msgspec.msgpack.encode(run.terms), "learner", LEARNER, "7800")
         assert learner.stdout is not None
         where = Address(*parse_address(learner.stdout.readline().decode().strip()))
         ids = [Keys(randomness.replay(seed, i).identity()).peer_id for i in range(peers)]
         specs = peer_specs(
-            study,
-            secrets=draw_secrets(study),
+            run,
+            secrets=draw_secrets(run),
             ids=ids,
             places=[(f"peer-{i}", PORT) for i in range(peers)],
             learner=where,
@@ -134,8 +134,8 @@ def study_round(*, peers: int, seed: int) -> int:
             process.wait()
         docker("network", "rm", tag, check=False)
     transcript = events.transcript(heard)
-    assert transcript == events.transcript(virtual.play(study).facts), "not the virtual engine's transcript"
-    assert transcript != events.transcript(virtual.play(replace(study, seed=seed + 1)).facts), "any seed would do"
+    assert transcript == events.transcript(virtual.play(run).facts), "not the virtual engine's transcript"
+    assert transcript != events.transcript(virtual.play(replace(run, seed=seed + 1)).facts), "any seed would do"
     return len(transcript)
 
 
@@ -260,7 +260,7 @@ class Deployment:
         for service in self.services:
             directory = scratch / service
             docker("cp", f"{self.container(service)}:/state/.", str(directory))
-            found += [fact for file in directory.glob("*.state") for fact in on_disk(file)]
+            found += [event for file in directory.glob("*.state") for event in on_disk(file)]
         return found
 
     def learnt(self, scratch: Path) -> list[Event]:
@@ -282,7 +282,7 @@ def on_disk(file: Path) -> list[Event]:
     finally:
         database.close()
     released = [Flipped(peer=file.stem, **dict(zip(columns.split(", "), row, strict=True))) for row in rows]
-    return [*(fact for fact in log if fact is not None), *released]
+    return [*(event for event in log if event is not None), *released]
 
 
 def selections(shards: Iterable[bytes], found: Sequence[Event], learnt: Sequence[Event]) -> list[Event]:
@@ -293,9 +293,9 @@ def selections(shards: Iterable[bytes], found: Sequence[Event], learnt: Sequence
     """
     secrets = [randomness.Secret(bytes.fromhex(one["key"])) for shard in shards for one in json.loads(shard)["peers"]]
     secret_of = {Keys(secret.identity()).peer_id.hex(): secret for secret in secrets}
-    cluster_of = {fact.peer: fact.cluster for fact in learnt if isinstance(fact, Listed)}
+    cluster_of = {event.peer: event.cluster for event in learnt if isinstance(event, Listed)}
     selected: list[Event] = []
-    for release in (fact for fact in found if isinstance(fact, Flipped)):
+    for release in (event for event in found if isinstance(event, Flipped)):
         members = sorted(peer for peer, cluster in cluster_of.items() if cluster == cluster_of[release.peer])
         word = secret_of[str(release.peer)].mate_word(
             label_id=release.label_id, round_id=bytes.fromhex(release.round_id), roster=bytes.fromhex(release.roster)
@@ -326,9 +326,9 @@ def check(outcomes: Iterable[list[dict[str, str]]], found: Sequence[Event], lear
                 reason=None if reason is None else Reason(reason),
             )
         )
-    accepted = [fact for fact in learnt if isinstance(fact, Accepted)]
-    told = [fact for fact in found if not isinstance(fact, Ended)]
-    wrong = violations([*told, *accepted, *ends], reports={fact.peer: fact.label for fact in accepted})
+    accepted = [event for event in learnt if isinstance(event, Accepted)]
+    told = [event for event in found if not isinstance(event, Ended)]
+    wrong = violations([*told, *accepted, *ends], reports={event.peer: event.label for event in accepted})
     assert not wrong, "\n".join(wrong)
     return Counter(f"{end.outcome.value}" + (f" ({end.reason.value})" if end.reason else "") for end in ends)
 

@@ -70,8 +70,8 @@ def plan(rng: random.Random, pace: float) -> list[Kill]:
     kills = []
     for i in range(KILLS_A_ROUND):
         victim = rng.randrange(PEERS + 1)
-        at, fact = (rng.uniform(0.0, pace * DEADLINES.report), None) if i % 2 else (None, rng.randint(1, MAX_FACTS))
-        kills.append(Kill(victim, at, fact, rng.uniform(0.0, MAX_AWAY_SECONDS)))
+        at, event = (rng.uniform(0.0, pace * DEADLINES.report), None) if i % 2 else (None, rng.randint(1, MAX_FACTS))
+        kills.append(Kill(victim, at, event, rng.uniform(0.0, MAX_AWAY_SECONDS)))
     return kills
 
 
@@ -206,13 +206,13 @@ class Round:
     def _tap(self, journal: int, asks: int, kill: Kill | None) -> None:
         write, call, count = store.Store.__call__, Channel.call, 0
 
-        def stored(self_: store.Store, fact: Event) -> None:
+        def stored(self_: store.Store, event: Event) -> None:
             nonlocal count
-            if type(fact).__name__ not in self._forgetful:
-                write(self_, fact)
-            line = stored_events.encode(fact)
+            if type(event).__name__ not in self._forgetful:
+                write(self_, event)
+            line = stored_events.encode(event)
             os.write(journal, len(line).to_bytes(4, "big") + line)
-            count += kill is not None and kill.kind in ("", type(fact).__name__)
+            count += kill is not None and kill.kind in ("", type(event).__name__)
             if kill is not None and count == kill.fact:
                 os.kill(os.getpid(), signal.SIGKILL)
 
@@ -236,7 +236,7 @@ class Round:
     def _learn(self) -> int:
         timetable.LEAST_LOOPBACK_SECONDS = timetable.LEAST_EXCHANGE_SECONDS  # time for killed peers to come back
         clustering = Clustering(mean=[0.0], scale=[1.0], centroids=[[0.0]], cluster_of_centroid=[0])
-        terms = RoundParameters(
+        parameters = RoundParameters(
             classes=("no", "yes"),
             clustering=clustering.to_payload(),
             target_epsilon=1.0,
@@ -253,7 +253,7 @@ class Round:
         keys = Keys(Secret(keys_of(str(key))[0]).identity())
         with Stopping() as stopping:
             serving = learner.serve_until_told(
-                terms,
+                parameters,
                 stopping=stopping,
                 keys=keys,
                 host="127.0.0.1",
@@ -273,19 +273,19 @@ class Round:
         return (self._directory / f"{party}.err").read_text()[-300:].strip()
 
     def _check(self) -> None:
-        facts, found = [], self.outcome.found
+        events, found = [], self.outcome.found
         for party in range(PEERS + 1):
             data = (self._directory / f"{party}.facts").read_bytes()
             while data:
                 size = int.from_bytes(data[:4], "big")
-                facts.append(stored_events.decode(data[4 : 4 + size]))
+                events.append(stored_events.decode(data[4 : 4 + size]))
                 data = data[4 + size :]
         with suppress(FileNotFoundError):
             collected = msgspec.msgpack.decode((self._directory / "collected").read_bytes(), type=Collected)
             reports = {report.peer: report.label for report in collected.reports}
             self.outcome.reports = len(reports)
-            found += violations(facts, reports=reports)
-        pools = Counter(fact.peer for fact in facts if isinstance(fact, TookPool))
+            found += violations(events, reports=reports)
+        pools = Counter(event.peer for event in events if isinstance(event, TookPool))
         found += [f"{who} took {count} pools" for who, count in pools.items() if count > 1]
         for party in range(PEERS):
             asked = (self._directory / f"{party}.asks").read_bytes()
@@ -297,7 +297,7 @@ class Round:
                 continue
             told = json.loads(said[0])
             self.outcome.ends[f"{told['outcome']} ({told['reason']})" if told["reason"] else told["outcome"]] += 1
-            lived = {(f.outcome, f.reason) for f in facts if isinstance(f, Ended) and f.peer == self._ids[party]}
+            lived = {(f.outcome, f.reason) for f in events if isinstance(f, Ended) and f.peer == self._ids[party]}
             if lived and lived != {(told["outcome"], told["reason"])}:
                 found.append(f"party {party} persisted {lived} and told {told}")
 
@@ -359,7 +359,7 @@ def main() -> int:
     plans = [plan(rng, length) for _ in range(10 + given.kills)]  # all drawn before the first round
     if given.kill:
         asked = [(*text.split(":"), "")[:3] for text in given.kill]
-        plans = [[Kill(int(victim), None, int(fact), 0.3, kind) for victim, fact, kind in asked]]
+        plans = [[Kill(int(victim), None, int(event), 0.3, kind) for victim, event, kind in asked]]
     total = soak(
         plans, kills=given.kills, pace=given.pace, forgetful=tuple(given.forget), say=say, early=given.early_endings
     )

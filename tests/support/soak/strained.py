@@ -56,18 +56,18 @@ def free_ports(count):
 
 
 def write_shards(folder, options, *, learner, host, ports):
-    study, keys = prepared(options.peers, seed=0), [secrets.token_bytes(32) for _ in ports]
+    run, keys = prepared(options.peers, seed=0), [secrets.token_bytes(32) for _ in ports]
     ids = [Keys(Secret(key).identity()).peer_id.hex() for key in keys]
     peers = [
         {
             "key": keys[i].hex(),
             "port": ports[i],
-            "example": {"features": study.features[i].tolist(), "label": study.terms.classes[study.labels[i]]},
-            "contacts": [f"{ids[j]}@{host}:{ports[j]}" for j in study.neighbours[i]],
+            "example": {"features": run.features[i].tolist(), "label": run.terms.classes[run.labels[i]]},
+            "contacts": [f"{ids[j]}@{host}:{ports[j]}" for j in run.neighbours[i]],
         }
         for i in range(options.peers)
     ]
-    shared = {"learner": learner, "classes": study.terms.classes, "host": host, "limits": {"max_epsilon": 5}}
+    shared = {"learner": learner, "classes": run.terms.classes, "host": host, "limits": {"max_epsilon": 5}}
     for shard in range(options.shards):
         (folder / f"{shard}.json").write_text(json.dumps({**shared, "peers": peers[shard :: options.shards]}))
 

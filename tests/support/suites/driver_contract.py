@@ -164,19 +164,19 @@ class DriverContract:
         assert journal[index(journal, "answered", "ada")][2] == (0, REPLY)
 
     def test_effects_are_carried_out_in_order(self, driver):
-        facts = [fact(Joined, cluster=1), fact(Asked, mate="ben"), fact(Held), fact(Ready, holding=True)]
+        events = [fact(Joined, cluster=1), fact(Asked, mate="ben"), fact(Held), fact(Ready, holding=True)]
         journal = driver.play(
             {
                 "ada": lambda j: Scripted(
                     j,
                     "ada",
-                    on={"start": [Observed(facts[0]), Persist(facts[1]), Observed(facts[2]), Persist(facts[3])]},
+                    on={"start": [Observed(events[0]), Persist(events[1]), Observed(events[2]), Persist(events[3])]},
                 )
             },
             until=driver.unit,
         )
         told = [entry for entry in journal if entry[0] in ("persisted", "observed")]
-        assert [entry[2] for entry in told] == facts
+        assert [entry[2] for entry in told] == events
 
     def test_an_event_is_stored_before_the_following_request_is_sent(self, driver):
         journal = driver.play(

@@ -41,8 +41,8 @@ def test_strangers_take_no_place_of_an_enrolled_peer():
     for stranger in range(10, 20):
         for shown in (b"", b"nonsense", enrolment(0), enrolment(stranger, keys(stranger))):
             assert poll(learner, stranger, shown) == Refusal("not_admitted")
-        box = contribution(None, stranger, bytes(32), ENROLLED)
-        assert learner.receive(box, keys(stranger).peer_id, 0.0) == Refusal("not_admitted")
+        sealed_update = contribution(None, stranger, bytes(32), ENROLLED)
+        assert learner.receive(sealed_update, keys(stranger).peer_id, 0.0) == Refusal("not_admitted")
     assert all(isinstance(poll(learner, i, enrolment(i)), RoundReply) for i in range(4))
     assert poll(learner, 4, enrolment(4)) == Refusal("population_complete")
 

@@ -105,9 +105,9 @@ def test_a_peer_that_reports_twice_counts_once():
     def averaged(forgetful):
         learner = started(manifest(sigma=0.0))
         first, second = np.array([1.0, 0.0, 0.0]), np.array([40.0, 0.0, 0.0])
-        box = contribution(first, 0, open_round_id(learner))
-        assert learner.receive(box, keys(0).peer_id, 1.0) == Done()
-        assert learner.receive(box, keys(0).peer_id, 1.0) == Done()  # a repetition after a lost reply
+        sealed_update = contribution(first, 0, open_round_id(learner))
+        assert learner.receive(sealed_update, keys(0).peer_id, 1.0) == Done()
+        assert learner.receive(sealed_update, keys(0).peer_id, 1.0) == Done()  # a repetition after a lost reply
         if forgetful:
             learner._digests.clear()
         replies = give(learner, {0: second})
@@ -142,8 +142,8 @@ def test_a_report_that_is_not_finite_is_refused(value):
 
 def test_contributions_of_other_peers_or_rounds_are_refused():
     learner = started()
-    box = contribution(np.ones(3), 0, open_round_id(learner))
-    assert learner.receive(box, keys(1).peer_id, 1.0) == Refusal("bad_box")  # forwarded by another peer
+    sealed_update = contribution(np.ones(3), 0, open_round_id(learner))
+    assert learner.receive(sealed_update, keys(1).peer_id, 1.0) == Refusal("bad_box")  # forwarded by another peer
     other = contribution(np.ones(3), 0, bytes(32))
     assert learner.receive(other, keys(0).peer_id, 1.0) == Refusal("round_over")
     replayed = Contribute(open_round_id(learner), other.sealed)
@@ -152,7 +152,7 @@ def test_contributions_of_other_peers_or_rounds_are_refused():
         np.ones(2), ordinal=0, dimension=2, run_key=MANIFEST.run_key, round_id=open_round_id(learner), keys=keys(0)
     )
     assert learner.receive(Contribute(open_round_id(learner), short), keys(0).peer_id, 1.0) == Refusal("bad_box")
-    assert learner.receive(box, keys(0).peer_id, 1.0) == Done()
+    assert learner.receive(sealed_update, keys(0).peer_id, 1.0) == Done()
 
 
 def test_a_late_update_counts_as_a_participation():
@@ -175,8 +175,8 @@ def test_a_late_update_still_counts_after_a_restart():
     late = [contribution(np.ones(3), 0, open_round_id(learner)), contribution(None, 1, open_round_id(learner))]
     learner.wake(10.0)
     over = facts_of(learner.effects(), Checkpoint)
-    for box, i in ((late[0], 0), (late[0], 0), (late[1], 1)):
-        learner.receive(box, keys(i).peer_id, 11.0)
+    for sealed_update, i in ((late[0], 0), (late[0], 0), (late[1], 1)):
+        learner.receive(sealed_update, keys(i).peer_id, 11.0)
     kept = facts_of(learner.effects(), Checkpoint)
     assert len(kept) == 1  # only for the new update; repeated and empty contributions add none
 

@@ -51,8 +51,8 @@ class ContributorUnderAnyInput(AnyInput):
 
     def all_are_answered(self, send_ids):
         super().all_are_answered(send_ids)
-        boxes = [send_id for send_id, send in self.sends.items() if isinstance(send.message, Contribute)]
-        super().all_are_answered(boxes)  # what the first replies brought about
+        sealed_updates = [send_id for send_id, send in self.sends.items() if isinstance(send.message, Contribute)]
+        super().all_are_answered(sealed_updates)  # what the first replies brought about
 
     def replied(self, message, reply):
         assert isinstance(reply, Refusal)
@@ -64,9 +64,9 @@ class ContributorUnderAnyInput(AnyInput):
         assert [entry.round for entry in entries] == sorted(entry.round for entry in entries)
         assert self.machine.ledger.spent("data") == sum(entry.epsilon for entry in entries) <= 18.0
         contributions = [send.message for send in self.sent if isinstance(send.message, Contribute)]
-        boxes = {one.round_id: one.sealed for one in contributions}
-        assert all(boxes[one.round_id] == one.sealed for one in contributions)  # a repeat is the same
-        assert set(boxes.values()) <= {entry.box for entry in entries}  # stored before it was sent
+        sealed_updates = {one.round_id: one.sealed for one in contributions}
+        assert all(sealed_updates[one.round_id] == one.sealed for one in contributions)  # a repeat is the same
+        assert set(sealed_updates.values()) <= {entry.box for entry in entries}  # stored before it was sent
         assert len(self.facts_of(Ended)) == self.machine.over
         assert all(event.about.isprintable() for event in self.facts_of(Rejected))
 
@@ -103,7 +103,7 @@ class AggregatorUnderAnyInput(AnyInput):
         known = st.sampled_from([round_id, round_id, bytes(32)]) if round_id else st.just(bytes(32))
 
         def made(ordinal, update, of, sealed_for):
-            box = manifest.seal_contribution(
+            sealed_update = manifest.seal_contribution(
                 update,
                 ordinal=ordinal,
                 dimension=3,
@@ -111,7 +111,7 @@ class AggregatorUnderAnyInput(AnyInput):
                 round_id=sealed_for,
                 keys=keys(ordinal),
             )
-            return Contribute(of, box)
+            return Contribute(of, sealed_update)
 
         return st.builds(made, st.integers(1, 6), UPDATES, known, known)
 

@@ -155,19 +155,19 @@ def test_an_update_function_that_returns_nan_leaves_no_event_either():
 
 def test_a_restarted_peer_sends_the_same_contribution_for_the_same_round():
     first = contributor(of=EVERYBODY)
-    box = first_contribution(first)
+    sealed_update = first_contribution(first)
     (entry,) = first.ledger._entries.values()
     again = contributor(of=EVERYBODY, ledger=UpdateLedger([entry]))
     effects = polled(again, opening_of(of=EVERYBODY))
-    assert sent(effects).message == box
+    assert sent(effects).message == sealed_update
     assert not facts_of(effects, ContributedAs)
     lost = first_contribution(contributor(of=EVERYBODY))  # without its ledger: another seal, around the same draw
-    assert lost.sealed != box.sealed
-    assert (content_of(lost, of=EVERYBODY)[1] == content_of(box, of=EVERYBODY)[1]).all()
+    assert lost.sealed != sealed_update.sealed
+    assert (content_of(lost, of=EVERYBODY)[1] == content_of(sealed_update, of=EVERYBODY)[1]).all()
     other = first_contribution(
         contributor(of=EVERYBODY, choices=randomness.replay(SEED + 1, 0))
     )  # another secret: another draw
-    assert (content_of(other, of=EVERYBODY)[1] != content_of(box, of=EVERYBODY)[1]).any()
+    assert (content_of(other, of=EVERYBODY)[1] != content_of(sealed_update, of=EVERYBODY)[1]).any()
 
 
 def test_a_peer_does_not_answer_a_second_model_for_one_round():
