@@ -10,7 +10,7 @@ about once in both cases. With loss and churn it takes more rounds, but in every
 in the end.
 
 This limit does not hold for many clusters. Peers then first have to find the members of their own cluster, which takes
-up to 18 rounds here with 16 clusters of 64. So rounds with many clusters need a longer join phase.
+up to 11 rounds here with 16 clusters of 64. So rounds with many clusters need a longer join phase.
 
 Settings: the real state machines of the peers run on the virtual network, without encryption and without a learner. A
 peer starts with four first contacts, which form a random regular graph. There is one cluster, unless the column
