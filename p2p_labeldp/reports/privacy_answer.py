@@ -76,14 +76,17 @@ def _with_help(result: Result, local: ViewResult, verb: str) -> Statement:
         )
     if math.isinf(local.epsilon):
         return Statement(f"There {verb} none if {case}", "the learner can then learn the labels")
-    reason = f"the same test can then find up to {_found(local)} in 100 (local {_numbers(local)})"
+    reason = f"the same test can then say “yes” up to {_found(local)} times in 100 (local {_numbers(local)})"
     return Statement(f"It {verb} {_rated(local)} if {case}", reason)
 
 
 def _test(view: ViewResult) -> str:
+    """Explains a guarantee by a test of one person. It would be false for a test across people: their features differ,
+    and a good model finds many cases from the features alone."""
     return (
-        f"if a test for a label wrongly flags {explanations.FALSE_ALARMS} in 100 people who do not have that label, it"
-        f" finds at most {_found(view)} in 100 of those who do ({_numbers(view)})"
+        f"take any test of whether one person has a certain label. If it says “yes” {explanations.FALSE_ALARMS} times"
+        f" in 100 when this person does not have the label, it says “yes” at most {_found(view)} times in 100 when the"
+        f" same person has it ({_numbers(view)})"
     )
 
 

@@ -125,3 +125,10 @@ def test_the_page_names_no_option_of_a_command():
 )
 def test_a_stored_sentence_keeps_its_facts_and_loses_its_options(stored, shown):
     assert for_lay_readers(stored) == shown
+
+
+def test_the_limit_on_a_test_is_stated_for_one_person():
+    """Across people there is no such limit, because a model finds cases from their public features."""
+    alone, helped = privacy_answer.statements(resampled())
+    assert "at most 14 times in 100 when the same person has it" in alone.reason
+    assert "up to 98 times in 100" in helped.reason
