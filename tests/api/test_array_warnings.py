@@ -36,6 +36,7 @@ def test_data_that_reveal_labels_get_one_warning_at_the_callers_line(call, featu
     assert [one.filename for one in caught] == [__file__]
 
 
+@pytest.mark.slow
 def test_measure_warns_of_a_column_that_reveals_the_label():
     with pytest.warns(PrivacyWarning, match="'diagnosis' alone reveals the label"):
         measure(X=pd.DataFrame({"age": X[:, 0], "diagnosis": Y % 2}), y=Y % 2, sizes=[8], trials=200, steps=0)

@@ -156,6 +156,7 @@ def test_column_that_reveals_the_label_is_named_only_on_the_screen(capsys, tmp_p
     assert "code=B" not in told(capsys, *arguments, "--leave-out", "code").err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["run", "measure"])
 def test_quiet_does_not_hide_a_column_that_reveals_the_label(capsys, tmp_path, command):
     rows = [[*row[:-1], "AB"[row[-1] == "well"], row[-1]] for row in lines()]

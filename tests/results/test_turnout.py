@@ -92,4 +92,5 @@ def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_member
     assert "1-19" in msgspec.to_builtins(done)["turnout"]["silent"]
     html = page.render([kept(done)], [[]])
     assert all(for_lay_readers(line) in html and line in closing_of(done)["remarks"] for line in said)
+    assert closing_of(done)["warnings"] == said
     assert "1-19" not in html

@@ -26,6 +26,8 @@ def closing_of(result: Result) -> dict[str, Any]:
         remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
     warnings = [*remarks, *[summary.OUTSIDE_PROOF] * (summary.OUTSIDE_PROOF in summary.other_rules(result))]
     warnings += summary.unconverged(result)
+    if (lost := result.turnout or result.conditions) is not None and lost.lost_clusters:
+        warnings += summary.conditions(result)
     if (rule := summary.rule(result)) is not None:
         remarks += [str(rule), *summary.other_rules(result)]
     remarks += [*summary.gossip(result), *summary.conditions(result), *summary.unconverged(result)]
