@@ -14,26 +14,28 @@ _TAKERS = {
 
 
 class Conditions(Section, frozen=True, kw_only=True):
-    """What goes wrong on the simulated network of the virtual engine. By default nothing does. All other engines and
-    deployed parties refuse these keys, except that the command ``measure`` takes ``leaving``."""
+    """Faults of the simulated network on the engine ``virtual``. By default there are none. On other engines and in a
+    deployment, these keys are an error. The one exception is ``conditions.leaving``, which the command ``measure``
+    accepts."""
 
     message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
-    """Probability that a message is lost. It applies to each request and to each reply."""
+    """Probability that a message is lost. The probability applies to each request and to each reply."""
 
     delay: Annotated[float, Real(at_least=0, at_most=10, unit="seconds")] = 0.0
     """Mean delay that is added to each message, in seconds. The delays are exponentially distributed."""
 
     leaving: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
-    """Probability that a peer leaves the round for good. It leaves just after it has accepted the list of its cluster's
-    members, which is the worst moment for the others. In ``measure``, exactly this share of each cluster leaves."""
+    """Probability that a peer leaves the round for good. The peer leaves at the worst moment for the others, just after
+    it has accepted the list of its cluster's members. In the command ``measure``, exactly this share of each cluster
+    leaves."""
 
     outage_share: Annotated[float, Real(at_least=0, below=1, unit="share of the time")] = 0.0
     """Share of the time for which each peer is offline. During an outage the peer keeps running, but all messages from
     it and to it are lost. The learner has no outages."""
 
     outage_seconds: Annotated[float, Real(at_least=0.001, at_most=86400, unit="seconds")] = 10.0
-    """Mean length of an outage, in seconds. The lengths are exponentially distributed. The default is about the time
-    that a device needs to change its network."""
+    """Mean length of an outage, in seconds. The lengths are exponentially distributed. The default is roughly how long
+    a device takes to switch networks."""
 
     regions: Annotated[int, Whole(at_least=1, at_most=1000, unit="number of regions")] = 1
     """Number of regions. The peers are divided evenly among them, regardless of their clusters, and the learner is in

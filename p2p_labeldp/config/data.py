@@ -44,9 +44,9 @@ class Data(Section, frozen=True, kw_only=True):
     """Encoding of a text file, by any name that Python knows, such as ``utf-8``. By default it is detected."""
 
     read: Annotated[tuple[str, ...], Texts()] = ()
-    """Corrections to how the table is read. ``COLUMN:TEXT=READING`` replaces a text in a column, and ``COLUMN:TEXT=``
-    reads it as missing. ``COLUMN:number`` and ``COLUMN:category`` set the type of a column, which is otherwise
-    detected."""
+    """Corrections to how the table is read. ``COLUMN:OLD=NEW`` reads the value OLD as NEW in that column.
+    ``COLUMN:OLD=`` treats the value OLD as missing. ``COLUMN:number`` and ``COLUMN:category`` set the type of a column,
+    which is otherwise detected."""
 
     sheet: Annotated[str | None, Text()] = None
     """Name of the sheet to read from a workbook, or of the file to read from an archive. It is needed only if there is
@@ -58,8 +58,12 @@ class Data(Section, frozen=True, kw_only=True):
 
     test_share: Annotated[float, Real(at_least=0, below=1)] = 0.2
     """Share of the rows that are held out to test the model. Their labels are not protected. With 0, every label is
-    protected, but no accuracy is measured. The default is the usual compromise between a good model and an exact test.
-    The image sets ignore this key, because they come with their own test rows."""
+    protected, but no accuracy is measured. The default balances rows for training against rows for testing. The image
+    sets ignore this key, because they come with their own test rows.
+
+    In private updates, the features of held-out rows are not protected either, and 0 is allowed only with
+    ``updates.public_table``.
+    """
 
     verify: Annotated[bool, Truth()] = True
     """Whether to refuse an image data file that differs from its official version. With false, such a file is used, and

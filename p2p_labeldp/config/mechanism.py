@@ -19,66 +19,82 @@ class Mechanism(Section, frozen=True, kw_only=True):
       is Algorithm 2 of the paper.
     - ``masked_counts``: each cluster reveals only a noisy count of each class, and no party sees the exact counts.
 
-    The others run only on the population engine:
+    The others run only on the engine ``population``:
 
-    - ``masked_feature_sums``: the peers reveal only a noisy sum of the features of each class.
-    - ``uniform_rr``: each peer flips its label and reports it itself.
-    - ``cluster_rr``: a trusted curator, who sees all labels, redraws some of them from the noisy distribution of labels
-      in their cluster. This is Algorithm 1 of the paper.
-    - ``one_stage_rr``, ``two_stage_rr``: each label is flipped among the classes that are likely in its cluster.
+    - ``masked_feature_sums``: for each class, the peers add up the feature vectors of the people in that class. They
+      reveal only these sums, with noise.
+    - ``uniform_rr``: each peer flips its own label and reports the result.
+    - ``cluster_rr``: a trusted party sees all labels, and adds noise to the class frequencies of each cluster. It then
+      redraws some labels at random from these noisy frequencies. This is Algorithm 1 of the paper.
+    - ``one_stage_rr``: each label is randomized among only those classes that are common in its cluster. A trusted
+      party, which sees all labels, finds these classes from noisy counts.
+    - ``two_stage_rr``: like ``one_stage_rr``, but without a trusted party. Some members first report their flipped
+      labels, and the common classes are estimated from these reports.
     - ``none``: the labels stay unchanged. With your own table this is allowed only in a seeded run, which has no
       privacy anyway.
 
-    A mechanism that you wrote yourself is saved as ``own``. Only the option ``--mechanism`` can load it.
+    To use a mechanism that you wrote yourself, pass it with the option ``--mechanism``. The saved configuration of such
+    a run has the kind ``own``, but this value alone does not load your mechanism.
     """
 
     flip_probability: Annotated[float | None, Real(at_least=0, below=1)] = None
-    """For ``resampling``: probability that a peer replaces its label by another class, the same in every cluster. 0
-    gives no privacy. With K classes the maximum is (K - 1)/K, at which a flipped label is pure noise. Give either this
-    key or ``target_epsilon``. By default, each cluster gets the probability that it needs for the target."""
+    """For ``resampling``: probability that a peer replaces its label by another class, the same in every cluster. A
+    probability of 0 gives no privacy. With K classes the maximum is (K - 1)/K, at which a flipped label is pure noise.
+    Give either this key or ``target_epsilon``. By default, each cluster gets the probability that it needs for the
+    target."""
 
     target_epsilon: Annotated[float | None, Real(above=0)] = None
     """The epsilon that each label should have against the learner alone. A smaller value protects better and needs more
-    noise. For ``resampling`` it holds at delta = 1/s^2 in a cluster of s members. For ``masked_feature_sums`` it holds
-    at the delta that ``mechanism.delta`` sets, and for the other mechanisms at delta = 0. Unless you give a
-    ``flip_probability``, the default is 1, the value at which publications usually compare mechanisms."""
+    noise. Unless you give a ``flip_probability``, the default is 1, because publications usually compare mechanisms at
+    this value.
+
+    The delta that goes with this epsilon depends on the mechanism. For ``resampling``, delta is 1/s^2 in a cluster of s
+    members. For ``masked_feature_sums``, delta is ``mechanism.delta``. For the other mechanisms, delta is 0.
+    """
 
     tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = 0.05
     """Share of a cluster's members that may drop out of a round. The noise is chosen so that the guarantee still holds
     without them, so a larger share needs more noise. If more members drop out, the cluster sends no reports. The
-    default is small because the peers of a simulation all stay. For resampling in a deployment, or with
-    ``conditions.leaving``, it is 0.25 instead."""
+    default is small because the peers of a simulation all stay. Resampling has a default of 0.25 where peers can leave:
+    in a deployment, and with ``conditions.leaving``."""
 
     colluding_share: Annotated[float, Real(at_least=0, below=1)] = 0.05
-    """For the masked mechanisms, in which a group of peers produces the noise together: share of the group that may be
-    malicious and work with the learner. The others must produce enough noise without them, so a larger share needs more
-    noise."""
+    """For ``masked_counts`` and ``masked_feature_sums``: share of malicious peers that the guarantee tolerates. In
+    these mechanisms, a group of peers produces the noise together, and this share of the group may work with the
+    learner. The honest members must produce enough noise on their own, so a larger share needs more noise."""
 
     one_group: Annotated[bool | None, Truth()] = None
     """For ``masked_counts``: whether all peers produce the noise as one group. Otherwise each cluster is a group of its
-    own. One group is safer, because malicious peers can choose their cluster and could nearly fill a small one. The
-    default is true for up to 512 peers, which is the largest group that real peers accept."""
+    own. One group is safer, because malicious peers can choose their cluster and could nearly fill a small cluster. By
+    default this key is on if there are at most 512 peers. Deployed peers refuse larger groups."""
 
     floor: Annotated[float, Real(above=0, at_most=0.5)] = 0.01
     """For ``cluster_rr``: smallest probability that each class gets when a label is redrawn, called tau in the paper.
-    With K classes it must be at most 1/K. A larger value makes more of the redrawn labels wrong, and a smaller one
-    requires that more labels are redrawn. This value is published, so do not choose it by looking at the labels: the
-    choice would reveal something about them. The default is about the share of atypical labels in well-chosen
-    clusters."""
+    With K classes it must be at most 1/K. With a larger value, a redrawn label is more often wrong. With a smaller
+    value, more labels must be redrawn to reach the same epsilon. The default suits clusters in which roughly one label
+    in a hundred differs from the majority.
+
+    This value is published, so do not choose it by looking at the labels. Your choice would reveal something about
+    them.
+    """
 
     noise_share: Annotated[float, Real(above=0, below=1)] = 0.5
-    """For ``cluster_rr``: share of epsilon that is spent on publishing the noisy distribution of each cluster. The rest
-    is spent on the labels themselves. The default divides epsilon evenly."""
+    """For ``cluster_rr``: share of epsilon that is spent on publishing the noisy class frequencies of each cluster. The
+    rest is spent on the labels themselves. The default divides epsilon evenly."""
 
     delta: Annotated[float | None, Real(at_least=1e-15, below=1)] = None
-    """For ``masked_feature_sums``: the delta of the guarantee. It should be well below 1/n for n peers, so the default
-    is a tenth of that."""
+    """For ``masked_feature_sums``: the delta of the guarantee. It should be well below 1/n for n peers. The default is
+    1/(10n)."""
 
     colluders: Annotated[int | None, Whole(at_least=0)] = None
     """For ``masked_counts``: number of malicious members that every group must tolerate, even if ``colluding_share``
     would give fewer. A share alone is not enough, because the learner decides who is in a group and could put all its
-    helpers into a small one. For ``deploy``, the default is ``colluding_share`` times the number of peers. For
-    ``learner`` with one group, it is ``colluding_share`` times ``exchange.quorum``. Otherwise it is 0."""
+    helpers into a small group. The default depends on the command:
+
+    - For ``deploy``, it is ``colluding_share`` times the number of peers.
+    - For ``learner``, it is ``colluding_share`` times ``exchange.quorum``, provided that all peers form one group.
+    - In all other cases it is 0.
+    """
 
     def __post_init__(self) -> None:
         super().__post_init__()

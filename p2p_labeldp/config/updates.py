@@ -26,12 +26,13 @@ class Updates(Section, frozen=True, kw_only=True):
     same central epsilon, but gives fewer reports to average."""
 
     rounds: Annotated[int, Whole(at_least=1, at_most=10**6)] = 20
-    """Number of rounds, called T in the paper. On the breast cancer data, more rounds than the default need more noise
-    than they are worth."""
+    """Number of rounds, called T in the paper. On the breast cancer data, extra rounds do not help, because they
+    require more noise."""
 
     epsilon_direction: Annotated[float, Real(at_least=1e-6, at_most=1e5)] = 4.0
-    """Local epsilon that a report spends on the direction of its update. To learn well from few peers, a model with d
-    parameters needs about d/8. The default suits the 31 parameters for the breast cancer data."""
+    """Local epsilon that a report spends on the direction of its update. If there are few peers, set this key to about
+    d/8 for a model with d parameters. The default suits the model for the breast cancer data, which has 31
+    parameters."""
 
     epsilon_magnitude: Annotated[float, Real(at_least=1e-6, at_most=1e5)] = 2.0
     """Local epsilon that a report spends on the length of its update. The epsilon of a whole report is the sum of this
@@ -39,7 +40,7 @@ class Updates(Section, frozen=True, kw_only=True):
 
     magnitude: Annotated[MagnitudeKind, OneOf(typing.get_args(MagnitudeKind))] = "absolute"
     """How the length of an update is randomized. With ``absolute`` (the mechanism ScalarDP), the error is about the
-    same for all lengths. With ``relative`` (ScalarRelDP), it is proportional to the length."""
+    same for all lengths. With ``relative`` (ScalarRelDP), the error is proportional to the length."""
 
     max_radius: Annotated[float, Real(at_least=1e-100, at_most=1e100)] = 1.0
     """Largest Euclidean length of an update. A peer scales a longer update down to this length before it randomizes it.
@@ -61,21 +62,22 @@ class Updates(Section, frozen=True, kw_only=True):
     The command then prints a warning with the share of reports that were scaled down."""
 
     central_epsilon: Annotated[float, Real(above=0)] = 2.0
-    """The epsilon that should hold against everyone who sees only the models, at ``delta``. The learner's noise is
-    computed from it. The default is about the value that the paper uses."""
+    """Target epsilon against anyone who sees the model of every round, but no reports. Its delta is ``updates.delta``.
+    The learner's noise is computed from these two numbers. The default is close to the value that the paper uses."""
 
     delta: Annotated[float, Real(at_least=1e-12, below=1)] = 1e-9
     """The delta that belongs to ``central_epsilon``. The default is that of the paper."""
 
     sigma: Annotated[float | None, Real(at_least=0, at_most=1e100)] = None
     """Standard deviation of the noise that the learner adds to the average. By default it is computed from
-    ``central_epsilon``. If you set it, the result states the guarantee of your value, and also the value that
-    ``central_epsilon`` would have needed. 0 gives no central guarantee."""
+    ``central_epsilon``. If you set this key, the result states the guarantee that your noise gives. It also states how
+    much noise ``central_epsilon`` would have needed. A value of 0 gives no central guarantee."""
 
     budget: Annotated[float | None, Real(above=0)] = None
-    """Largest local epsilon that a peer spends on all its reports together. When it is used up, the peer sends only
-    empty answers, which look like reports to everyone but the learner. For a table, a default is chosen that usually
-    allows three reports. Otherwise there is no limit by default."""
+    """Largest local epsilon that a peer spends on all its reports together. When this budget is used up, the peer sends
+    only empty answers, which look like reports to everyone but the learner. With your own table, the default allows
+    three reports; it adapts if you set ``sampling_rate`` or ask for a single round. With a built-in data set, there is
+    no limit by default."""
 
     breach_distance: Annotated[float, Real(above=0, at_most=2)] = 0.5
     """Largest distance from the true direction of an update at which a guess counts as a reconstruction. The default
@@ -83,8 +85,8 @@ class Updates(Section, frozen=True, kw_only=True):
     is not a guarantee of the run."""
 
     round_seconds: Annotated[float | None, Real(above=0, at_most=1e6)] = None
-    """Longest time that a round waits for missing peers, in seconds. The default is 60 s plus 0.3 s for each peer. It
-    is generous, because a peer that has left delays only one round."""
+    """Longest time that a round waits for missing peers, in seconds. The default is 60 s plus 0.3 s for each peer. Such
+    a long wait does little harm, because a peer that has left delays only one round."""
 
     poll_seconds: Annotated[float | None, Real(at_least=0.001, at_most=86_400)] = None
     """Seconds that a peer waits on average before it asks the learner again for the next round. With real processes the
@@ -93,10 +95,10 @@ class Updates(Section, frozen=True, kw_only=True):
     masked: Annotated[bool, Truth()] = False
     """Whether the peers add the noise themselves and hide their updates under masks that cancel in the sum. The central
     epsilon then holds against the learner too, so single updates are not randomized. ``mechanism.tolerated_loss`` and
-    ``mechanism.colluding_share`` say how many peers may be missing or malicious. It is off by default, because it runs
-    only on the engines ``population`` and ``virtual``."""
+    ``mechanism.colluding_share`` say how many peers may be missing or malicious. This mode is off by default, because
+    it runs only on the engines ``population`` and ``virtual``."""
 
     public_table: Annotated[str | None, Text()] = None
     """Path of a table that needs no protection, and has the same columns as ``data.csv``, including the label. The
-    classes, the categories and the scales of the features are then taken from it, and the model is tested on it. By
-    default, held-out rows of your table serve this purpose, and so lose their protection."""
+    classes, the categories and the scales of the features are then taken from this table, which also serves to test the
+    model. By default, held-out rows of your table serve this purpose, and so lose their protection."""

@@ -30,7 +30,7 @@ from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.public_rows import PublicRows, Source
 from p2p_labeldp.updates.result import Central
 
-CENTRAL_ADVERSARY = "anyone who sees the models, but not who took part"
+CENTRAL_ADVERSARY = "anyone who sees the models but does not know which peers took part"
 LOCAL_ADVERSARY = "the learner, which sees each report and its sender"
 
 
@@ -81,7 +81,7 @@ class SharedResult(msgspec.Struct, frozen=True, kw_only=True):
     complete: bool
     """Whether all rounds finished. The guarantees are those of all planned rounds in any case."""
     central: Central
-    """Guarantee against anyone who sees the models, but not who took part."""
+    """Guarantee against anyone who sees the models but does not know which peers took part."""
     local: LocalLimit
     """Guarantee against the learner."""
     source: Source

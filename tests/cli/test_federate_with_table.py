@@ -125,7 +125,7 @@ def test_shared_files_have_nothing_that_only_the_learner_may_know(capsys):
         "epsilon": 12,
         "delta": 0,
     }
-    assert statement["central"]["adversary"] == "anyone who sees the models, but not who took part"
+    assert statement["central"]["adversary"] == "anyone who sees the models but does not know which peers took part"
     assert 1.99 < statement["central"]["epsilon"] <= 2
 
 
