@@ -44,3 +44,9 @@ def test_a_learner_that_does_not_store_accepted_reports_is_detected(forget):
     assert summary["kills"] == 1
     assert any("is lost" in line for line in summary["found"]) == forget
     assert forget or summary["found"] == []
+
+
+def test_peers_that_are_killed_right_after_their_flip_report_the_stored_labels():
+    summary = soak("--early-endings", "--pace", "4", *(f"--kill={peer}:1:Flipped" for peer in range(7)))
+    assert summary["kills"] == 7
+    assert summary["found"] == []

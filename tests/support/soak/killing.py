@@ -16,6 +16,7 @@ import asyncio
 import json
 import os
 import random
+import shutil
 import signal
 import socket
 import sys
@@ -23,7 +24,7 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -186,6 +187,7 @@ class Round:
         if os.WIFSIGNALED(status) and os.WTERMSIG(status) == signal.SIGKILL:
             self.outcome.kills += 1
             self.outcome.at_facts += at_fact
+            self._complete_journal(party)
             self._starts.append((time.monotonic() - self._began + away, party))
             return
         self._ended.add(party)
@@ -210,11 +212,10 @@ class Round:
             nonlocal count
             if type(event).__name__ not in self._forgetful:
                 write(self_, event)
-            line = stored_events.encode(event)
-            os.write(journal, len(line).to_bytes(4, "big") + line)
             count += kill is not None and kill.kind in ("", type(event).__name__)
             if kill is not None and count == kill.fact:
                 os.kill(os.getpid(), signal.SIGKILL)
+            os.write(journal, _journal_entry(event))
 
         def called(self_: Channel, *, wanted: bool) -> Call:
             if wanted:  # on the network, nobody but the called member can tell
@@ -272,14 +273,34 @@ class Round:
     def _said(self, party: int) -> str:
         return (self._directory / f"{party}.err").read_text()[-300:].strip()
 
+    def _journal(self, party: int) -> list[Event]:
+        """Returns all events that a party has stored. Its state file lacks those that it has erased since."""
+        data, events = (self._directory / f"{party}.facts").read_bytes(), []
+        while data:
+            size = int.from_bytes(data[:4], "big")
+            events.append(stored_events.decode(data[4 : 4 + size]))
+            data = data[4 + size :]
+        return events
+
+    def _complete_journal(self, party: int) -> None:
+        """Adds the event that a killed party had stored, but not yet written to its journal.
+
+        The state file is read from a copy, so that the party itself has to recover the original.
+        """
+        name = f"{party}.key.state"
+        if not (self._directory / f"{party}.facts").exists():
+            return
+        with tempfile.TemporaryDirectory() as folder:
+            for file in self._directory.glob(f"{name}*"):
+                shutil.copy(file, folder)
+            with closing(store.Store(Path(folder, name), peer_id=self._ids[party])) as copy:
+                on_disk = [*copy.facts(), *store._releases(copy._db)]
+        recorded = self._journal(party)
+        with (self._directory / f"{party}.facts").open("ab") as journal:
+            journal.writelines(_journal_entry(event) for event in on_disk if event not in recorded)
+
     def _check(self) -> None:
-        events, found = [], self.outcome.found
-        for party in range(PEERS + 1):
-            data = (self._directory / f"{party}.facts").read_bytes()
-            while data:
-                size = int.from_bytes(data[:4], "big")
-                events.append(stored_events.decode(data[4 : 4 + size]))
-                data = data[4 + size :]
+        events, found = [event for party in range(PEERS + 1) for event in self._journal(party)], self.outcome.found
         with suppress(FileNotFoundError):
             collected = msgspec.msgpack.decode((self._directory / "collected").read_bytes(), type=Collected)
             reports = {report.peer: report.label for report in collected.reports}
@@ -300,6 +321,11 @@ class Round:
             lived = {(f.outcome, f.reason) for f in events if isinstance(f, Ended) and f.peer == self._ids[party]}
             if lived and lived != {(told["outcome"], told["reason"])}:
                 found.append(f"party {party} persisted {lived} and told {told}")
+
+
+def _journal_entry(event: Event) -> bytes:
+    line = stored_events.encode(event)
+    return len(line).to_bytes(4, "big") + line
 
 
 def _reserved() -> socket.socket:
