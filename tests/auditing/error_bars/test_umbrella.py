@@ -100,7 +100,7 @@ def test_the_label_that_flips_less_is_attacked():
 )
 def test_a_fault_in_the_code_of_the_engine_moves_its_result(monkeypatch, module, name, faulty):
     monkeypatch.setattr(module, name, faulty(getattr(module, name)))
-    assert measured(engine(16, 0.1), 16).epsilon_measured_low > 1  # correct: .84
+    assert measured(engine(16, 0.1), 16).epsilon_measured_low > 1  # correct: 0.84
 
 
 def test_draws_are_replayed_whatever_the_mechanism_does_to_them_and_can_be_taken_back():
@@ -128,7 +128,7 @@ OTHER = np.random.default_rng(1)
         (sampling(lambda labels, rng: rng.binomial(1, 0.1 + 0.8 * labels, labels.shape)), {}, "drawn alike"),
         (sampling(lambda labels, rng: rng.binomial(1, 0.1 + 0.8 * labels.mean(), labels.shape)), {}, "on the labels"),
         (sampling(lambda labels, rng: Correct().sample(labels, OTHER)), {}, "another source of randomness"),
-        (sampling(lambda labels, rng: Correct().sample(labels, np.random.default_rng(rng))), {}, "stand-in"),
+        (sampling(lambda labels, rng: Correct().sample(labels, np.random.default_rng(rng))), {}, "substitute"),
         (sampling(lambda labels, rng: labels ^ (rng.integers(0, 8, (len(labels), 1)) == 0)), {}, "one data set only"),
         (engine(8, 0.0), {}, "never flipped"),
         (engine(8, 0.1), {"steps": 0}, "turned off"),

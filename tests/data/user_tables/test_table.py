@@ -275,7 +275,7 @@ def test_warnings_depend_on_names_and_features_only(tmp_path):
 def test_one_gap_is_written_in_the_singular(tmp_path):
     gaps = {"label": lambda i: "" if i == 4 else "ab"[i % 2], "bmi": lambda i: "NA" if i == 3 else 20 + i % 5}
     notes = " ".join(loaded(tmp_path, gaps).notes)
-    assert ("1 row " in notes, "1 gap " in notes) == (True, True)
+    assert ("1 row " in notes, "1 gap," in notes) == (True, True)
 
 
 def test_rows_that_are_alike_are_counted(tmp_path):
