@@ -133,6 +133,8 @@ class _WithOldNames(Loader):
         short = _short(module.__name__)
 
         def find(name: str) -> Any:
+            if name == "__all__" and short in _definitions:  # `import *` asks for it, if the module has no such list
+                return [one for one in {**vars(module), **_definitions[short]} if not one.startswith("_")]
             home = _definitions.get(short, {}).get(name)
             # A module of the package is imported by its own name. Asking another module for it can be circular.
             if home is None and short in _replaced and not name.startswith("__"):

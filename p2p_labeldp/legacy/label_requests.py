@@ -88,6 +88,11 @@ class LabelRequests(ABC):
         """State of the peer's own label request."""
         return self._result or (Asking.IDLE if self._may_select else Asking.ASKING)
 
+    @state.setter
+    def state(self, state: Asking) -> None:
+        self._result = None if state in (Asking.IDLE, Asking.ASKING) else state
+        self._may_select = state is Asking.IDLE
+
     def _go(self, event: Literal["box", "deadline"]) -> None:
         self._result = after(event, state=self.state, table=TRANSITIONS)
         self._may_select = False

@@ -156,3 +156,10 @@ assert importlib.util.find_spec("p2p_labeldp.studies.nothing") is None
 @pytest.mark.slow
 def test_old_paths_give_the_new_modules_and_replace_no_function_of_their_package():
     subprocess.run([sys.executable, "-W", "error", "-c", OLD_IMPORTS], check=True)
+
+
+def test_importing_everything_from_a_module_gives_its_moved_names_too():
+    names = {}
+    exec("from p2p_labeldp.protocol.peer.resampling import *", names)
+    assert {"Exchange", "Asking", "TRANSITIONS"} <= set(names)
+    assert not [name for name in names if name.startswith("_") and name != "__builtins__"]

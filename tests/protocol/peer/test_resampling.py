@@ -176,3 +176,10 @@ def test_any_sequence_of_events_is_legal_or_raises_and_changes_nothing(events):
         members |= {one.mate} - {None}
         assert len(members) <= 1
         assert one.holding == (one.box is not None)
+
+
+@pytest.mark.parametrize("state", Asking)
+def test_a_program_can_still_assign_the_state(state):
+    own = exchange(MEMBERS[0])
+    own.state = state
+    assert own.state is state
