@@ -365,3 +365,8 @@ def _peer_id(key):
     from p2p_labeldp.randomness import Secret
 
     return Keys(Secret(keys_of(str(key))[0]).identity()).peer_id.hex()
+
+
+@pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md", "CHANGELOG.md"])
+def test_decimals_have_a_leading_zero(name):
+    assert re.findall(r"(?<![^\s(|=*])\.\d+", (ROOT / name).read_text(encoding="utf-8")) == []

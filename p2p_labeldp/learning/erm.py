@@ -27,8 +27,8 @@ CORRECTED = "logistic_regression"
 LOGISTIC_C = 0.1
 """Inverse strength of the L2 penalty: a tenth of scikit-learn's default, because the labels are noisy.
 
-With the default configuration and seeds 100 to 179, the accuracy is .946 on private and .975 on true labels, compared
-with .941 and .978 at C = 1.
+With the default configuration and seeds 100 to 179, the accuracy is 0.946 on private and 0.975 on true labels, compared
+with 0.941 and 0.978 at C = 1.
 """
 
 

@@ -96,7 +96,7 @@ def test_the_search_for_a_size_evaluates_no_large_cluster_that_a_bound_decides(m
 
 
 def test_one_member_is_enough_where_its_own_flip_holds_the_target():
-    assert least_size(flip_probability=0.4, target_epsilon=0.5, delta=1e-6, most=100) == 1  # local: .405
+    assert least_size(flip_probability=0.4, target_epsilon=0.5, delta=1e-6, most=100) == 1  # local: 0.405
     assert least_size(flip_probability=0.1, target_epsilon=0.5, delta=1e-6, most=1000) > 1
 
 

@@ -57,7 +57,7 @@ def test_both_directions_share_the_allowed_error():
 
 
 def test_mechanism_with_too_few_flips_exceeds_its_stated_epsilon():
-    # The mechanism states f = .25 at s = 10 (exact epsilon .4718 at 1/s^2), but uses .05 (exact epsilon above 1).
+    # The mechanism states f = 0.25 at s = 10 (exact epsilon 0.4718 at 1/s^2), but uses 0.05 (exact epsilon above 1).
     result = audit(law_of_t(10, 0.05, 3), cluster_size=10, flip_probability=0.25, trials=200_000)
     assert result.bound.epsilon_lower > 0.4718
     assert result.verdict is ConformanceVerdict.FAIL

@@ -2,7 +2,7 @@
 
 Each faulty mechanism gets the same tests with the same threshold, after as many rounds as conformance.py states. A
 correct mechanism passes with the same number of rounds. Each fault is detected on 10 fixed seeds; with the stated
-number of rounds, the probability of detection is above .99.
+number of rounds, the probability of detection is above 0.99.
 """
 
 import numpy as np

@@ -117,7 +117,7 @@ def test_coalition_has_its_own_delta_unless_one_is_given(capsys):
 
 
 def test_coalition_epsilon_equals_enumeration(capsys):
-    # s = 4, t = 1, f = 1/10: delta(1) = .3031985383365888 by full enumeration
+    # s = 4, t = 1, f = 1/10: delta(1) = 0.3031985383365888 by full enumeration
     record = resampling(capsys, 4, 0.1, "--delta", "0.3031985383365888")
     assert view(record, "learner+1")["epsilon"] == pytest.approx(1.0, abs=3e-6)
 

@@ -27,7 +27,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     assert lines[0] == "breast-cancer, population engine, 400 trials each, confidence 0.99, seed 5"
     assert lines[2].split()[:8] == ["size", "flip", "delta", "measured", "99", "%", "interval", "exact"]
     assert [line.split()[0] for line in lines[3:5]] == ["8", "16"]
-    assert lines[3].split()[5] == "0.872"  # .87125, rounded up
+    assert lines[3].split()[5] == "0.872"  # 0.87125, rounded up
     assert "at least: lower bound" in out
     assert "follows the protocol" in out
     assert lines[-1] == "size 8, 16: no interval: umbrella sampling is turned off by 0 steps"

@@ -244,7 +244,7 @@ def test_changed_table_is_read_again(capsys, tmp_path):
 
 
 def test_flips_without_a_seed_have_the_stated_probability():
-    """2,000 uniform flips at f = .3 differ by more than 5.5 standard deviations with probability below 1e-6."""
+    """2,000 uniform flips at f = 0.3 differ by more than 5.5 standard deviations with probability below 1e-6."""
     from p2p_labeldp.engines import population
 
     played = population.play(np.zeros(2000, dtype=int), np.zeros(2000, dtype=int), [0.3], seed=None)

@@ -85,7 +85,7 @@ def test_merging_stops_at_one_cluster():
 
 def test_the_merge_order_is_the_documented_one():
     centroids = np.array([[0.0], [1.0], [10.0], [10.4]])
-    # 3 (size 1) joins 2 at .4; then 0 (size 2) joins 1 at 1.
+    # 3 (size 1) joins 2 at 0.4; then 0 (size 2) joins 1 at 1.
     assert clustering._merge(centroids, np.array([2, 9, 9, 1]), 5).tolist() == [0, 0, 1, 1]
     # Equally small: the lowest-numbered one goes first, and may thereby save the other.
     assert clustering._merge(centroids, np.array([1, 9, 9, 1]), 2).tolist() == [0, 0, 1, 1]

@@ -93,7 +93,7 @@ def test_the_corrected_minimiser_approaches_the_clean_one():
         return weights[1] - weights[0]
 
     wanted, corrected, plain = slope(clean, 0.0), slope(told, redraw), slope(told, 0.0)
-    assert np.abs(corrected - wanted).max() < 0.1  # standard error about .02
+    assert np.abs(corrected - wanted).max() < 0.1  # standard error about 0.02
     assert np.abs(plain - wanted).max() > 0.4
 
 

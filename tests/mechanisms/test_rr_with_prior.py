@@ -37,7 +37,7 @@ def test_the_choice_is_the_best_of_all_subsets(prior, epsilon):
 
 
 def test_the_number_of_labels_is_not_off_by_one():
-    # eps = ln 2, prior (.5, .3, .2): the output is right with .5 for k = 1, 2/3 * .8 for k = 2, and 2/4 for k = 3
+    # eps = ln 2, prior (0.5, 0.3, 0.2): the output is right with 0.5 for k = 1, 2/3 * 0.8 for k = 2, and 2/4 for k = 3
     assert RRWithPrior(num_classes=3, epsilon=math.log(2)).likely((0.3, 0.5, 0.2)).tolist() == [1, 0]
 
 
@@ -108,7 +108,7 @@ def test_pure_clusters_help_and_absent_classes_do_no_harm(build):
     released = built.release(clusters.copy(), clusters, count=7, rng=random.Random(1))
     assert released.labels.shape == (10_000,)
     assert released.distributions is None
-    assert np.mean(released.labels == clusters) > 0.5  # UniformRR: .23
+    assert np.mean(released.labels == clusters) > 0.5  # UniformRR: 0.23
     assert isinstance(built, LabelMechanism)
 
 

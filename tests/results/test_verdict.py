@@ -56,7 +56,7 @@ def test_three_classes_are_counted_one_by_one():
 
 
 def test_the_most_frequent_class_is_estimated_without_the_flips():
-    """A cluster of 60 ones has f = .4: 24 of its reports are zeros. A cluster of 50 zeros has no flips."""
+    """A cluster of 60 ones has f = 0.4: 24 of its reports are zeros. A cluster of 50 zeros has no flips."""
     labels = np.repeat([1, 0, 0], [36, 24, 50])
     clusters = np.repeat([0, 1], [60, 50])
     assert np.bincount(labels).argmax() == 0

@@ -26,9 +26,9 @@ def test_the_interval_is_within_zero_and_one_and_needs_two_trials():
 
 
 def test_trials_that_share_rows_need_the_wider_interval():
-    """Each trial uses half of a table of 60 bits, which are 1 with probability .7.
+    """Each trial uses half of a table of 60 bits, which are 1 with probability 0.7.
 
-    In 4,000 tables, the wider interval contained .7 in 93.9 %, and the interval for independent trials in 48.9 %. In
+    In 4,000 tables, the wider interval contained 0.7 in 93.9 %, and the interval for independent trials in 48.9 %. In
     400 tables, a share is more than 5 standard deviations from these with probability below 1e-6.
     """
     rng = np.random.default_rng(0)

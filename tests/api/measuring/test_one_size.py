@@ -42,12 +42,12 @@ def test_the_exact_epsilon_is_the_tabulated_one(size, expected):
     assert row.epsilon == pytest.approx(expected, abs=5e-5)
     assert (
         row.epsilon_lower <= row.epsilon <= row.shuffle_epsilon <= row.local_epsilon
-    )  # fails with probability below .01
+    )  # fails with probability below 0.01
 
 
 def test_the_lower_bound_is_measured_on_rounds_and_grows_with_them():
     few, many = (measure(asked(FIXED, trials=trials, accuracy=False), 10) for trials in (400, 40_000))
-    assert few.epsilon_lower < many.epsilon_lower < many.epsilon  # .01 a bound, the seed is fixed
+    assert few.epsilon_lower < many.epsilon_lower < many.epsilon  # 0.01 a bound, the seed is fixed
     assert many.epsilon_lower > many.epsilon / 2
     assert (many.verdict, many.trials, many.confidence) == ("pass", 40_000, 0.99)
 

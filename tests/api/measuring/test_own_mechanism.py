@@ -124,7 +124,7 @@ def audited(capsys, reference, *more):
 def test_a_correct_mechanism_passes_and_faulty_ones_are_detected(capsys, mine):
     right = audited(capsys, mine("Right"))
     assert right["verdict"] == "pass"
-    assert 0.5 < right["epsilon_lower"] < 0.9  # exact: .87
+    assert 0.5 < right["epsilon_lower"] < 0.9  # exact: 0.87
     assert set(right) >= {"epsilon_lower", "confidence", "delta", "conformance", "verdict", "contract"}
     assert audited(capsys, mine("FlipsTooFew"))["verdict"] == "fail"
     shuffled = audited(capsys, mine("Shuffles"))

@@ -37,7 +37,7 @@ def test_the_interval_allows_for_flips_that_were_too_rare_to_be_seen(monkeypatch
             found = measured("Correct", seed)
             held.append(found.epsilon_measured_low <= true <= found.epsilon_measured_high)
     assert held
-    assert held.count(False) <= 3  # each seed misses with probability below .01, so this fails with below 10^-3
+    assert held.count(False) <= 3  # each seed misses with probability below 0.01, so this fails with below 10^-3
 
 
 def test_too_few_flips_read_as_a_larger_epsilon():

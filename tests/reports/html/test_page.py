@@ -291,7 +291,7 @@ def test_the_explained_bound_is_at_least_what_randomized_response_reaches():
     assert explanations.right_alarms(0.99 * epsilon, 0.0, f) < 1 - f
     assert explanations.right_alarms(0.0, 0.0, 0.05) == pytest.approx(0.05)
     assert explanations.right_alarms(math.inf, 0.0, 0.05) == 1.0
-    assert "at most 14 times in 100" in explanations.promise(view("learner", 1.0, 1 / 625))  # 5 e + .16 = 13.75
+    assert "at most 14 times in 100" in explanations.promise(view("learner", 1.0, 1 / 625))  # 5 e + 0.16 = 13.75
     assert explanations.one_in(1 / 625) == "1\N{NO-BREAK SPACE}in\N{NO-BREAK SPACE}625"
 
 

@@ -115,7 +115,7 @@ def test_bad_data_are_found_before_any_round_by_their_own_peer():
 
 
 def test_a_chosen_scale_does_not_show_which_peers_have_large_features():
-    """Values above .9 overflow when they are divided by 5e-309. A peer that stayed away would reveal that it has
+    """Values above 0.9 overflow when they are divided by 5e-309. A peer that stayed away would reveal that it has
     one."""
     hostile = local_run(terms=msgspec.structs.replace(TERMS, scale=(5e-309, 1.0, 1.0)))
     large = np.abs(FEATURES[:, 0]) > 0.9

@@ -30,7 +30,7 @@ def test_last_digits_do_not_show_which_entry_of_an_update_is_zero(monkeypatch, k
     assert share_of_round_numbers(mechanism.privatise, rng, draws=200) == [1.0, 1.0]
     monkeypatch.setattr(direction, "on_grid", lambda out, _length: out)
     along, across = share_of_round_numbers(mechanism.privatise, rng)
-    assert along > 2.5 * across  # at a level of .01: without a grid it is some four times as likely
+    assert along > 2.5 * across  # at a level of 0.01: without a grid it is some four times as likely
 
 
 @pytest.mark.parametrize("update", [np.zeros(3), np.array([1.0, 0.0, 0.0]), np.array([1e-3, 7.0, 1e-300])])
