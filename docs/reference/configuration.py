@@ -27,8 +27,8 @@ INTRODUCTION = """\
 
 This page is for looking up a setting. It lists every key with its default, its meaning and its allowed values.
 [Guarantees](guarantees.md) explains the terms that it uses, such as peer, learner, cluster, epsilon and delta. "The
-paper" is [Label differential privacy via clustering](https://arxiv.org/abs/2110.02159). Only in the section `[updates]`
-does it mean [the paper by Bhowmick et al.](https://arxiv.org/abs/1812.00984)
+paper" is [Label differential privacy via clustering](https://arxiv.org/abs/2110.02159). In the section `[updates]`,
+"the paper" means [Bhowmick et al.](https://arxiv.org/abs/1812.00984) instead.
 
 A configuration is a TOML file with the sections below, of which only `[data]` is required. A command takes the path of
 such a file, or the name of a built-in configuration; `p2p-labeldp configs` lists these names. An unknown key is an
@@ -41,7 +41,7 @@ To change one key on the command line, add `--set SECTION.KEY=VALUE`, for exampl
 `none` restores the key's default. The one exception is `mechanism.kind`, where `none` is the name of a mechanism.
 
 A dash in the column "default" means that the key has no fixed default. The last column says what happens if you leave
-such a key unset.
+such a key unset. Some keys show a default that holds only in the usual case, and the text then names the exceptions.
 """
 
 

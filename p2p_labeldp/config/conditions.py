@@ -15,8 +15,7 @@ _TAKERS = {
 
 class Conditions(Section, frozen=True, kw_only=True):
     """Faults of the simulated network on the engine ``virtual``. By default there are none. On other engines and in a
-    deployment, these keys are an error. The one exception is ``conditions.leaving``, which the command ``measure``
-    accepts."""
+    deployment, these keys are an error. The command ``measure`` is an exception: it accepts ``conditions.leaving``."""
 
     message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a message is lost. The probability applies to each request and to each reply."""

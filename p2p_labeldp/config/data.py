@@ -7,7 +7,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 class Data(Section, frozen=True, kw_only=True):
-    """The data from which the peers get their examples. Give either ``name`` for a built-in data set, or ``csv`` and
+    """The data from which the peers get their rows. Give either ``name`` for a built-in data set, or ``csv`` and
     ``label`` for your own table."""
 
     name: Annotated[str | None, Text()] = None
@@ -27,11 +27,11 @@ class Data(Section, frozen=True, kw_only=True):
 
     leave_out: Annotated[tuple[str, ...], Texts()] = ()
     """Columns of the table that are neither used nor published. Columns that cannot be features, such as identifiers,
-    are left out in any case, and a note names each of them."""
+    are left out automatically, and a note names each of them. To use such a column anyway, see ``data.keep``."""
 
     keep: Annotated[tuple[str, ...], Texts()] = ()
-    """Columns of the table that are used as features although they look like identifiers, are often empty, or are
-    hidden in a workbook."""
+    """Columns to use as features although they would be left out automatically, because they look like identifiers,
+    have many empty cells, or are hidden in a workbook."""
 
     separator: Annotated[str | None, OneOf((",", ";", "\t", "|"))] = None
     """Character between the fields of a text file. By default it is detected."""
@@ -58,8 +58,8 @@ class Data(Section, frozen=True, kw_only=True):
 
     test_share: Annotated[float, Real(at_least=0, below=1)] = 0.2
     """Share of the rows that are held out to test the model. Their labels are not protected. With 0, every label is
-    protected, but no accuracy is measured. The default balances rows for training against rows for testing. The image
-    sets ignore this key, because they come with their own test rows.
+    protected, but no accuracy is measured. A larger share makes the test more exact, but leaves fewer rows for
+    training. The image sets ignore this key, because they come with their own test rows.
 
     In private updates, the features of held-out rows are not protected either, and 0 is allowed only with
     ``updates.public_table``.

@@ -23,18 +23,20 @@ class Mechanism(Section, frozen=True, kw_only=True):
 
     - ``masked_feature_sums``: for each class, the peers add up the feature vectors of the people in that class. They
       reveal only these sums, with noise.
-    - ``uniform_rr``: each peer flips its own label and reports the result.
+    - ``uniform_rr``: each peer flips its own label and reports the result. The letters ``rr`` stand for randomized
+      response.
     - ``cluster_rr``: a trusted party sees all labels, and adds noise to the class frequencies of each cluster. It then
       redraws some labels at random from these noisy frequencies. This is Algorithm 1 of the paper.
-    - ``one_stage_rr``: each label is randomized among only those classes that are common in its cluster. A trusted
-      party, which sees all labels, finds these classes from noisy counts.
+    - ``one_stage_rr``: a flip chooses only among the classes that are common in the cluster. A trusted party, which
+      sees all labels, finds these classes from noisy counts.
     - ``two_stage_rr``: like ``one_stage_rr``, but without a trusted party. Some members first report their flipped
       labels, and the common classes are estimated from these reports.
     - ``none``: the labels stay unchanged. With your own table this is allowed only in a seeded run, which has no
       privacy anyway.
 
-    To use a mechanism that you wrote yourself, pass it with the option ``--mechanism``. The saved configuration of such
-    a run has the kind ``own``, but this value alone does not load your mechanism.
+    To use a mechanism that you wrote yourself, pass it with the option ``--mechanism``. Such a run saves the value
+    ``own`` for this key. That value does not load your mechanism, so to repeat the run, you must pass ``--mechanism``
+    again.
     """
 
     flip_probability: Annotated[float | None, Real(at_least=0, below=1)] = None
@@ -44,9 +46,9 @@ class Mechanism(Section, frozen=True, kw_only=True):
     target."""
 
     target_epsilon: Annotated[float | None, Real(above=0)] = None
-    """The epsilon that each label should have against the learner alone. A smaller value protects better and needs more
-    noise. Unless you give a ``flip_probability``, the default is 1, because publications usually compare mechanisms at
-    this value.
+    """The epsilon to guarantee when nobody helps the learner. A smaller value protects better and needs more noise.
+    Unless you give a ``flip_probability``, the default is 1, because publications usually compare mechanisms at this
+    value.
 
     The delta that goes with this epsilon depends on the mechanism. For ``resampling``, delta is 1/s^2 in a cluster of s
     members. For ``masked_feature_sums``, delta is ``mechanism.delta``. For the other mechanisms, delta is 0.
@@ -55,8 +57,9 @@ class Mechanism(Section, frozen=True, kw_only=True):
     tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = 0.05
     """Share of a cluster's members that may drop out of a round. The noise is chosen so that the guarantee still holds
     without them, so a larger share needs more noise. If more members drop out, the cluster sends no reports. The
-    default is small because the peers of a simulation all stay. Resampling has a default of 0.25 where peers can leave:
-    in a deployment, and with ``conditions.leaving``."""
+    default is small because the peers of a simulation all stay. With ``resampling``, the default is 0.25 where peers
+    can leave: in a deployment, and if ``conditions.leaving`` is set. ``LabelDPClassifier`` and ``release_labels`` have
+    an argument of the same name, whose default is 0."""
 
     colluding_share: Annotated[float, Real(at_least=0, below=1)] = 0.05
     """For ``masked_counts`` and ``masked_feature_sums``: share of malicious peers that the guarantee tolerates. In
@@ -65,14 +68,14 @@ class Mechanism(Section, frozen=True, kw_only=True):
 
     one_group: Annotated[bool | None, Truth()] = None
     """For ``masked_counts``: whether all peers produce the noise as one group. Otherwise each cluster is a group of its
-    own. One group is safer, because malicious peers can choose their cluster and could nearly fill a small cluster. By
-    default this key is on if there are at most 512 peers. Deployed peers refuse larger groups."""
+    own. One group is safer, because malicious peers can choose their cluster and could nearly fill a small cluster. The
+    default is true for up to 512 peers, and false for more, because deployed peers refuse a group of more than 512."""
 
     floor: Annotated[float, Real(above=0, at_most=0.5)] = 0.01
-    """For ``cluster_rr``: smallest probability that each class gets when a label is redrawn, called tau in the paper.
-    With K classes it must be at most 1/K. With a larger value, a redrawn label is more often wrong. With a smaller
-    value, more labels must be redrawn to reach the same epsilon. The default suits clusters in which roughly one label
-    in a hundred differs from the majority.
+    """For ``cluster_rr``: when a label is redrawn, every class has at least this probability (tau in the paper). With K
+    classes it must be at most 1/K. With a larger value, a redrawn label is more often wrong. With a smaller value, more
+    labels must be redrawn to reach the same epsilon. The default suits clusters in which roughly one label in a hundred
+    differs from the majority.
 
     This value is published, so do not choose it by looking at the labels. Your choice would reveal something about
     them.
@@ -87,8 +90,8 @@ class Mechanism(Section, frozen=True, kw_only=True):
     1/(10n)."""
 
     colluders: Annotated[int | None, Whole(at_least=0)] = None
-    """For ``masked_counts``: number of malicious members that every group must tolerate, even if ``colluding_share``
-    would give fewer. A share alone is not enough, because the learner decides who is in a group and could put all its
+    """For ``masked_counts``: every group must tolerate at least this many malicious members, however small the group
+    is. ``colluding_share`` alone is not enough, because the learner decides who is in a group and could put all its
     helpers into a small group. The default depends on the command:
 
     - For ``deploy``, it is ``colluding_share`` times the number of peers.

@@ -57,9 +57,10 @@ class Updates(Section, frozen=True, kw_only=True):
     """Step size with which the learner moves the model along the noisy average of the reports."""
 
     projection: Annotated[float | None, Real(above=0, at_most=1e100)] = None
-    """Length to which the learner scales down longer reports, called rho in the paper. The default is the largest
-    length that a report can have, so that none is changed. A smaller value needs less noise, but biases the average.
-    The command then prints a warning with the share of reports that were scaled down."""
+    """Limit on the Euclidean length of a report (rho in the paper). The learner scales a longer report down to this
+    length. The default is the largest length that a report can have, so that none is changed. A smaller value needs
+    less noise, but biases the average. The command then prints a warning with the share of reports that were scaled
+    down."""
 
     central_epsilon: Annotated[float, Real(above=0)] = 2.0
     """Target epsilon against anyone who sees the model of every round, but no reports. Its delta is ``updates.delta``.
@@ -75,14 +76,15 @@ class Updates(Section, frozen=True, kw_only=True):
 
     budget: Annotated[float | None, Real(above=0)] = None
     """Largest local epsilon that a peer spends on all its reports together. When this budget is used up, the peer sends
-    only empty answers, which look like reports to everyone but the learner. With your own table, the default allows
-    three reports; it adapts if you set ``sampling_rate`` or ask for a single round. With a built-in data set, there is
-    no limit by default."""
+    only empty answers, which look like reports to everyone but the learner. With your own table, the default normally
+    allows three reports. The exact number is 1.5 × ``sampling_rate`` × ``rounds``, rounded up. With a built-in data
+    set, there is no limit by default. But the built-in configuration ``updates``, which ``federate`` runs if you name
+    no data, sets a budget of 18."""
 
     breach_distance: Annotated[float, Real(above=0, at_most=2)] = 0.5
-    """Largest distance from the true direction of an update at which a guess counts as a reconstruction. The default
-    corresponds to an angle of 29 degrees. This key affects only the value ``reconstruction`` in the JSON result, which
-    is not a guarantee of the run."""
+    """A guess counts as a reconstruction of an update if it is within this distance of the update's true direction. The
+    default corresponds to an angle of 29 degrees. This key affects only the value ``reconstruction`` in the JSON
+    result, which is not a guarantee of the run."""
 
     round_seconds: Annotated[float | None, Real(above=0, at_most=1e6)] = None
     """Longest time that a round waits for missing peers, in seconds. The default is 60 s plus 0.3 s for each peer. Such
