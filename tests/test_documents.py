@@ -370,3 +370,20 @@ def _peer_id(key):
 @pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md", "CHANGELOG.md"])
 def test_decimals_have_a_leading_zero(name):
     assert re.findall(r"(?<![^\s(|=*])\.\d+", (ROOT / name).read_text(encoding="utf-8")) == []
+
+
+def run_together(text):
+    """Returns the lines in which wrapping a paragraph has swallowed a table or a list item."""
+    return [line for line in text.splitlines() if re.search(r"^[^|].*\|---|\. - [*`A-Z]", line)]
+
+
+def test_swallowed_tables_and_list_items_are_found():
+    assert run_together("It ends. - **Next** item\nSee: | a | b | |---|---|\n| a | b |\n|---|---|\n- **Item**") == [
+        "It ends. - **Next** item",
+        "See: | a | b | |---|---|",
+    ]
+
+
+@pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md", "CHANGELOG.md"])
+def test_no_table_or_list_item_is_part_of_a_paragraph(name):
+    assert run_together((ROOT / name).read_text(encoding="utf-8")) == []

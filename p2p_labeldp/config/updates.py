@@ -76,10 +76,10 @@ class Updates(Section, frozen=True, kw_only=True):
 
     budget: Annotated[float | None, Real(above=0)] = None
     """Largest local epsilon that a peer spends on all its reports together. When this budget is used up, the peer sends
-    only empty answers, which look like reports to everyone but the learner. With your own table, the default normally
-    allows three reports. The exact number is 1.5 × ``sampling_rate`` × ``rounds``, rounded up. With a built-in data
-    set, there is no limit by default. But the built-in configuration ``updates``, which ``federate`` runs if you name
-    no data, sets a budget of 18."""
+    only empty answers, which look like reports to everyone but the learner. With your own table, the default budget
+    pays for 1.5 × ``sampling_rate`` × ``rounds`` reports, rounded up. That is normally three reports. With a built-in
+    data set, there is no limit by default. But the built-in configuration ``updates``, which ``federate`` runs if you
+    name no data, sets a budget of 18."""
 
     breach_distance: Annotated[float, Real(above=0, at_most=2)] = 0.5
     """A guess counts as a reconstruction of an update if it is within this distance of the update's true direction. The
