@@ -77,7 +77,7 @@ test: install  ## style, types, and the quick tests of every folder; under five 
 	sync  # peers with deadlines must not wait until a new environment is on disk
 	$(TESTING) $(BIN)/pytest $(QUICK_WORKERS) -m 'not slow' --durations 5
 
-test-all: test  ## make test, and then the slow tests; about twenty minutes
+test-all: test  ## make test, and then the slow tests; up to forty minutes
 	$(TESTING) $(BIN)/pytest $(WORKERS) -m slow
 
 coverage: install  ## lines and branches that the tests miss: build/coverage/index.html; TESTS=... selects tests
