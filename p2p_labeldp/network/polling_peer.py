@@ -36,7 +36,7 @@ class PollingPeer(ABC):
 
     def in_order(self, names: tuple[str, ...]) -> Self:
         """Returns the peer with its features in the order of ``names``. A peer with ``columns`` defines it."""
-        raise NotImplementedError
+        raise NotImplementedError  # not abstract, because a peer without ``columns`` has no names to match
 
     @abstractmethod
     def machine(self, manifest: bytes) -> StateMachine:

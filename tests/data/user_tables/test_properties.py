@@ -97,7 +97,7 @@ def table_or_one_line(path):
         if last.table is not None:
             assert np.isfinite(last.table.reading.apply(last.rows).features).all()
     except ConfigurationError as exc:
-        assert "\n" not in str(exc)  # noqa: PT017
+        assert "\n" not in str(exc)  # noqa: PT017  a drawn table may or may not be refused
         assert exc.field != "data.read", "look refuses its own suggestion"  # noqa: PT017  as above
     return True
 

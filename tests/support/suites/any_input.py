@@ -84,11 +84,11 @@ class AnyInput(RuleBasedStateMachine):
 
     def messages(self):
         """Returns a strategy for messages that any peer could send to it."""
-        raise NotImplementedError
+        raise NotImplementedError("a subclass knows the messages of its state machine")
 
     def right_reply(self, send):
         """Returns the reply of an honest peer."""
-        raise NotImplementedError
+        raise NotImplementedError("a subclass knows the replies that its state machine expects")
 
     def introduce(self):
         """Makes the other peers known to it."""
