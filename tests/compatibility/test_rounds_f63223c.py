@@ -12,44 +12,18 @@
     interrupted-sum/                all states in a masked sum, when two of three peers had spent their label
 """
 
-import json
-import shutil
-from contextlib import closing
 from pathlib import Path
 
 import pytest
-from support.rounds.deployed_rounds import LEARNER, SUM, Round
+from support.rounds.deployed_rounds import SUM, Round
+from support.rounds.stored_rounds import continued, said, statuses, work_in_copy_of
 
-from p2p_labeldp.cli import main
-from p2p_labeldp.events import Ended
-from p2p_labeldp.network import store
 from p2p_labeldp.protocol.round_outcome import collected
 
 
 @pytest.fixture(autouse=True)
 def _stored(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("stored-f63223c"), tmp_path / "stored"))
-
-
-def said(capsys, line):
-    assert main([*line.split(), "--json"]) == 0
-    return json.loads(capsys.readouterr().out)
-
-
-def statuses(capsys, line):
-    verdict = said(capsys, line)
-    assert verdict["holds"]
-    return {check["check"]: check["status"] for check in verdict["checks"]}
-
-
-def continued(name, *, since, end="reported"):
-    """Continues an interrupted round at the time ``since``, checks how its three peers end, and returns it."""
-    with closing(store.Store(Path(name, "learner.state"), peer_id=LEARNER.peer_id.hex())) as learner:
-        log = learner.facts()
-    played = Round(envelope=log[0].manifest, log=log)
-    played.play(*(Path(name, f"{number}.state") for number in range(3)), since=since)
-    assert [one.reason or one.outcome for one in played.network.facts if isinstance(one, Ended)] == [end] * 3
-    return played
+    work_in_copy_of(Path(__file__).with_name("stored-f63223c"), tmp_path, monkeypatch)
 
 
 @pytest.mark.parametrize("run", ["run", "masked-run", "signed"])

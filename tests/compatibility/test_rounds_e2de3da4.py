@@ -1,0 +1,50 @@
+"""Runs, a manifest and interrupted rounds of version 0.3.0 can be used.
+
+``stored-e2de3da4/`` was written by that version, commit e2de3da4. Its deployed rounds are those of
+``support.rounds.deployed_rounds`` against a malicious learner, and their keys protect no data. Never regenerate it.
+
+    run/, updates/            local runs of 24 peers with an agreed pool, and of 40 peers of private updates
+    round.manifest            a deployed round of resampling at epsilon 1
+    signed/, flipped.state    that round's result with its signed guarantee, and the state of peer 0 after it
+    interrupted-pool/         all states in such a round when the learner had stored the pool, but not yet sent it
+    interrupted-reports/      ... when the learner had stored the first report, but not yet sent its receipt
+"""
+
+from pathlib import Path
+
+import pytest
+from support.rounds.deployed_rounds import SUM, Round
+from support.rounds.stored_rounds import continued, said, statuses, work_in_copy_of
+
+
+@pytest.fixture(autouse=True)
+def _stored(tmp_path, monkeypatch):
+    work_in_copy_of(Path(__file__).with_name("stored-e2de3da4"), tmp_path, monkeypatch)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("run", ["run", "updates", "signed"])
+def test_a_run_verifies_and_gets_a_report_page(capsys, run):
+    assert "ok" in statuses(capsys, f"verify {run}").values()
+    said(capsys, f"report {run} --out page.html")
+
+
+def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
+    found = statuses(capsys, "verify signed --receipt flipped.state")
+    assert (found["signature"], found["model"], found["own receipt"]) == ("ok", "ok", "ok")
+
+
+def test_a_manifest_is_shown(capsys):
+    shown = said(capsys, "manifest show round.manifest")
+    assert (shown["classes"], shown["target_epsilon"]) == (["no", "yes"], 1.0)
+
+
+@pytest.mark.parametrize("state", ["flipped.state", "interrupted-pool/0.state"])
+@pytest.mark.parametrize("parameters", [{"target_epsilon": 2.0}, SUM])
+def test_a_released_label_stays_spent(state, parameters):
+    assert Round(**parameters).play(Path(state)) == "label_spent"
+
+
+@pytest.mark.parametrize("phase", ["pool", "reports"])
+def test_an_interrupted_round_is_finished(phase):
+    assert len(continued(f"interrupted-{phase}", since=18.0).learner.reports) == 3
