@@ -154,14 +154,14 @@ def run(folder: Path, passed: list[str]) -> tuple[dict[str, str], Capture, dict[
 
 def check(folder: Path, logs: dict[str, str], capture: Capture, restarts: dict[str, int]) -> bool:
     """Prints what happened and what the search found, and returns whether all is as it should be."""
-    settings = (folder / "run" / "run.updates.json").read_bytes()
+    settings = (folder / "run" / "secrets" / "run.updates.json").read_bytes()
     public, result = json.loads(settings)["public"], json.loads((folder / "result" / "result.json").read_bytes())
     shards = [json.loads(file.read_bytes()) for file in folder.glob("run/secrets/shard-*.json")]
     rows = np.array([peer["example"]["features"] for shard in shards for peer in shard["peers"]])
     secret = np.concatenate([rows, (rows - public["shift"]) / public["scale"]]).ravel()
     traffic = b"\n".join(capture.streams.values())
     places = {
-        "the learner's files": content_of([*folder.glob("at-*/**/*"), *folder.glob("run/*")]),
+        "the learner's files": content_of([*folder.glob("at-*/**/*"), *folder.glob("run/*")]) + settings,
         "the logs": "".join(logs.values()).encode(),
         "the traffic": traffic,
     }

@@ -41,6 +41,14 @@ if TYPE_CHECKING:
 _POLICY = "policy: "  # begins the text of a refusal for which the round does not fit the peer
 
 
+class _Default(float):
+    """A default value that can be told apart from the same number given by the caller."""
+
+
+_USUAL_MAX_EPSILON = _Default(5.0)
+_USUAL_REPORT_EPSILON = 6.0  # of one report of private updates, with the learner's default settings
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerOutcome:
     """How a round ended for a peer. The guarantees are None if it accepted no roster.
@@ -88,7 +96,7 @@ async def take_part(
     key: str | Path,
     listen: str | None = None,
     contacts: Sequence[str] = (),
-    max_epsilon: float | None = 5.0,
+    max_epsilon: float | None = _USUAL_MAX_EPSILON,
     max_local_epsilon: float | None = None,
     colluders: int | None = None,
     max_colluder_epsilon: float | None = None,
@@ -145,7 +153,7 @@ async def take_part(
         tls_authority: Certificate authority of the other parties.
         on_event: Gets the peer's events. It can be a coroutine function.
         updates: Take part in a run of private updates, and never in a round of labels. The peer then listens on no
-            port. ``max_epsilon`` limits one report, which has 6 by default, and ``max_local_epsilon`` all reports.
+            port. ``max_epsilon`` then limits one report and is 6 by default; ``max_local_epsilon`` limits all reports.
 
     Raises:
         ConfigurationError: An argument is wrong, or the key is in use. Nothing was sent.
@@ -193,6 +201,8 @@ async def take_part(
             raise ConfigurationError(f"it must be one of {', '.join(label_space.classes)}", field="label")
         if label_budget is not None:
             check_number(label_budget, "label_budget", above=0)
+        if isinstance(max_epsilon, _Default):
+            max_epsilon = _USUAL_REPORT_EPSILON if updates else float(max_epsilon)
         tls = options.tls_of(tls_certificate, tls_key, tls_authority)
         monitor = None if operator is None else parse_place(operator, field="operator")
         policy = options.policy_of(

@@ -122,10 +122,10 @@ def compose(
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
     from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, check_machine
 
-    def hosts(peers: int, shards: int) -> list[str]:
+    def hosts(peers: int, shards: int, updates: bool) -> list[str]:
         free = machine_limits.read().memory
         mib = free >> 20 if memory is None and free is not None else memory
-        check_machine(peers=peers, shards=shards, memory_mib=mib, subnet=_network(subnet))
+        check_machine(peers=peers, shards=shards, memory_mib=mib, subnet=_network(subnet), updates=updates)
         return [composing.shard_host(i) for i in range(shards)]
 
     plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, hosts, composing.LEARNER)
@@ -136,7 +136,9 @@ def compose(
     what = f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
     text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
     held_out = _held_out(plan, chosen, examples)
-    write(out, public={"compose.yaml": text, plan.learner_file: settings}, secret=composing.secrets(plan) | held_out)
+    public, secret = {"compose.yaml": text}, composing.secrets(plan) | held_out
+    (secret if plan.updates else public)[composing.learner_path(plan)] = settings
+    write(out, public=public, secret=secret)
     scored = _note_files(out, chosen, held_out)
     typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored)}")
     _note_losses(plan, chosen)
@@ -168,7 +170,7 @@ def k8s(
     from p2p_labeldp.deployment import kubernetes
     from p2p_labeldp.deployment.files import as_yaml, write
 
-    def hosts(peers: int, shards: int) -> list[str]:
+    def hosts(peers: int, shards: int, _updates: bool) -> list[str]:
         kubernetes.check(shards)
         return [kubernetes.shard_host(i) for i in range(shards)]
 
@@ -186,7 +188,7 @@ def k8s(
     scored = _note_files(out, chosen, held_out)
     cores, mib = kubernetes.requested(plan)
     typer.echo(f"{out}: {what}, and a learner; together they request {cores:g} cores and {mib} MiB")
-    typer.echo(next_commands.for_kubernetes(out, table=scored))
+    typer.echo(next_commands.for_kubernetes(out, table=scored, longest_seconds=plan.longest_seconds))
     _note_losses(plan, chosen)
     if storage_class is None:
         _warn("without --storage-class, a lost pod loses its peers' round and their record of released labels")
@@ -199,12 +201,13 @@ def _plan(
     peers: int | None,
     shards: int | None,
     examples: str | None,
-    hosts: Callable[[int, int], list[str]],
+    hosts: Callable[[int, int, bool], list[str]],
     learner: str,
 ) -> tuple[Plan, Config, str]:
     """Reads the data, and returns the plan, its configuration, and the text of the learner's file.
 
-    ``hosts`` checks the numbers of peers and shards against the platform's limits, and returns the shards' hosts.
+    ``hosts`` checks the numbers of peers and shards against the platform's limits, and returns the shards' hosts. Its
+    third argument says whether they run private updates.
     """
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import table_notes
@@ -229,7 +232,7 @@ def _plan(
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
         shards = min(peers, needs.SHARDS) if shards is None else shards
         planning.check_sizes(peers=peers, shards=shards)
-        names, cores = hosts(peers, shards), machine_limits.read().cores
+        names, cores = hosts(peers, shards, False), machine_limits.read().cores
         held = _read_examples(examples, peers)
         plan = planning.make(
             chosen, peers=peers, hosts=names, learner=learner, examples=held, settings=source.changes, cores=cores
@@ -241,7 +244,7 @@ def _plan_updates(
     source: data_source.Subject,
     shards: int | None,
     examples: str | None,
-    hosts: Callable[[int, int], list[str]],
+    hosts: Callable[[int, int, bool], list[str]],
     learner: str,
 ) -> tuple[Plan, Config, str]:
     """Like ``_plan``, for private updates."""
@@ -252,7 +255,7 @@ def _plan_updates(
     peers = len(prepared.study)
     shards = min(peers, needs.SHARDS) if shards is None else shards
     check_sizes(peers=peers, shards=shards)
-    names = hosts(peers, shards)
+    names = hosts(peers, shards, True)
     plan = update_plan.make(prepared, hosts=names, learner=learner, examples=_read_examples(examples, peers))
     _note(update_plan.promise(prepared, plan))
     return plan, source.config, plan.public_round or ""

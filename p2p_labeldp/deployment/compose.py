@@ -47,6 +47,11 @@ def document(
     }
 
 
+def learner_path(plan: Plan) -> str:
+    """Returns the relative path of the learner's file. For private updates it has held-out rows, so it is a secret."""
+    return f"secrets/{plan.learner_file}" if plan.updates else plan.learner_file
+
+
 def secrets(plan: Plan) -> dict[str, str]:
     """Returns the text of each secret file that the Compose file names, by its relative path."""
     shards = {f"secrets/shard-{i}.json": encoded(shard) for i, shard in enumerate(plan.shards)}
@@ -74,7 +79,7 @@ def _service(name: str, *, image: str, user: str, mib: int, files: int) -> dict[
 
 def _learner(plan: Plan, *, image: str, user: str) -> dict[str, Any]:
     service = _service(LEARNER, image=image, user=user, mib=plan.learner_mib, files=plan.open_files)
-    service["volumes"].append(f"./{plan.learner_file}:/{plan.learner_file}:ro")
+    service["volumes"].append(f"./{learner_path(plan)}:/{plan.learner_file}:ro")
     service["secrets"] = ["learner-key"]
     service["depends_on"] = [shard_host(i) for i in range(len(plan.shards))]  # the learner opens the round
     arguments = [word for word in learner_arguments(plan, host=LEARNER) if word not in _AS_JSON]  # a person reads it

@@ -12,6 +12,8 @@ SHARDS = 8
 SHARD_MIB, PEER_MIB, LEARNER_MIB = 50, 1.0, 250
 """Memory of a shard without its peers, of one peer in it, and of a learner without its reports. The figure of a
 shard leaves out the libraries, which all shards of a computer share."""
+SCIPY_MIB = 25
+"""Memory that a shard of private updates needs in addition, because it imports SciPy."""
 REPORT_MIB, FEATURE_MIB = 0.05, 0.00015
 """Memory that the learner needs for each peer, and in addition for each feature of each peer."""
 USUAL_FEATURES = 30
@@ -28,9 +30,9 @@ USUAL_NEIGHBOURS = 1024
 """Default of ``gc_thresh3``: how many addresses of neighbours Linux remembers, for all containers together."""
 
 
-def shard_mib(peers: int) -> float:
-    """Returns the memory of a shard with so many peers."""
-    return SHARD_MIB + PEER_MIB * peers
+def shard_mib(peers: int, *, updates: bool = False) -> float:
+    """Returns the memory of a shard with so many peers, of private ``updates`` or of a round of labels."""
+    return SHARD_MIB + (SCIPY_MIB if updates else 0) + PEER_MIB * peers
 
 
 def learner_mib(peers: int, features: int = USUAL_FEATURES) -> float:
@@ -38,9 +40,9 @@ def learner_mib(peers: int, features: int = USUAL_FEATURES) -> float:
     return LEARNER_MIB + peers * (REPORT_MIB + FEATURE_MIB * features)
 
 
-def total_mib(*, peers: int, shards: int) -> int:
+def total_mib(*, peers: int, shards: int, updates: bool = False) -> int:
     """Returns the memory of all containers of a round."""
-    return round(learner_mib(peers) + shards * shard_mib(0) + PEER_MIB * peers)
+    return round(learner_mib(peers) + shards * shard_mib(0, updates=updates) + PEER_MIB * peers)
 
 
 def shard_files(*, peers: int, shards: int) -> int:

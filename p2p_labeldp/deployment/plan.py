@@ -72,6 +72,7 @@ class Plan:
         smallest_cluster: Number of members of the smallest cluster.
         cluster_sizes: Number of members of each cluster. They are spread evenly over the shards.
         tolerated_loss: Share of its members that a cluster may lose in this round.
+        longest_seconds: Time after which the learner has ended at the latest, if it is not interrupted.
     """
 
     settings: tuple[str, ...]
@@ -81,6 +82,7 @@ class Plan:
     smallest_cluster: int = 0
     cluster_sizes: tuple[int, ...] = ()
     tolerated_loss: float = 0.0
+    longest_seconds: float = 0.0
 
     @property
     def peers(self) -> int:
@@ -115,7 +117,7 @@ class Plan:
     @property
     def shard_mib(self) -> int:
         """Memory limit of a container of peers, in MiB."""
-        return round(ALLOWANCE * needs.shard_mib(self.largest))
+        return round(ALLOWANCE * needs.shard_mib(self.largest, updates=self.updates))
 
     @property
     def learner_mib(self) -> int:
@@ -148,7 +150,9 @@ def check_sizes(*, peers: int, shards: int) -> None:
         )
 
 
-def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IPv4Network | None) -> None:
+def check_machine(
+    *, peers: int, shards: int, memory_mib: int | None, subnet: IPv4Network | None, updates: bool = False
+) -> None:
     """Refuses more containers than one computer's bridge, subnet, Compose or memory allows.
 
     The available memory and the subnet are not checked if they are None.
@@ -172,7 +176,7 @@ def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IP
             "Kubernetes",
             field="--shards",
         )
-    needed = needs.total_mib(peers=peers, shards=shards)
+    needed = needs.total_mib(peers=peers, shards=shards, updates=updates)
     if memory_mib is not None and needed > memory_mib:
         raise ConfigurationError(
             f"{shards} given; {containers} containers need {needed} MiB, and {memory_mib} MiB are available. Put more "

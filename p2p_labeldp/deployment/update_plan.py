@@ -60,7 +60,11 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
         for i, host in enumerate(hosts)
     )
     run = replace(run, config=replace(run.config, policy=replace(policy, enrolment_key=office.peer_id.hex())))
-    return Plan(settings=(), learner_key=learner_key, shards=shards, public_round=run.to_json())
+    # The first round also waits for peers to join, and after the last one the learner hands out the model.
+    longest = run.join_seconds + (local_run.terms.rounds + 1) * local_run.terms.round_seconds
+    return Plan(
+        settings=(), learner_key=learner_key, shards=shards, public_round=run.to_json(), longest_seconds=longest
+    )
 
 
 def promise(prepared: Prepared, plan: Plan) -> str:

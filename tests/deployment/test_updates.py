@@ -65,7 +65,7 @@ def test_the_peers_are_enrolled_agree_to_updates_only_and_have_the_limits_of_the
     for shard in shards():
         assert (shard["updates"], shard["limits"]["max_epsilon"], shard["limits"]["max_local_epsilon"]) == (True, 6, 18)
         assert all(peer["enrolment"] and not peer["port"] for peer in shard["peers"])
-    assert json.loads(Path("run/run.updates.json").read_text())["config"]["policy"]["enrolment_key"]
+    assert json.loads(Path("run/secrets/run.updates.json").read_text())["config"]["policy"]["enrolment_key"]
     assert "--bind" not in yaml.safe_load(Path("run/compose.yaml").read_text())["services"]["peers-0"]["command"]
 
 
@@ -77,6 +77,29 @@ def test_pods_of_peers_have_lasting_storage_and_no_port(capsys):
     objects = {one["kind"]: one for one in yaml.safe_load_all(Path("run/peers.yaml").read_text())}
     assert set(objects) == {"Secret", "PersistentVolumeClaim", "Job"}
     assert "ports" not in objects["Job"]["spec"]["template"]["spec"]["containers"][0]
+
+
+def test_the_printed_wait_outlasts_the_longest_run(capsys):
+    slow = ["--set", "updates.round_seconds=3600", "--storage-class", "shared"]
+    assert main(["deploy", "k8s", *TABLE, *slow]) == 0
+    minutes = re.search(r"--timeout=(\d+)m --for=condition=complete", capsys.readouterr().out)[1]
+    assert int(minutes) > 21 * 60  # twenty rounds, and one more to hand out the model
+
+
+def test_a_shard_requests_the_memory_that_it_needs_with_scipy():
+    few = ["--peers", "2", "--shards", "2", "--storage-class", "shared", "--out", "run"]
+    assert main(["deploy", "k8s", "updates", *few]) == 0
+    *_, job = yaml.safe_load_all(Path("run/peers.yaml").read_text())
+    resources = job["spec"]["template"]["spec"]["containers"][0]["resources"]
+    assert int(resources["requests"]["memory"].removesuffix("Mi")) >= 73  # measured with one peer
+
+
+def test_other_users_cannot_reach_the_held_out_rows():
+    assert main(["deploy", "compose", *TABLE]) == 0
+    [file] = Path("run").rglob("run.updates.json")
+    assert file.parent.stat().st_mode & 0o077 == 0
+    mounts = yaml.safe_load(Path("run/compose.yaml").read_text())["services"]["learner"]["volumes"]
+    assert f"./{file.relative_to('run').as_posix()}:/run.updates.json:ro" in mounts
 
 
 @pytest.mark.parametrize("source", ["updates", "defaults.toml", "iris --set updates.rounds=20"])

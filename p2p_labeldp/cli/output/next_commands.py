@@ -1,6 +1,7 @@
 """The commands that a user may want after a round, written so that a shell runs them as printed."""
 
 import itertools
+import math
 import os
 import shutil
 import sys
@@ -10,6 +11,7 @@ from pathlib import Path
 _PROGRAM = "p2p-labeldp"
 _SHARD_PEERS = 100  # in one suggested container; few containers fit the memory of a laptop
 _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
+_START_MINUTES = 30  # for Kubernetes to pull the image and start all pods
 
 
 def for_saved_run(directory: str, *, claimed: bool = False, table: str | None = None) -> str:
@@ -51,17 +53,20 @@ def for_compose(directory: str, *, table: str | None) -> str:
     )
 
 
-def for_kubernetes(directory: str, *, table: str | None) -> str:
-    """Returns lines that say how to run the Kubernetes files in a directory, use their result, and clean up."""
+def for_kubernetes(directory: str, *, table: str | None, longest_seconds: float = 0.0) -> str:
+    """Returns lines that say how to run the Kubernetes files in a directory, use their result, and clean up.
+
+    The command that waits allows for a round of ``longest_seconds``.
+    """
     from p2p_labeldp.deployment.compose import RESULT
     from p2p_labeldp.deployment.kubernetes import LEARNER, READER
 
     peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
-    result = _result_of(directory)
+    result, timeout = _result_of(directory), f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
     return formatted(
         {
             "start the round": ["kubectl", "create", *peers, *learner],
-            "wait for its end": ["kubectl", "wait", "--timeout=30m", "--for=condition=complete", f"job/{LEARNER}"],
+            "wait for its end": ["kubectl", "wait", timeout, "--for=condition=complete", f"job/{LEARNER}"],
             "mount the result": ["kubectl", "create", *reader],
             "wait for that pod": ["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"],
             "fetch the result": ["kubectl", "cp", f"{READER}:{RESULT}", result],

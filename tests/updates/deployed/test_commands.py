@@ -74,7 +74,7 @@ def test_one_seed_gives_one_model_on_all_engines_and_with_deployed_parties_that_
     deployed(port := free_ports(1)[0])
     with ExitStack() as stack:
         options = "--key", "run/secrets/learner.key", "--listen", f"127.0.0.1:{port}", "--out", "result"
-        learner = Party("learner", "run/run.updates.json", *options)
+        learner = Party("learner", "run/secrets/run.updates.json", *options)
         shards = [Party("shard", f"run/secrets/shard-{i}.json", "--state", f"state-{i}") for i in range(2)]
         for party in (learner, *shards):
             stack.callback(lambda party=party: party.process.returncode is None and party.kill())

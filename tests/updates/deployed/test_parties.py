@@ -89,6 +89,19 @@ async def test_a_peer_refuses_a_run_above_its_limits(limit, about):
     assert about in refusals(events)
 
 
+async def test_a_peer_with_the_default_limit_accepts_the_default_report_and_no_larger_one():
+    def usual(address):
+        return take_part(
+            [0, 1], "no", classes=CLASSES, learner=address, key="0.key", updates=True, max_local_epsilon=50
+        )
+
+    async with learner(settings={"updates.epsilon_magnitude": 2.5}) as run:
+        assert "6.5 of a report above 6" in (await usual(run.address)).cause
+    async with learner(settings={"updates.rounds": 1}) as run:
+        outcomes = await asyncio.gather(usual(run.address), peer(1, run.address))
+    assert [one.outcome for one in outcomes] == ["reported"] * 2
+
+
 async def test_neither_kind_of_peer_joins_the_other_pipeline():
     events = []
     async with open_round(PUBLIC, classes=CLASSES, epsilon=1, peers=3, listen=ANY_PORT, settings=LABELS) as of_labels:
