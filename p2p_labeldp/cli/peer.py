@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
@@ -228,7 +229,10 @@ def _send_updates(
         if policy.budget is None:
             warn(NO_TOTAL_LIMIT.format("--max-local-epsilon"), serving.log_json)
         take_part([party], tell=tell, ended=ends.append, stopping=stopping, operator=place, tls=tls)
-        status, line = output.ending(ends[0], spent=party.spent, budget=policy.budget, stopped=stopping.asked)
+        spent = party.spent if sys.stderr.isatty() else None  # anything else may be a log
+        status, line = output.ending(
+            ends[0], spent=spent, answered=party.has_answered, budget=policy.budget, stopped=stopping.asked
+        )
     tell_outcome(ends[0], as_json=as_json)
     if as_text:
         typer.echo(line, err=True)

@@ -88,7 +88,8 @@ class Updates(Section, frozen=True, kw_only=True):
 
     round_seconds: Annotated[float | None, Real(above=0, at_most=1e6)] = None
     """Longest time that a round waits for missing peers, in seconds. The default is 60 s plus 0.3 s for each peer. Such
-    a long wait does little harm, because a peer that has left delays only one round."""
+    a long wait does little harm, because a peer that has left delays only one round. The time must be at least twice
+    ``poll_seconds``, or peers would miss rounds."""
 
     poll_seconds: Annotated[float | None, Real(at_least=0.001, at_most=86_400)] = None
     """Seconds that a peer waits on average before it asks the learner again for the next round. With real processes the

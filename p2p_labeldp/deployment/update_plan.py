@@ -22,6 +22,7 @@ from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.updates import public_run
 from p2p_labeldp.updates.experiment import Prepared
+from p2p_labeldp.updates.protocol.policy import exceeds
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY
 
 
@@ -61,7 +62,7 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
     )
     run = replace(run, config=replace(run.config, policy=replace(policy, enrolment_key=office.peer_id.hex())))
     # The first round also waits for peers to join, and after the last one the learner hands out the model.
-    longest = run.join_seconds + (local_run.terms.rounds + 1) * local_run.terms.round_seconds
+    longest = run.join_seconds + run.patience + (local_run.terms.rounds + 1) * local_run.terms.round_seconds
     return Plan(
         settings=(), learner_key=learner_key, shards=shards, public_round=run.to_json(), longest_seconds=longest
     )
@@ -82,7 +83,7 @@ def _limits(prepared: Prepared) -> ShardLimits:
     """Returns the limits of the policy, and otherwise what the run needs, so that its learner cannot ask for more."""
     policy, chosen, report = prepared.config.policy, prepared.config.updates, prepared.mechanism.epsilon
     for name, limit in (("epsilon", policy.epsilon), ("local_epsilon", policy.local_epsilon)):
-        if limit is not None and limit < report:
+        if exceeds(report, limit):
             raise ConfigurationError(
                 f"{limit:g} given, but one report has an epsilon of {report:g}, so all peers would refuse the run;"
                 " lower updates.epsilon_direction or updates.epsilon_magnitude",

@@ -1,6 +1,7 @@
 """Runs private updates as the learner of independently operated peers, and saves the result."""
 
 import asyncio
+import logging
 import math
 from collections.abc import Callable
 from contextlib import suppress
@@ -8,6 +9,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 import msgspec
+from scipy.special import bdtr
 
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ProtocolError
@@ -20,12 +22,16 @@ from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import Engine
 from p2p_labeldp.updates import learner, saved_run, shared_result
 from p2p_labeldp.updates.engines.interface import FederationTerms, trained
+from p2p_labeldp.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.updates.protocol.manifest import open_federation
 from p2p_labeldp.updates.public_run import PublicRun
 from p2p_labeldp.updates.shared_result import Finished
 
+_log = logging.getLogger(__name__)
+
 _SECONDS_BETWEEN_LOOKS = 2.0
 _MOST_SILENT_SECONDS = 15.0
+_NO_CHANCE = 1e-9  # probability below which the sampling cannot explain how few peers have reported
 
 
 class Led(NamedTuple):
@@ -94,6 +100,8 @@ async def lead(
                 stopped=stopped,
                 store=setup.store,
                 join_seconds=run.join_seconds,
+                patience=run.patience,
+                on_start=status.watch,
             )
         finally:
             following.cancel()
@@ -101,6 +109,11 @@ async def lead(
     say(f"the run is over after {aggregator.number:,} of {parameters.rounds:,} rounds; {status.admitted(peers)}")
     if peers < parameters.population:
         say("warning: the noise was chosen for all peers, so the missing ones cost accuracy; the guarantees still hold")
+    if _has_too_few_reporters(aggregator):
+        _log.warning(
+            "far fewer peers sent a report than the sampling explains, so the model is mostly noise; the others have"
+            " left, or have used up their total epsilon in earlier runs"
+        )
 
     def conclude() -> Finished:
         model = trained(aggregator)
@@ -110,6 +123,16 @@ async def lead(
         return done
 
     return Led(await asyncio.to_thread(conclude), aggregator.envelope, peers)
+
+
+def _has_too_few_reporters(aggregator: Aggregator) -> bool:
+    """Whether less than half as many peers have reported as expected, and chance cannot explain it.
+
+    The answer is for the learner's operator alone, and is not saved.
+    """
+    sampled = 1 - (1 - aggregator.opened.manifest.sampling_rate) ** aggregator.number  # at least once
+    reporters, peers = len(aggregator.participations), aggregator.records
+    return reporters < sampled * peers / 2 and bool(bdtr(reporters, peers, sampled) < _NO_CHANCE)
 
 
 def _invitation(parameters: FederationTerms, join_seconds: float) -> str:
@@ -135,6 +158,10 @@ class _Status:
         self.finished = finished
         self._parameters, self._say = parameters, say
         self._answers = ""
+        self._aggregator: Aggregator | None = None
+
+    def watch(self, aggregator: Aggregator) -> None:
+        self._aggregator = aggregator
 
     def hear(self, event: Event) -> None:
         if isinstance(event, Averaged):
@@ -150,6 +177,9 @@ class _Status:
             state = (
                 f"{self.finished:,} of {self._parameters.rounds:,} rounds; {self.admitted(host.records)}{self._answers}"
             )
+            until = None if self._aggregator is None else self._aggregator.waits_until
+            if until is not None and until > host.now:
+                state += f"; no peer is heard, so the learner waits until {until:.0f} s"
             if state != said or host.now + _SECONDS_BETWEEN_LOOKS >= said_at + _MOST_SILENT_SECONDS:
                 said, said_at = state, host.now
                 self._say(f"{host.now:4.0f} s  {state}")

@@ -264,7 +264,7 @@ def _plan(
                 f"the other settings result in {value:g}; the maximum is {LARGEST_PARAMETER:g}",
                 field=f"updates.{name}",
             )
-    busy = table.named(engine).has_processes
+    round_seconds, poll_seconds = _times(chosen, peers=peers, engine=engine)
     parameters = FederationTerms(
         model=chosen.model,
         classes=classes,
@@ -282,13 +282,27 @@ def _plan(
         learning_rate=chosen.learning_rate,
         local_steps=chosen.local_steps,
         local_rate=chosen.local_rate,
-        round_seconds=chosen.round_seconds or ROUND_SECONDS + ROUND_SECONDS_A_PEER * peers,
-        poll_seconds=chosen.poll_seconds or (max(0.25, peers / POLLS_A_SECOND) if busy else VIRTUAL_POLL_SECONDS),
+        round_seconds=round_seconds,
+        poll_seconds=poll_seconds,
         study=True,
     )
     with renaming_field({"sigma": "updates.sigma"}):
         parameters.manifest(run_key=bytes(32), opened=0.0).average.check_reports(peers)
     return _Plan(parameters, model, mechanism, planned, noise)
+
+
+def _times(chosen: Updates, *, peers: int, engine: str) -> tuple[float, float]:
+    """Returns the longest time of a round, and the average pause between two polls of a peer, in seconds."""
+    busy = table.named(engine).has_processes
+    poll = chosen.poll_seconds or (max(0.25, peers / POLLS_A_SECOND) if busy else VIRTUAL_POLL_SECONDS)
+    shortest = 2 * poll  # a pause can be 1.5 times the average, and the peer then has to answer
+    if chosen.round_seconds is not None and chosen.round_seconds < shortest and table.named(engine).has_peers:
+        raise ConfigurationError(
+            f"{chosen.round_seconds:g} given, but a peer asks for the round only every {poll:g} s, so peers would miss"
+            f" rounds; give at least {shortest:.12g}, or lower updates.poll_seconds",
+            field="updates.round_seconds",
+        )
+    return chosen.round_seconds or max(ROUND_SECONDS + ROUND_SECONDS_A_PEER * peers, shortest), poll
 
 
 def _noise(planned: Rounds, chosen: Updates) -> SideBySide:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import time
+from collections.abc import Callable
 
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
@@ -34,6 +35,8 @@ async def served(
     stopped: asyncio.Event,
     store: Store | None = None,
     join_seconds: float = 0.0,
+    patience: float = 0.0,
+    on_start: Callable[[Aggregator], None] | None = None,
 ) -> Aggregator:
     """Opens a run, or continues an interrupted one, and serves it until every peer has the model or ``stopped`` is set.
 
@@ -43,14 +46,18 @@ async def served(
         stopped: Ends the run early. The model is then that of the last finished round.
         store: Saved state of the learner; by default nothing is saved.
         join_seconds: As for ``Aggregator``.
+        patience: As for ``Aggregator``.
+        on_start: Gets the state machine, to show its progress.
 
     Raises:
         ConfigurationError: The saved run has other parameters, or its state is damaged.
     """
     log = [] if store is None else store.facts()
     aggregator, elapsed = _aggregator(
-        parameters, keys=keys, choices=coins, log=log, store=store, join_seconds=join_seconds
+        parameters, keys=keys, choices=coins, log=log, store=store, join_seconds=join_seconds, patience=patience
     )
+    if on_start is not None:
+        on_start(aggregator)
     host.start(aggregator, elapsed=elapsed)
     await first_of(host.finished(), stopped.wait())
     if host.broken is not None:  # it broke while it was being stopped
@@ -98,6 +105,7 @@ def _aggregator(
     log: list[Event],
     store: Sink | None,
     join_seconds: float = 0.0,
+    patience: float = 0.0,
 ) -> tuple[Aggregator, float]:
     """Returns the state machine of a new run or of the saved one, and the seconds since it was opened."""
     saved = saved_run(log)
@@ -137,5 +145,6 @@ def _aggregator(
         randomness=choices,
         log=log,
         join_seconds=join_seconds,
+        patience=patience,
     )
     return aggregator, max(time.time() - manifest.opened, 0.0, *(event.at for event in log))

@@ -8,6 +8,7 @@ labels, which would send its features.
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
@@ -32,8 +33,11 @@ from p2p_labeldp.protocol.stored_events import RunClosed
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.updates.engines.interface import ContributorSpec, computes_of
 from p2p_labeldp.updates.protocol.contributor import Contributor, PeerRandomness
+from p2p_labeldp.updates.protocol.manifest import PATIENCE_SECONDS as LEARNER_PATIENCE_SECONDS
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_federation
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy
+
+_log = logging.getLogger(__name__)
 
 NO_TOTAL_LIMIT = (
     "no limit on the total epsilon is set, so the learner alone chooses how much of the features and the label is"
@@ -65,6 +69,11 @@ class UpdatePeer(PollingPeer):
         """Total epsilon of the example's reports, over all rounds and runs."""
         return self.ledger.spent(self.example.label_id)
 
+    @property
+    def has_answered(self) -> bool:
+        """Whether the peer has answered any round. Unlike ``spent``, this does not show whether it was sampled."""
+        return self.store is not None and bool(self.store.contributions())
+
     def in_order(self, names: tuple[str, ...]) -> Self:
         return replace(self, example=column_names.ordered(self.example, self.columns, names))
 
@@ -73,8 +82,10 @@ class UpdatePeer(PollingPeer):
         compute, dummy = computes_of(opened.manifest, self.example.features, self.example.label)
         if self.store is not None and self.store.facts():
             self.store.forget()  # the note that the last run is over
-        if self.on_run is not None and self.policy.against(opened, study=False) is None:
-            self.on_run(opened)
+        if self.policy.against(opened, study=False) is None:
+            self._warn_of_earlier_runs(opened.run_id)
+            if self.on_run is not None:
+                self.on_run(opened)
         return Contributor(
             opened=opened,
             compute=compute,
@@ -88,6 +99,16 @@ class UpdatePeer(PollingPeer):
             ledger=self.ledger,
             enrolment=self.enrolment,
         )
+
+    def _warn_of_earlier_runs(self, run_id: bytes) -> None:
+        """Warns that the budget may be used up. Saying whether it is would show how often the peer was sampled."""
+        entries = () if self.store is None else self.store.contributions()
+        if self.policy.budget is not None and any(entry.run_id != run_id for entry in entries):
+            _log.warning(
+                "this peer has taken part in an earlier run, which counts towards its total epsilon of %g; if that is"
+                " used up, the peer sends only empty answers and adds nothing to this model",
+                self.policy.budget,
+            )
 
     def finished(self, machine: StateMachine) -> None:
         ended = machine.outcome if isinstance(machine, Contributor) else None
@@ -162,6 +183,7 @@ def opened(
             keys=keys,
             learner=learner,
             store=store,
+            patience=LEARNER_PATIENCE_SECONDS,
             example=example,
             coins=coins,
             policy=policy.pinned(classes=label_space.classes, features=len(example.features), learner=learner.peer_id),

@@ -18,7 +18,8 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates import experiment, table_settings
 from p2p_labeldp.updates.engines.interface import FederationTerms
-from p2p_labeldp.updates.protocol.policy import MOST_LOCAL_STEPS
+from p2p_labeldp.updates.protocol.manifest import PATIENCE_SECONDS
+from p2p_labeldp.updates.protocol.policy import MOST_LOCAL_STEPS, exceeds
 from p2p_labeldp.updates.public_rows import PublicRows
 
 _ALSO_USED = ("policy.epsilon", "policy.local_epsilon", "policy.enrolment_key", "exchange.deadlines.join")
@@ -49,6 +50,12 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
         """How long the first round waits for missing peers."""
         return self.config.exchange.deadlines.join or _JOIN_SECONDS
 
+    @property
+    def patience(self) -> float:
+        """How long a round stays open after its deadline while no peer is heard. A deadline that the user set holds."""
+        has_deadline = self.config.exchange.deadlines.join is not None or self.config.updates.round_seconds is not None
+        return 0.0 if has_deadline else PATIENCE_SECONDS
+
     def parameters(self) -> FederationTerms:
         """Returns the parameters of the manifest. The search for the noise can take seconds.
 
@@ -77,7 +84,7 @@ def check_deployable(config: Config) -> None:
             f"{chosen.local_steps} given; deployed peers accept at most {MOST_LOCAL_STEPS}", field="updates.local_steps"
         )
     report = chosen.epsilon_direction + chosen.epsilon_magnitude
-    if chosen.budget is not None and chosen.budget < report:
+    if exceeds(report, chosen.budget):
         raise ConfigurationError(
             f"{chosen.budget:g} given, so no peer could report; at least {report:g} is needed, for one report",
             field="updates.budget",

@@ -94,6 +94,11 @@ def test_a_shard_requests_the_memory_that_it_needs_with_scipy():
     assert int(resources["requests"]["memory"].removesuffix("Mi")) >= 73  # measured with one peer
 
 
+def test_a_limit_that_equals_the_epsilon_of_a_report_is_accepted():
+    keys = ["updates.epsilon_direction=1.1", "updates.epsilon_magnitude=2.2", "policy.epsilon=3.3"]
+    assert main(["deploy", "compose", *TABLE, *(f"--set={key}" for key in keys)]) == 0
+
+
 def test_other_users_cannot_reach_the_held_out_rows():
     assert main(["deploy", "compose", *TABLE]) == 0
     [file] = Path("run").rglob("run.updates.json")

@@ -1,7 +1,7 @@
 """What `peer --updates` and a shard of private updates tell their owner.
 
-How often a peer was sampled must stay between it and the learner. So only the last line of `peer` has the epsilon that
-is spent, and no log of a shard does.
+How often a peer was sampled must stay between it and the learner. So no log and no exit status depends on the epsilon
+that is spent. Only the last line of `peer` has it, and only if that line goes to a terminal.
 """
 
 from collections.abc import Callable, Iterator
@@ -38,12 +38,25 @@ def _guarantees(run: OpenedFederation, budget: float | None) -> Iterator[str]:
         " learner and everyone else; it covers features and label"
     )
     yield "the central epsilon holds only if the learner adds its noise, which a peer cannot check"
+    yield f"if the learner is away, this peer waits for it for up to {manifest.patience:,.0f} s"
 
 
-def ending(ended: Ended | None, *, spent: float, budget: float | None, stopped: bool) -> tuple[Exit, str]:
-    """Returns the exit status and the last line of a peer whose reports have ``spent`` that epsilon in all runs."""
-    ledger = f"Epsilon spent in all runs: {spent:.6g}" + ("" if budget is None else f" of {budget:.6g}")
-    status, _ = peer_ending.of(ended, spent=spent > 0, stopped=stopped)
+def ending(
+    ended: Ended | None, *, spent: float | None, budget: float | None, stopped: bool, answered: bool = True
+) -> tuple[Exit, str]:
+    """Returns the exit status and the last line of a peer.
+
+    ``spent`` is the epsilon of its reports in all runs, or None if the line must not show it. ``answered`` says whether
+    the peer has answered any round, with a report or without.
+    """
+    if spent is not None:
+        ledger = f"Epsilon spent in all runs: {spent:.6g}" + ("" if budget is None else f" of {budget:.6g}")
+    elif not answered:
+        ledger = "No epsilon is spent"
+    else:
+        limit = "" if budget is None else f" The limit for all runs is {budget:.6g}"
+        ledger = f"The spent epsilon is shown only on a terminal, because it reveals the peer's sampling.{limit}"
+    status, _ = peer_ending.of(ended, spent=answered, stopped=stopped)
     if status is Exit.REPORTED:
         return status, f"the run is over. {ledger}"
     if status is Exit.STOPPED or ended is None:

@@ -6,6 +6,12 @@ peers are expected as the population has. After a round that some peers missed, 
 and those that ask for a round later. A peer that misses ``MAX_MISSES`` rounds in a row is no longer expected when it
 asks. So a peer that is gone delays one round, and the run never stops.
 
+Outages. Living peers ask every few seconds. So if a deployed learner has heard none of them for longer, it was frozen
+or restarted, or it is cut off, and its peers have slowed down. A round that ended now would add noise to few reports,
+and could never be repeated. The learner therefore postpones the deadline once, by its ``patience`` or at least until
+every peer has had time to ask again. The first request after an outage leaves the others that time too. Peers ask
+whether or not they are sampled, so these decisions reveal nothing about the sampling.
+
 Admission. The run has ``population`` places, because the average is divided by that number. The first peers that ask
 get them, and if the manifest names an enrolment key, only peers with its enrolment. Each place is saved before the peer
 gets a reply, so that nobody else can take it after a restart.
@@ -30,6 +36,7 @@ ledger contains it.
 
 import contextlib
 import hashlib
+import math
 from collections.abc import Iterable
 from enum import Enum, auto
 
@@ -52,6 +59,7 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.stored_events import Admitted, Checkpoint, RunClosed
 from p2p_labeldp.randomness import RoundRandomness
 from p2p_labeldp.updates.mechanisms.norms import Vector
+from p2p_labeldp.updates.protocol.contributor import SEND_SECONDS, WAITING_PAUSE_SECONDS, answer_delay
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_contribution, open_round, sign_round
 
 MAX_MISSES = 2
@@ -84,6 +92,7 @@ class Aggregator(StateMachine):
         randomness: Source of the noise.
         log: Events that were saved in this run before, the oldest first.
         join_seconds: How long the first round waits for missing peers, if that is longer than ``round_seconds``.
+        patience: How long a deployed learner keeps a round open after its deadline while no peer is heard at all.
     """
 
     def __init__(
@@ -97,6 +106,7 @@ class Aggregator(StateMachine):
         randomness: RoundRandomness,
         log: Iterable[Event] = (),
         join_seconds: float = 0.0,
+        patience: float = 0.0,
     ) -> None:
         super().__init__()
         self.state = AggregatorState.OPEN
@@ -125,6 +135,13 @@ class Aggregator(StateMachine):
         self._handlers = {"deadline": self._on_deadline, "end": self._on_end}
         self._log = list(log)
         self._join_seconds = join_seconds
+        self._patience = patience
+        self._deadline = 0.0  # of the round or of serving the model, without a postponement
+        self._heard_at = -math.inf  # when a peer last sent a request
+        self.waits_until: float | None = None  # the postponed deadline, during an outage
+        # Longest time between two requests of a peer whose requests succeed, and of one that has slowed down.
+        self._usual_gap = 1.5 * opened.manifest.poll_seconds + answer_delay(opened.manifest) + SEND_SECONDS
+        self._waiting_gap = self._usual_gap + WAITING_PAUSE_SECONDS[1]
 
     # -- interface for the host -------------------------------------------------------------------------------------
 
@@ -199,7 +216,7 @@ class Aggregator(StateMachine):
         self._rounds.add(self._round_id)
         self._answers, self._digests = {}, {}
         joining = self._join_seconds if self.number == 0 else 0.0
-        self.set_alarm("deadline", now + max(self.opened.manifest.round_seconds, joining))
+        self._set_deadline(now + max(self.opened.manifest.round_seconds, joining))
 
     def _save_checkpoint(self, now: float) -> None:
         self.persist(
@@ -225,12 +242,14 @@ class Aggregator(StateMachine):
     def _admit(self, sender: bytes, enrolment: bytes, now: float) -> Refusal | None:
         """Gives a new sender one of the places, or returns why it gets none."""
         if sender in self._known:
+            self._note_request(sender, now)
             return None
         manifest = self.opened.manifest
         if admission.why_not(enrolment, peer_id=sender, enrolment_key=manifest.enrolment_key, keys=self._keys):
             return Refusal("not_admitted")
         if len(self._known) >= manifest.population:
             return Refusal("population_complete")
+        self._note_request(sender, now)
         self._known.add(sender)
         if not self.over:
             self.persist(Admitted(peer=self.name, at=now, sender=sender))
@@ -292,6 +311,14 @@ class Aggregator(StateMachine):
         return self._expected <= self._answers.keys()
 
     def _on_deadline(self, now: float) -> None:
+        serving = self.state is AggregatorState.SERVING
+        if self.waits_until is None and self._has_outage(now):
+            self.waits_until = now + max(self._waiting_gap, 0.0 if serving else self._patience)
+            self.set_alarm("deadline", self.waits_until)
+            return
+        if serving:
+            self._on_end(now)
+            return
         for sender in (self._known if self._expected is None else self._expected) - self._answers.keys():
             self._misses[sender] = self._misses.get(sender, 0) + 1
         self._expected = set(self._answers) or None
@@ -318,13 +345,32 @@ class Aggregator(StateMachine):
         else:
             self._go("round over")
 
+    # -- outages ---------------------------------------------------------------------------------------------------
+
+    def _set_deadline(self, at: float) -> None:
+        self._deadline = at
+        self.set_alarm("deadline", at)
+
+    def _has_outage(self, now: float) -> bool:
+        """Whether no peer has been heard for longer than living peers pause, and the learner has reason to wait."""
+        waits = not self.opened.manifest.study and (bool(self._known) or self._patience > 0)
+        return waits and now - self._heard_at > self._usual_gap
+
+    def _note_request(self, sender: bytes, now: float) -> None:
+        """Ends an outage, if there is one, and leaves the other peers the time to come back."""
+        if sender in self._informed:  # it has the trained model, and must not keep the learner from ending
+            return
+        if self._has_outage(now):
+            joining = 0.0 if self._known else self._join_seconds
+            self._set_deadline(max(self._deadline, now + self._waiting_gap, now + joining))
+        self._heard_at, self.waits_until = now, None
+
     # -- the end ---------------------------------------------------------------------------------------------------
 
     def _serve(self, now: float) -> None:
         """Serves the trained model until every peer has it, at most for the length of a round."""
         self._go("last round over")
-        self.clear_alarm("deadline")
-        self.set_alarm("end", now + self.opened.manifest.round_seconds)
+        self._set_deadline(now + self.opened.manifest.round_seconds)
 
     def _on_end(self, now: float) -> None:
         self._go("end")

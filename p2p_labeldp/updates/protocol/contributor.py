@@ -11,6 +11,9 @@ and model.
     WAITING    trained    ENDED       the opening contains the trained model
     any        outcome    ENDED       the learner did not answer, the policy refuses the run, or the peer is closed
 
+Waiting. No guarantee depends on how long a run takes, so a deployed peer waits for a learner that is away. The pauses
+between its requests grow, and it gives up only when they have failed for the whole of its patience.
+
 Sampling. The peer itself decides whether it takes part, by a random choice with the probability that is accounted for.
 A learner that decided could select the same peer in every round. The learner only learns of the decision when it
 decrypts the contribution. A peer that uses another probability harms only its own privacy.
@@ -40,7 +43,7 @@ from p2p_labeldp.events import Ended, Name, Outcome, Reason
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine, after
-from p2p_labeldp.protocol.messages import AnyMessage, Contribute, Done, GetRound, Message, Refusal, RoundReply
+from p2p_labeldp.protocol.messages import AnyMessage, Contribute, GetRound, Message, Refusal, RoundReply
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Randomness, RoundRandomness, Secret, secure
@@ -55,13 +58,16 @@ from p2p_labeldp.updates.protocol.manifest import (
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 PATIENCE_ROUNDS = 5.0
-"""The peer gives up on the learner after this many round lengths without an answer."""
-LEAST_PATIENCE_SECONDS = 60.0  # long enough for a learner to restart
+"""A peer of a local run gives up on the learner after this many round lengths without an answer."""
+LEAST_PATIENCE_SECONDS = 60.0  # long enough for the learner of a local run to restart
 SEND_SECONDS = 10.0
+WAITING_PAUSE_SECONDS = 30.0, 40.0
+"""Range of the pause to which a deployed peer slows down while the learner is away: at most two requests a minute."""
 _DELAY_SECONDS, _SECONDS_A_STEP, _SECONDS_A_PARAMETER = 0.25, 1e-3, 1e-6
 _FINAL_REFUSALS = {
     "not_admitted": (Outcome.REFUSED, Reason.NOT_ADMITTED),
     "population_complete": (Outcome.LATE, None),
+    "another_run": (Outcome.LATE, None),
 }
 """Refusals of a poll after which the peer can never take part in the run, with its outcome."""
 
@@ -146,8 +152,9 @@ class Contributor(StateMachine):
         self._ordinal = ordinal
         self._in_local_run = study
         self._policy = policy or UpdatePolicy()
-        self._heard_at = 0.0
-        self._patience = max(PATIENCE_ROUNDS * opened.manifest.round_seconds, LEAST_PATIENCE_SECONDS)
+        self._failing_since: float | None = None  # the first failed request since the learner's last valid reply
+        in_local_run = max(PATIENCE_ROUNDS * opened.manifest.round_seconds, LEAST_PATIENCE_SECONDS)
+        self._patience = in_local_run if study else opened.manifest.patience
         self._started = False
         self._handlers = {"poll": self._on_poll}
 
@@ -162,7 +169,6 @@ class Contributor(StateMachine):
         if self._started:
             raise LocalProtocolError("start() was called twice; create another Contributor for another run")
         self._started = True
-        self._heard_at = now
         about = self._policy.against(self.opened, study=self._in_local_run)
         keys, required = self._keys, self.opened.manifest.enrolment_key
         excluded = admission.why_not(self._enrolment, peer_id=keys.peer_id, enrolment_key=required, keys=keys)
@@ -192,12 +198,24 @@ class Contributor(StateMachine):
         self.observe(self.outcome)
 
     def _poll_later(self, now: float) -> None:
-        self.set_alarm("poll", now + self.opened.manifest.poll_seconds * (0.5 + self._rng.random()))
+        spread = self._rng.random()
+        pause = self.opened.manifest.poll_seconds * (0.5 + spread)
+        if self._failing_since is not None and not self._in_local_run:
+            shortest, longest = WAITING_PAUSE_SECONDS
+            grown = min((now - self._failing_since) / shortest, 1.0)  # so each pause about doubles the time waited
+            pause = max(pause, grown * (shortest + spread * (longest - shortest)))
+        self.set_alarm("poll", now + pause)
+
+    def _poll_failed(self, now: float) -> None:
+        """Asks again after a request that got no valid reply, or gives up."""
+        if self._failing_since is None:
+            self._failing_since = now
+        if now - self._failing_since > self._patience:
+            self._end(Outcome.UNREACHABLE, None, now)
+        else:
+            self._poll_later(now)
 
     def _on_poll(self, now: float) -> None:
-        if now - self._heard_at > self._patience:
-            self._end(Outcome.UNREACHABLE, None, now)
-            return
         poll = GetRound(self.opened.run_id, self._enrolment)
         self.send(self._learner, poll, self._on_opening, now, now + SEND_SECONDS)
 
@@ -208,17 +226,20 @@ class Contributor(StateMachine):
         if isinstance(reply, Refusal) and reply.reason in _FINAL_REFUSALS:
             self._end(*_FINAL_REFUSALS[reply.reason], now)
             return
-        if not isinstance(reply, RoundReply) or reply.answered:
-            self._heard_at = now if isinstance(reply, RoundReply) else self._heard_at
+        if not isinstance(reply, RoundReply):
+            self._poll_failed(now)
+            return
+        if reply.answered:
+            self._failing_since = None
             self._poll_later(now)
             return
         try:
             current = open_round(reply.opening, of=self.opened, keys=self._keys)
         except ProtocolError as exc:
             self.reject(cause(exc), now)
-            self._poll_later(now)
+            self._poll_failed(now)
             return
-        self._heard_at = now
+        self._failing_since = None
         if current.number == self.opened.manifest.rounds:
             self.model = current.parameters
             answered = self.ledger.last(self.opened.run_id) >= 0
@@ -247,9 +268,7 @@ class Contributor(StateMachine):
         if self.over:
             return
         self._go("settled")
-        if isinstance(reply, Done):
-            self._heard_at = now
-        elif isinstance(reply, Refusal):
+        if isinstance(reply, Refusal):
             self.reject(f"contribution refused: {reply.reason}", now)
         self._poll_later(now)
 

@@ -37,6 +37,7 @@ MAX_DIMENSION = 48_000
 """Largest number of parameters. The shift and scale of as many features, nine bytes a number, still fit a manifest.
 Only the population engine accepts more."""
 MAX_ROUNDS = 10**6
+PATIENCE_SECONDS = 86_400.0
 LARGEST_PARAMETER = 1e100
 """Largest size of a parameter. Above it products overflow, and which peers' products overflow would reveal something
 about their data."""
@@ -53,6 +54,8 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
     clipped. ``round_seconds`` is how long a round waits for missing peers at most. ``run_key`` is a key of the learner
     for this run only. ``budget`` is the largest total epsilon of a peer's reports in this run. With ``enrolment_key``,
     the run admits only peers that this key has enrolled. Both are left out if they are None, as in version 0.2.0.
+    ``patience`` is how many seconds a deployed peer waits for a learner that is away. It is left out if it has its
+    default, so that peers of version 0.3.0 can read the manifest.
     """
 
     model: Annotated[str, Meta(min_length=1, max_length=64)]
@@ -80,6 +83,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
     nonce: Annotated[bytes, Meta(min_length=16, max_length=16)]
     budget: Positive | None = None
     enrolment_key: Hash | None = None
+    patience: Annotated[float, Meta(gt=0, le=1e9)] = PATIENCE_SECONDS
 
     def __post_init__(self) -> None:
         scale = [one for one in self.scale if math.isfinite(one) and one > 0]

@@ -12,6 +12,11 @@ MOST_LOCAL_STEPS = 100
 """Largest ``local_steps`` that a deployed peer accepts. Each step adds to any difference in time between two rows."""
 
 
+def exceeds(epsilon: float, limit: float | None) -> bool:
+    """Whether epsilon is above a limit, if there is one. As in the ledger, 1.1 + 2.2 does not exceed 3.3."""
+    return not UpdateLedger(budget=limit).affords("", epsilon)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UpdatePolicy:
     """Conditions under which a peer joins a run. A field that is None sets no condition.
@@ -49,7 +54,8 @@ class UpdatePolicy:
     def against(self, opened: OpenedFederation, *, study: bool) -> str | None:
         """Returns why the peer refuses a run, or None if it accepts.
 
-        The decision does not depend on the peer's data. Epsilon is that of the mechanism that the peer itself built
+        The decision does not depend on the peer's data. Nor does it depend on what the peer has spent, because a
+        refusal would then show how often it was sampled. Epsilon is that of the mechanism that the peer itself built
         from the manifest.
         """
         manifest = opened.manifest
@@ -63,9 +69,9 @@ class UpdatePolicy:
             return "policy: the classes of the run differ from those of this peer"
         if self.features is not None and len(manifest.shift) != self.features:
             return f"policy: {len(manifest.shift)} features instead of {self.features}"
-        if self.epsilon is not None and epsilon > self.epsilon:
+        if exceeds(epsilon, self.epsilon):
             return f"policy: epsilon {epsilon:g} of a report above {self.epsilon:g}"
-        if not UpdateLedger(budget=self.budget).affords("", epsilon):
+        if exceeds(epsilon, self.budget):
             return f"policy: epsilon {epsilon:g} of a report above the limit of {self.budget:g} for all reports"
         if manifest.enrolment_key != self.enrolment_key:
             return f"policy: {admission.described(manifest.enrolment_key)} instead of {expected}"

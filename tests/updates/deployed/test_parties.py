@@ -77,6 +77,16 @@ async def test_the_total_limit_covers_all_runs_and_survives_restarts_of_the_peer
     assert spent == [("reported", 12.0), ("reported", 18.0), ("reported", 18.0)]  # without budget it still answers
 
 
+@pytest.mark.slow
+async def test_both_sides_warn_if_peers_have_spent_their_limit_in_an_earlier_run(caplog):
+    for warned in (False, True):
+        async with learner(settings={"updates.rounds": 1}) as run:
+            await asyncio.gather(*(peer(i, run.address, max_local_epsilon=6) for i in range(2)))
+            await run.result()
+        assert ("the model is mostly noise" in caplog.text) == warned
+        assert ("has taken part in an earlier run" in caplog.text) == warned
+
+
 @pytest.mark.parametrize(
     ("limit", "about"),
     [({"max_epsilon": 5}, "6 of a report above 5"), ({"max_local_epsilon": 5}, "limit of 5 for all")],
@@ -100,6 +110,14 @@ async def test_a_peer_with_the_default_limit_accepts_the_default_report_and_no_l
     async with learner(settings={"updates.rounds": 1}) as run:
         outcomes = await asyncio.gather(usual(run.address), peer(1, run.address))
     assert [one.outcome for one in outcomes] == ["reported"] * 2
+
+
+async def test_a_peer_accepts_a_run_with_the_limits_that_the_learner_prints():
+    settings = {"updates.epsilon_direction": 1.1, "updates.epsilon_magnitude": 2.2, "updates.rounds": 1}
+    async with learner(settings=settings | {"updates.budget": 3.3}) as run:  # 1.1 + 2.2 is 3.3000000000000003
+        limits = {"max_epsilon": 3.3, "max_local_epsilon": 3.3}
+        outcomes = await asyncio.gather(peer(0, run.address, **limits), peer(1, run.address, **limits))
+    assert [(one.outcome, one.spent) for one in outcomes] == [("reported", True)] * 2
 
 
 async def test_neither_kind_of_peer_joins_the_other_pipeline():
@@ -208,7 +226,7 @@ def test_the_commands_peer_and_learner_with_a_public_table(capsys):
         assert (others[0].result(), others[1].result().outcome) == (0, "reported")
     said = capsys.readouterr().err
     assert "local epsilon 6 for one report and at most 6 for the run" in said
-    assert "the run is over. Epsilon spent in all runs: 6 of 6" in said
+    assert "the run is over. The spent epsilon is shown only on a terminal" in said
     assert json.loads(Path("out/result.json").read_text())["central"]["target_epsilon"] == 3
     assert main(["predict", "out", "public.csv"]) == 0
 
@@ -228,6 +246,7 @@ PEER = f"peer own.json --key own.key --classes no,yes --learner {'0' * 64}@127.0
         ("learner updates --dashboard", "--dashboard: given"),
         ("learner updates --set mechanism.target_epsilon=1", "mechanism.target_epsilon: has no effect"),
         ("learner updates --set updates.local_steps=101", "updates.local_steps: 101 given"),
+        ("learner updates --set updates.round_seconds=3", "updates.round_seconds: 3 given, but a peer asks"),
         ("learner updates --set updates.budget=5", "updates.budget: 5 given"),
         ("learner masked-updates", "updates.masked: "),
         ("learner broken.updates.json", "configuration: 'broken.updates.json' can't be read"),

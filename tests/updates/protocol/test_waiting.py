@@ -1,0 +1,126 @@
+"""Deployed peers wait for a learner that is away, and the learner gives them the time to come back."""
+
+import itertools
+import random
+
+import numpy as np
+import pytest
+from support.rounds.hand_driven_updates import Disk, aggregator, contributor, facts_of, manifest, opening_of
+
+from p2p_labeldp.events import Averaged, Outcome
+from p2p_labeldp.protocol.effects import Persist, Send
+from p2p_labeldp.protocol.messages import Refusal, RoundReply
+
+DAY = 86_400.0
+RUN = manifest(study=False, population=8, round_seconds=5.0)
+
+
+def requests_of(peer, now):
+    peer.wake(now)
+    return [effect for effect in peer.effects() if isinstance(effect, Send)]
+
+
+def test_a_peer_waits_for_a_day_with_at_most_two_requests_a_minute():
+    peer, times = contributor(of=RUN), []
+    peer.start(0.0)
+    while not peer.over:
+        times.append(peer.wake_at())
+        [request] = requests_of(peer, times[-1])
+        peer.failed(request.send_id, "unreachable", times[-1])
+    pauses = np.diff(times)
+    assert peer.outcome.outcome is Outcome.UNREACHABLE
+    assert DAY < times[-1] < DAY + 60
+    assert pauses[0] < 1  # one lost request costs no time
+    assert pauses[np.array(times[:-1]) > 30].min() >= 30
+
+
+def test_a_peer_does_not_count_its_own_sleep_as_silence_of_the_learner():
+    for study in (True, False):
+        peer = contributor(of=manifest(study=study, round_seconds=20.0, poll_seconds=130.0))
+        peer.start(0.0)
+        for now in (0.0, 200.0, 3 * DAY):
+            [request] = requests_of(peer, now)
+            peer.answered(request.send_id, RoundReply(b"", True), now)
+        assert not peer.over
+
+
+def test_a_peer_carries_on_at_its_usual_pace_when_the_learner_is_back():
+    peer = contributor(of=RUN)
+    peer.start(0.0)
+    for now in (0.0, 1000.0):
+        [request] = requests_of(peer, now)
+        peer.failed(request.send_id, "timeout", now)
+    [request] = requests_of(peer, 2000.0)
+    peer.answered(request.send_id, RoundReply(opening_of(of=RUN), False), 2000.0)
+    [contribution] = requests_of(peer, 2001.0)
+    peer.failed(contribution.send_id, "timeout", 2001.0)
+    assert peer.wake_at() < 2002.0
+
+
+def test_a_peer_does_not_wait_for_a_learner_that_has_begun_another_run():
+    peer = contributor(of=RUN)
+    peer.start(0.0)
+    [request] = requests_of(peer, 0.0)
+    peer.answered(request.send_id, Refusal("another_run"), 0.0)
+    assert peer.outcome.outcome is Outcome.LATE
+
+
+def played(fault, *, begins, seconds, patience=0.0):
+    """Runs all rounds. The learner is `frozen`, `killed` or `cut off` from all peers for a time.
+
+    Returns the number of answers in each round, the peers' outcomes, and the time at which the last party ended.
+    """
+    disk, answers = Disk(), []
+    learner, peers = aggregator(RUN, patience=patience), [contributor(i, RUN) for i in range(RUN.population)]
+    for ordinal, peer in enumerate(peers):
+        peer._rng = random.Random(ordinal)  # each peer asks at times of its own
+    for party in (learner, *peers):
+        party.start(0.0)
+    for tick in itertools.count():
+        now = tick / 4
+        away = begins <= now < begins + seconds
+        if fault == "killed" and now == begins + seconds:
+            learner = aggregator(RUN, log=disk.facts, patience=patience)
+            learner.start(now)
+        if not away or fault == "cut off":
+            learner.wake(now)
+        for peer in peers:
+            for request in requests_of(peer, now):
+                if away or learner.over:
+                    peer.failed(request.send_id, "timeout", now)
+                else:
+                    peer.answered(request.send_id, learner.receive(request.message, peer._keys.peer_id, now), now)
+        effects = learner.effects()
+        answers += [event.answers for event in facts_of(effects, Averaged)]
+        for effect in effects:
+            if isinstance(effect, Persist):
+                disk(effect.fact)
+        if learner.over:
+            return answers, {peer.outcome and peer.outcome.outcome for peer in peers}, now
+    raise AssertionError
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["frozen", "killed"])
+@pytest.mark.parametrize("seconds", [20, 150, 420])
+@pytest.mark.parametrize("begins", [0.25, 2.0, 4.5])
+def test_every_peer_answers_every_round_although_the_learner_is_away(fault, begins, seconds):
+    answers, outcomes, ended = played(fault, begins=begins, seconds=seconds)
+    assert (answers, outcomes) == ([RUN.population] * RUN.rounds, {Outcome.REPORTED})
+    assert ended < begins + seconds + 60
+
+
+def test_a_patient_learner_spends_no_round_while_it_hears_no_peer():
+    """The rounds are shorter than the silence that the learner takes for an outage, so the first few pass."""
+    patient, outcomes, _ = played("cut off", begins=2.0, seconds=420, patience=DAY)
+    assert (patient[-1], outcomes) == (RUN.population, {Outcome.REPORTED})
+    assert played("cut off", begins=2.0, seconds=420)[0][-1] == 0
+
+
+@pytest.mark.parametrize(("patience", "first_round_ends"), [(0.0, 300.0), (DAY, 300.0 + DAY)])
+def test_a_learner_without_peers_gives_up_after_its_patience(patience, first_round_ends):
+    learner = aggregator(RUN, join_seconds=300.0, patience=patience)
+    learner.start(0.0)
+    while not learner.over:
+        learner.wake(learner.wake_at())
+    assert facts_of(learner.effects(), Averaged)[0].at == first_round_ends
