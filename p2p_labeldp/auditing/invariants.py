@@ -1,10 +1,10 @@
 """Rules that hold after every round, whatever faults occurred. They are checked on what was observed in the round.
 
-This module has the rules of every round: it ended; each accepted report has a receipt and a place in the roster; and
-the stated guarantee is that of the roster. ``no_repeats`` checks that nothing happened twice. When a peer may answer
-and report depends on the rule of the round, so ``pool_invariants`` checks that for the agreed pool, and
-``legacy.invariants`` for the rule of 0.2.0. Each rule is written from the description of the protocol. It uses neither
-the state machines nor the accountant.
+This module has the rules of every round: it ended; each accepted report has a receipt and a place in the roster; the
+stated guarantee is that of the roster; and no member of a roster is made up by the learner. ``no_repeats`` checks that
+nothing happened twice. When a peer may answer and report depends on the rule of the round, so ``pool_invariants``
+checks that for the agreed pool, and ``legacy.invariants`` for the rule of 0.2.0. Each rule is written from the
+description of the protocol. It uses neither the state machines nor the accountant.
 """
 
 from collections import Counter
@@ -46,6 +46,7 @@ def broken(seen: Witnessed) -> list[str]:
         *_check_accepted_reports(seen),
         *of_its_rule.violations(seen),
         *_check_rosters(seen),
+        *_check_made_up_members(seen),
     }
     return sorted(violations)
 
@@ -121,6 +122,17 @@ def _check_accepted_reports(seen: Witnessed) -> Iterable[str]:
             yield f"{peer} got a receipt without a report"
         if distinct > 1:
             yield f"{peer} got receipts for two reports"
+
+
+def _check_made_up_members(seen: Witnessed) -> Iterable[str]:
+    answers = {(given.peer, given.asker) for given in seen.answers}
+    answers |= {(peer, caller) for peer, conduct in seen.conduct.items() for caller, _ in conduct.answered}
+    for peer, caller in answers:
+        if caller in seen.made_up and peer not in seen.liars:
+            yield f"{peer} gave its flipped label to a member that the learner made up"
+    for peer, roster in seen.commitments.items():
+        if seen.made_up.intersection(roster.members) and peer not in seen.liars:
+            yield f"{peer} accepted a roster with a member that the learner made up"
 
 
 def _check_rosters(seen: Witnessed) -> Iterable[str]:

@@ -115,6 +115,7 @@ class Witnessed:
         conduct: The messages of each peer under the rule of the agreed pool.
         erased: Peers that lost their state. Of their outcomes, ``facts`` has only the one after that.
         splitting_learner: Whether the learner tries to make the reports of a cluster draw from different members.
+        made_up: Members whose keys the learner has created, and which nobody has enrolled.
     """
 
     rules: Rules
@@ -137,6 +138,7 @@ class Witnessed:
     conduct: Mapping[Name, Conduct] = field(default_factory=dict)
     erased: frozenset[Name] = frozenset()
     splitting_learner: bool = False
+    made_up: frozenset[Name] = frozenset()
 
     def honest(self, kind: type[_E]) -> Iterable[_E]:
         """Yields the events of one kind, without those of malicious peers."""

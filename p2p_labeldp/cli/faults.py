@@ -35,6 +35,8 @@ this, prints the command that repeats them, and ends with exit status 1.
   split       the learner tries to make the members of a cluster disagree
   mixed       any of the above except split
   any         any of the above
+  members     the learner adds members of its own to a round with enrolments, often with the faults of mixed
+  open        that learner in a round without enrolments; it reads flipped labels, so the search fails
 
 With split, the learner sets clocks, blocks and replays messages, restarts peers, and sends different rosters, pools and
 certificates to different members.
@@ -104,14 +106,14 @@ def command(
     import msgspec
 
     from p2p_labeldp.cli.output import progress
-    from p2p_labeldp.engines.fault_simulation import presets, search
-    from p2p_labeldp.engines.fault_simulation.scenario import with_all_outcomes
+    from p2p_labeldp.engines.fault_simulation import search
+    from p2p_labeldp.engines.fault_simulation.scenario import PRESETS, with_all_outcomes
     from p2p_labeldp.randomness import MAX_SEED
 
     if not 0 <= seed <= MAX_SEED + 1 - scenarios:
         raise ConfigurationError(f"{seed} given; it must be from 0 to 2^64 - 1", field="--seed")
-    if faults not in presets.NAMES:
-        raise ConfigurationError(f"{faults!r} given; it must be one of {', '.join(presets.NAMES)}", field="--faults")
+    if faults not in PRESETS:
+        raise ConfigurationError(f"{faults!r} given; it must be one of {', '.join(PRESETS)}", field="--faults")
     if scenarios > 1 and only is not None:
         raise ConfigurationError(
             "given with --scenarios, but faults can be chosen only for a single scenario", field="--only"

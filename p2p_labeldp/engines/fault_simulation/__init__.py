@@ -5,6 +5,7 @@ memory_store.py    state files in memory
 misbehaviour.py    what malicious peers and learners do
 splitting.py       what a learner does to make the reports of a cluster draw from different members
 false_pools.py     the pools and certificates that such a learner sends
+made_up_members.py a learner that adds members of its own, and the enrolments that stop it
 scenario.py        draws a round and its faults from a seed
 scenario_run.py    runs one such round and checks it
 pool_witness.py    records calls, endorsements and certificates for these checks

@@ -2,6 +2,7 @@
 
 import random
 from dataclasses import dataclass
+from functools import partial
 
 import msgspec
 import numpy as np
@@ -9,7 +10,7 @@ import numpy as np
 from p2p_labeldp import randomness
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.fault_simulation import presets
+from p2p_labeldp.engines.fault_simulation import made_up_members, presets
 from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
@@ -25,6 +26,8 @@ _FAN_OUTS = 0, 1, 1, 2  # of a round with early endings; with 0, the learner han
 MINIMUM_SIZE = 3
 PEERS = 5, 15
 WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE, _GOSSIP = range(10, 17)  # separate random streams for each purpose
+PRESETS = (*presets.NAMES, *made_up_members.PRESETS)
+"""The values of ``--faults``. Masked counts and studies have only ``presets.NAMES``."""
 RELEASED = "released"
 ADVERSARIES: dict[str, Adversary | None] = {"curious": "curious", "malicious": "malicious", RELEASED: None}
 """The values of ``--adversary``, and the adversary that the rosters then name."""
@@ -122,5 +125,11 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
         seed=seed,
     )
     expected = DEADLINES if not early_endings else _AFTER_GOSSIP if parameters.fan_out else EARLY_ENDS
-    faults = presets.draw(preset, rng, peers=peers, deadlines=expected, adversary=parameters.adversary)
-    return Scenario(seed=seed, study=local, faults=faults)
+    faults_of = partial(presets.draw, rng=rng, peers=peers, deadlines=expected, adversary=parameters.adversary)
+    if preset not in made_up_members.PRESETS:
+        return Scenario(seed=seed, study=local, faults=faults_of(preset))
+    lie = made_up_members.draw(preset, rng)
+    if preset == made_up_members.OPEN:
+        return Scenario(seed=seed, study=local, faults=(lie,))
+    others = faults_of(presets.MIXED) if rng.random() < made_up_members.MIXED_SHARE else ()
+    return Scenario(seed=seed, study=made_up_members.closed(local), faults=(lie, *others))

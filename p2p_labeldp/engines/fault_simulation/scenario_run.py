@@ -8,7 +8,7 @@ from dataclasses import replace
 from p2p_labeldp import randomness
 from p2p_labeldp.auditing import invariants
 from p2p_labeldp.auditing.witnessed import Given, RosterSeen, Rules, Witnessed
-from p2p_labeldp.engines.fault_simulation import misbehaviour, splitting
+from p2p_labeldp.engines.fault_simulation import made_up_members, misbehaviour, splitting
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.engines.fault_simulation.pool_witness import PoolWitness
 from p2p_labeldp.engines.fault_simulation.scenario import (
@@ -53,7 +53,9 @@ class ScenarioRun:
 
     def __init__(self, scenario: Scenario) -> None:
         self._splitting = [fault.how for fault in scenario.faults if splitting.is_splitting(fault)]
-        self.study = local = splitting.as_opened(scenario.study, self._splitting)
+        self._inventing = [fault.how for fault in scenario.faults if made_up_members.is_such_a_lie(fault)]
+        local = made_up_members.as_opened(scenario.study, self._inventing, scenario.seed)
+        self.study = local = splitting.as_opened(local, self._splitting)
         self.cast = cast(local)
         self.overheard: list[tuple[bytes, AnyMessage]] = []
         self._scenario = scenario
@@ -97,11 +99,12 @@ class ScenarioRun:
         try:
             self._start(LEARNER)
             for fault in self._scenario.faults:
-                if isinstance(fault, Lie) and not splitting.is_splitting(fault):
+                if isinstance(fault, Lie) and fault.how not in (*self._splitting, *self._inventing):
                     misbehaviour.arrange(self, fault, random.Random(rng.getrandbits(64)))  # noqa: S311  replayable
                 elif isinstance(fault, Stop):
                     self.network.at(fault.start, self.network.stop, self._ids[fault.party], fault.seconds)
             splitting.arrange(self, self._splitting, self._scenario.seed)
+            made_up_members.arrange(self, self._inventing, self._scenario.seed)
             if self.study.terms.adversary is not None:
                 self.network.taps.append(self._witness.delivered)  # the last tap, so it sees what really arrives
             for i in range(len(self.study)):
@@ -188,6 +191,8 @@ class ScenarioRun:
         starts = self._erased.get(party, starts)
         setup = of_study(self.cast.specs[party], self.cast.rings[party])
         setup = replace(setup, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
+        if self._scenario.study.terms.enrolment_key is not None:
+            setup = made_up_members.enrolled(setup)
         if starts > 1:
             other = randomness.study_word(self.study.seed, Stream.FAULTS, COINS, min(starts - 1, 3)) % MAX_SEED
             setup = replace(setup, coins=randomness.replay(other, party))
@@ -343,6 +348,7 @@ class ScenarioRun:
             conduct=self._witness.conduct,
             erased=frozenset(self._erased),
             splitting_learner=bool(self._splitting),
+            made_up=frozenset(self._name(keys.peer_id) for keys in made_up_members.KEYS),
         )
 
     def _skew(self, party: bytes) -> float:

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import msgspec
 
-from p2p_labeldp.engines.fault_simulation import presets, scenario
+from p2p_labeldp.engines.fault_simulation import made_up_members, presets, scenario
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
 from p2p_labeldp.engines.faults import LEARNER, Crash
@@ -33,10 +33,12 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     """Draws a scenario of masked counts, with the peers and faults of this seed under the rule of 0.2.0.
 
     Raises:
-        ConfigurationError: The preset is unknown or needs a pool, or the seed is out of range.
+        ConfigurationError: The preset is unknown or only for resampling, or the seed is out of range.
     """
     if preset == presets.SPLIT:
         raise ConfigurationError("'split' given, but masked counts have no pool; use learner or any", field="--faults")
+    if preset in made_up_members.PRESETS:
+        raise ConfigurationError(f"{preset!r} given, but it is only for resampling; use learner", field="--faults")
     preset = presets.MIXED if preset == presets.ANY else preset
     drawn = scenario.draw(seed, preset, early_endings=early_endings, adversary=scenario.RELEASED)
     parameters = msgspec.structs.replace(

@@ -19,6 +19,8 @@ from p2p_labeldp.engines.fault_simulation import presets, scenario, scenario_run
 from p2p_labeldp.engines.faults import LEARNER, Lie
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
+from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.peer.policy import Policy
 
 FIRST, SCENARIOS = 2330, 150  # with one of the few scenarios in which a peer ends as "invalid"
 WITHIN = 500  # scenarios in which each bug has to be found
@@ -70,6 +72,38 @@ def test_any_has_all_lies_of_a_splitting_learner_but_only_where_the_rule_claims_
     assert lies("any", "malicious") == {*splitting.UNDER_EVERY_RULE, splitting.ERASES_STATE, *splitting.ABOUT_POOLS}
     assert lies("any", "released") == set(splitting.UNDER_EVERY_RULE)
     assert lies("any", "curious") == lies("mixed", "malicious") == lies("any", mechanism="masked_counts") == set()
+
+
+READS_A_LABEL = "gave its flipped label to a member that the learner made up"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("adversary", scenario.ADVERSARIES)
+@pytest.mark.parametrize("early", [False, True])
+def test_made_up_members_read_labels_in_an_open_round_and_none_in_a_closed_one(adversary, early):
+    kind = {"adversary": adversary, "early_endings": early}
+    failures = search.search(0, "open", 3, **kind).failures
+    assert [any(READS_A_LABEL in line for line in failure.broken) for failure in failures] == [True] * 3
+    closed = search.search(0, "members", 12, **kind)
+    assert closed.failures == []
+    assert closed.outcomes.keys() >= {"reported", "refused (policy)", "refused (roster_mismatch)"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("unchecked", ["members", "manifest"])
+def test_the_search_finds_a_peer_that_does_not_check_enrolments(unchecked, monkeypatch):
+    if unchecked == "members":
+        monkeypatch.setattr(admission, "check", lambda *_, **__: None)
+    else:
+        monkeypatch.setattr(Policy, "against_manifest", lambda *_: None)
+    (failure,) = search.search(0, "members", 40, enough=1).failures
+    assert any(READS_A_LABEL in line for line in failure.broken)
+
+
+@pytest.mark.parametrize("kind", [{"mechanism": "masked_counts"}, {"sites": 4}])
+def test_made_up_members_are_refused_where_they_are_not_simulated(kind):
+    with pytest.raises(ConfigurationError, match="--faults: 'members' given"):
+        search.search(0, "members", 1, **kind)
 
 
 def test_a_malicious_member_that_events_name_by_its_id_still_counts_as_malicious():
