@@ -17,6 +17,7 @@ from itertools import product
 from typing import Any
 
 from p2p_labeldp.accounting import cluster, planning, repeated_rounds
+from p2p_labeldp.accounting.rule import Rule
 
 
 def timed(question: Callable[..., Any], *arguments: Any, **named: Any) -> tuple[Any, float]:
@@ -44,13 +45,13 @@ def clusters(long: bool) -> None:
             print(row, flush=True)
 
 
-def rosters(long: bool, rule: dict[str, bool]) -> None:
-    planning.plan_roster(5, 1.0, 0.25, num_classes=3, **rule)  # so that imports and tables are not measured
+def rosters(long: bool, rule: Rule) -> None:
+    planning.plan_roster(5, 1.0, 0.25, num_classes=3, rule=rule)  # so that imports and tables are not measured
     print("\nrosters, eps 1: seconds to plan, for a peer to check, and for the exact delta")
     print(f"{'s':>14} {'classes':>7} {'loss':>5} {'flip':>10} {'plan':>9} {'fits':>9} {'profile':>9}")
     many = range(21, 712, 23)
     for sizes, num_classes, loss in product(([20], [50], [100], [190], [1000], many), (2, 10), (0.05, 0.25)):
-        options = {"num_classes": num_classes, **rule}
+        options = {"num_classes": num_classes, "rule": rule}
         plans, planned = timed(planning.plan_rosters, sizes, 1.0, loss, **options)
         size, flip = plans[-1].size, plans[-1].flip_probability
         question = (size, plans[-1].holding_minimum, flip, 1.0)
@@ -72,4 +73,4 @@ if __name__ == "__main__":
     arguments = parser.parse_args()
     if not arguments.rosters:
         clusters(arguments.long)
-    rosters(arguments.long, {} if arguments.released_rule else {"pool": True})
+    rosters(arguments.long, Rule.VERSION_0_2 if arguments.released_rule else Rule.CURIOUS)

@@ -68,7 +68,7 @@ def sizes(given: argparse.Namespace) -> Iterator[bool]:
 def coverage(given: argparse.Namespace) -> Iterator[bool]:
     for case in given.cases:
         size, flip = int(case.partition(":")[0]), float(case.partition(":")[2])
-        exact = p2p_labeldp.account(cluster_size=size, flip_probability=flip).epsilon
+        exact = p2p_labeldp.account(cluster_size=size, flip_probability=flip, rule="all_answer").epsilon
         engine, errors, start = (
             PopulationSource(cluster_size=size, flip_probability=flip, seed=0),
             [],

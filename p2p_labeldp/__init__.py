@@ -31,8 +31,8 @@ The strength of the protection is a pair (epsilon, delta), and smaller values pr
 - A *round* is one exchange of labels, which ends with the peers' reports. For each cluster, the learner signs a
   *roster*: the list of its s members, with their flip probability f.
 - Members can drop out of a round. Those who stay agree on a *pool*, and report only labels from it. The *tolerated
-  loss* is the share of a roster that may be missing; if more are, no member reports. Version 0.2.0 had no agreed pool,
-  and some functions still use its rule by default, so that earlier programs keep their numbers.
+  loss* is the share of a roster that may be missing; if more are, no member reports. Version 0.2.0 had no agreed pool.
+  Each result names the ``Rule`` that it holds under, and a function warns if it has to assume one.
 - A *curious* learner follows the protocol, and a *malicious* one may deviate from it. *Colluders* are members that pass
   what they see to the learner.
 - The *local epsilon* is the protection that the flip gives alone. It holds even if all other members collude.
@@ -61,6 +61,7 @@ if TYPE_CHECKING:
     from typing import Any
 
     from p2p_labeldp.accounting.planning import RosterPlan, plan_roster, roster_epsilon
+    from p2p_labeldp.accounting.rule import Rule
     from p2p_labeldp.api.accountant import Accountant
     from p2p_labeldp.api.audits import audit
     from p2p_labeldp.api.estimator import LabelDPClassifier
@@ -83,6 +84,7 @@ __all__ = [
     "ReleasedLabels",
     "Result",
     "RosterPlan",
+    "Rule",
     "Run",
     "__version__",
     "account",
@@ -104,6 +106,7 @@ __all__ = [
 # Each name is imported from its module when it is first used, so that importing the package stays fast.
 _HOMES = {
     "accounting.planning": ("RosterPlan", "plan_roster", "roster_epsilon"),
+    "accounting.rule": ("Rule",),
     "api.accountant": ("Accountant",),
     "api.audits": ("audit",),
     "api.estimator": ("LabelDPClassifier",),

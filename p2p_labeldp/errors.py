@@ -134,7 +134,7 @@ class ClusterTooSmall(PrivacyError):
         >>> from p2p_labeldp import plan_roster
         >>> from p2p_labeldp.errors import ClusterTooSmall
         >>> try:
-        ...     plan_roster(1, target_epsilon=1.0, tolerated_loss=0.0, pool=True)
+        ...     plan_roster(1, target_epsilon=1.0, tolerated_loss=0.0, rule="malicious")
         ... except ClusterTooSmall:
         ...     print("a cluster needs at least two members")
         a cluster needs at least two members

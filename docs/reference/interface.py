@@ -59,6 +59,7 @@ TOPICS = {
         Entry("api.federated_model.FederatedModel", returned=True, internal=("of", "run")),
     ),
     "Compute privacy": (
+        Entry("Rule", returned=True, internal=("of", "named")),
         Entry("plan"),
         Entry("api.notebook.PlanResult", returned=True),
         Entry("account"),
@@ -66,7 +67,7 @@ TOPICS = {
         Entry("accounting.guarantee.Guarantee", returned=True),
         Entry("Accountant"),
         Entry("plan_roster"),
-        Entry("RosterPlan", returned=True),
+        Entry("RosterPlan", returned=True, internal=("under",)),
         Entry("roster_epsilon"),
     ),
     "Run a real learner or peer": (

@@ -13,9 +13,8 @@ These arguments mean the same in all modules. A value that is out of range raise
 - ``colluders``: t, the number of members that follow the protocol and pass what they see to the learner; below s
 - ``holding_minimum``, ``holding``: h. Peers report only if at least h members got an answer to their label request
 - ``epsilon``, ``delta``: the point at which the other one is evaluated; at least 0, and delta is below 1
-- ``pool``: True selects the rule of this version, under which the members agree on one pool of at least h members.
-  The default is the rule of version 0.2.0. Functions that also choose a default tolerated loss take ``adversary``
-- ``late_members``: False gives the values of version 0.1.0, which can be too small (see ``planning``)
+- ``rule``: the ``Rule`` by which members decide to report. ``rule_arguments`` finds it from the keywords of earlier
+  versions, and warns if a call names none
 
 Entry points:
 

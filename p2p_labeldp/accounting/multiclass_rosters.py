@@ -51,6 +51,7 @@ from p2p_labeldp.accounting.distributions.roster_blocks import Ints
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.roster_colluders import remainder
+from p2p_labeldp.accounting.rule import Rule
 
 TAIL = 1e-20
 SUMS = 1e-14
@@ -146,11 +147,11 @@ class ClassRoster:
         colluders: int,
         num_classes: int,
         case: Case = Case.MISSING,
-        calls_all: bool = False,
+        rule: Rule = Rule.VERSION_0_2,
     ) -> None:
         self.size, self.holding, self.colluders, self.num_classes = size, holding, colluders, num_classes
         self.case = case
-        rest = remainder(size, holding, colluders, case, calls_all=calls_all)
+        rest = remainder(size, holding, colluders, case, rule)
         self.members, self.least, self.known = rest.members, rest.least, rest.known
         self.hit = rest.hit
 

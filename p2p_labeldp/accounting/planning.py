@@ -5,14 +5,13 @@ know whose flipped label a report holds. The more members a cluster has, the mor
 can be. Every flip costs accuracy, so the learner wants the smallest f that meets its target. It calls ``plan_roster``,
 and signs the result in the cluster's roster. Each peer then checks the roster with ``roster_fits``. For example:
 
-    plan = plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, pool=True)
+    plan = plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, rule="malicious")
     plan.flip_probability  # 0.027279; 20 members would need 0.064536, and 1,000 members only 0.0051078
     plan.holding_minimum   # 75
     plan.delta             # 0.0001
 
-**Pass** ``pool=True`` **for the rounds of this version.** Without it, the functions here compute the numbers for the
-rule of version 0.2.0, so that earlier programs keep their results. ``roster_cases`` explains that rule's delta, and
-that of version 0.1.0 (``late_members=False``).
+Every function takes the ``Rule`` of the round. The rest of this text is about the two rules of this version, which have
+an agreed pool. ``roster_cases`` explains the delta of the earlier ones.
 
 **What is computed.** The flip probability is fixed before anyone knows which of the roster's s members will stay. Those
 who stay agree on a *pool* of p members (``protocol.pool``), and report only if p is at least the *holding minimum* h.
@@ -39,7 +38,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import lru_cache, partial
 
@@ -51,6 +50,8 @@ from p2p_labeldp.accounting.five_digits import number, step_of
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip, check_target
 from p2p_labeldp.accounting.roster_cases import Case, cases
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import rule_of_flags, takes_flags
 from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS, TwoClassRoster, fit_together
 from p2p_labeldp.errors import ClusterTooSmall, check_integer, check_number
 from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
@@ -58,12 +59,12 @@ from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_fl
 MARGIN = 1e-9  # share of delta left unused, so that a peer whose libm differs in the last digit accepts the plan
 KEPT_PLANS = 10_000  # size of the cache in each process; a plan takes a few hundred bytes
 
-_Key = tuple[int, int, float, int, bool, bool]
-"""Size, holding minimum, target epsilon, number of classes, ``late_members`` and ``pool``: all that decides a plan."""
+_Key = tuple[int, int, float, int, tuple[Case, ...]]
+"""Size, holding minimum, target epsilon, number of classes and the cases of the rule: all that decides a plan."""
 _plans: dict[_Key, float] = {}
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class RosterPlan:
     """Privacy parameters that the learner signs for one cluster.
 
@@ -74,15 +75,15 @@ class RosterPlan:
         flip_probability: Smallest flip probability that meets the target epsilon, rounded up to five significant
             digits.
         num_classes: Number of classes, K.
-        pool: Whether the members agree on one pool, which then needs ``holding_minimum`` members. False is the rule of
-            version 0.2.0.
-        calls_all: Whether each member calls all others, as against a malicious learner. It matters only with colluders.
+        pool: Whether ``rule`` is ``malicious`` or ``curious``.
+        calls_all: Whether ``rule`` is ``malicious``.
+        late_members: Whether ``rule`` is any other than ``0.1.0``.
 
     Example:
         >>> from p2p_labeldp import plan_roster
-        >>> planned = plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, pool=True)
-        >>> planned.holding_minimum, planned.delta
-        (75, 0.0001)
+        >>> planned = plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, rule="malicious")
+        >>> planned.holding_minimum, planned.delta, planned.rule
+        (75, 0.0001, 'malicious')
     """
 
     size: int
@@ -92,6 +93,22 @@ class RosterPlan:
     num_classes: int = 2
     pool: bool = False
     calls_all: bool = False
+    late_members: bool = field(default=True, compare=False)
+
+    @property
+    def rule(self) -> Rule:
+        """The rule under which the plan holds."""
+        return rule_of_flags(late_members=self.late_members, pool=self.pool, calls_all=self.calls_all)
+
+    def under(self, rule: Rule) -> RosterPlan:
+        """Returns the same parameters under ``rule``."""
+        return replace(
+            self, pool=rule.pool, calls_all=rule is Rule.MALICIOUS, late_members=rule is not Rule.VERSION_0_1
+        )
+
+    def __repr__(self) -> str:
+        names = "size", "delta", "holding_minimum", "flip_probability", "num_classes", "rule"
+        return f"RosterPlan({', '.join(f'{name}={getattr(self, name)!r}' for name in names)})"
 
 
 def roster_delta(size: int) -> float:
@@ -123,20 +140,19 @@ def _by_case(
     holding: int,
     colluders: int,
     num_classes: int,
-    late_members: bool,
-    pool: bool = False,
-    calls_all: bool = False,
+    rule: Rule,
 ) -> tuple[TwoClassRoster | ClassRoster, ...]:
     """Returns the calculator of each case of a roster."""
     check_count(size, "cluster_size")
     check_integer(holding, "holding_minimum", least=1, most=size)
     check_integer(colluders, "colluders", least=0, most=size - 1)
-    needed = cases(size, holding, late_members=late_members, pool=pool)
+    needed = cases(size, holding, rule=rule)
     if check_classes(num_classes) == 2:
-        return tuple(TwoClassRoster(size, holding, colluders, case, calls_all) for case in needed)
-    return tuple(ClassRoster(size, holding, colluders, num_classes, case, calls_all) for case in needed)
+        return tuple(TwoClassRoster(size, holding, colluders, case, rule) for case in needed)
+    return tuple(ClassRoster(size, holding, colluders, num_classes, case, rule) for case in needed)
 
 
+@takes_flags("late_members", "pool", "calls_all")
 def roster_profile(
     size: int,
     holding_minimum: int,
@@ -145,25 +161,19 @@ def roster_profile(
     colluders: int = 0,
     *,
     num_classes: int = 2,
-    late_members: bool = True,
-    pool: bool = False,
-    calls_all: bool = False,
+    rule: Rule,
 ) -> float:
     """Returns a roster's delta at ``epsilon`` against the learner and ``colluders`` members.
-
-    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
 
     The result exceeds the exact delta by at most a relative 1e-9 for up to 1000 members, and by at most 1% for up to
     20,000. Larger rosters, and those with more than two classes, get a looser bound. A call takes about 20 ms for 100
     members and 13 s for 1000; ``roster_fits`` is faster. ``roster_epsilon`` explains the arguments.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    return max(
-        case.delta(f, point)
-        for case in _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all)
-    )
+    return max(case.delta(f, point) for case in _by_case(size, holding_minimum, colluders, num_classes, rule))
 
 
+@takes_flags("late_members", "pool", "calls_all")
 def roster_fits(
     size: int,
     holding_minimum: int,
@@ -173,60 +183,53 @@ def roster_fits(
     colluders: int = 0,
     *,
     num_classes: int = 2,
-    late_members: bool = True,
-    pool: bool = False,
-    calls_all: bool = False,
+    rule: Rule,
 ) -> bool:
     """Returns whether a roster meets (``epsilon``, ``delta``) against the learner and ``colluders`` members.
-
-    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
 
     Takes about 10 ms for two classes, and 0.1 s above 20,000 members. ``roster_epsilon`` explains the arguments.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    by_case = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all)
+    by_case = _by_case(size, holding_minimum, colluders, num_classes, rule)
     return all(case.fits(f, point, check_delta(delta)) for case in by_case)
 
 
+@takes_flags("late_members", keyword="without_pool")
 def rosters_fit(
     plans: Sequence[RosterPlan],
     epsilon: float,
     deltas: Sequence[float],
     colluders: int = 0,
     *,
-    late_members: bool = True,
+    without_pool: Rule = Rule.VERSION_0_2,
 ) -> list[bool]:
     """Returns whether each roster meets ``epsilon`` at its delta. All need the same number of classes.
 
-    Each plan names its own rule, in ``RosterPlan.pool``. Two-class rosters are checked in one fast batch.
+    A plan with an agreed pool is checked under its own rule, and any other under ``without_pool``. Two-class rosters
+    are checked in one fast batch.
     """
     rosters = [(plan.size, plan.holding_minimum, plan.flip_probability) for plan in plans]
+    rules = [plan.rule if plan.pool else without_pool for plan in plans]
     pending = [  # the search has already checked its own results
-        i for i, plan in enumerate(plans) if colluders or not _is_planned(plan, epsilon, deltas[i], late_members)
+        i for i, plan in enumerate(plans) if colluders or not _is_planned(plan, epsilon, deltas[i], rules[i])
     ]
     fits = np.ones(len(plans), dtype=bool)
     if plans and plans[0].num_classes == 2:
-        needed = {i: cases(*rosters[i][:2], late_members=late_members, pool=plans[i].pool) for i in pending}
+        needed = {i: cases(*rosters[i][:2], rule=rules[i]) for i in pending}
         for case in Case:
             chosen = [i for i in pending if fits[i] and case in needed[i]]
-            batch = [TwoClassRoster(*rosters[i][:2], colluders, case, plans[i].calls_all) for i in chosen]
+            batch = [TwoClassRoster(*rosters[i][:2], colluders, case, rules[i]) for i in chosen]
             flips = [plans[i].flip_probability for i in chosen]
             fits[chosen] = fit_together(batch, flips, epsilon, [deltas[i] for i in chosen])
     else:
         for i in pending:
             fits[i] = roster_fits(
-                *rosters[i],
-                epsilon,
-                deltas[i],
-                colluders,
-                num_classes=plans[i].num_classes,
-                late_members=late_members,
-                pool=plans[i].pool,
-                calls_all=plans[i].calls_all,
+                *rosters[i], epsilon, deltas[i], colluders, num_classes=plans[i].num_classes, rule=rules[i]
             )
     return [bool(holds) for holds in fits]
 
 
+@takes_flags("late_members", "pool", "calls_all")
 def roster_epsilon(
     size: int,
     holding_minimum: int,
@@ -235,14 +238,11 @@ def roster_epsilon(
     colluders: int = 0,
     *,
     num_classes: int = 2,
-    late_members: bool = True,
-    pool: bool = False,
-    calls_all: bool = False,
+    rule: Rule | str,
 ) -> float:
     """Returns the epsilon that a roster guarantees at ``delta``, whichever members are missing.
 
-    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers. The
-    result is rounded up by a relative 1e-6. It is never above the local epsilon, because that holds at every delta.
+    The result is rounded up by a relative 1e-6. It is never above the local epsilon, because that holds at every delta.
 
     Args:
         size: Number of members in the roster, s.
@@ -251,22 +251,23 @@ def roster_epsilon(
         delta: Delta of the guarantee, at least 0 and below 1.
         colluders: Number of members that work with the learner and follow the protocol.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
-        late_members: False gives the value of version 0.1.0, which can be too small. It does not apply to ``pool``.
-        pool: Whether the members agree on one pool, as in the rounds of this version. False is the rule of 0.2.0.
-        calls_all: Whether each member of such a roster calls all others, as against a malicious learner. This gives a
-            smaller epsilon against colluders. The default holds against both learners; see ``roster_colluders``.
+        rule: The ``Rule`` of the round: ``malicious`` or ``curious`` for a round of this version. Without a rule, the
+            numbers are those of version 0.2.0, and a ``FutureWarning`` says so.
+        late_members: False is an earlier way to say ``rule="0.1.0"``.
+        pool: True is an earlier way to say ``rule="curious"``, and False to say ``rule="0.2.0"``.
+        calls_all: True, with ``pool``, is an earlier way to say ``rule="malicious"``.
 
     Raises:
         ConfigurationError: An argument is out of range.
 
     Example:
         >>> from p2p_labeldp import roster_epsilon
-        >>> round(roster_epsilon(25, holding_minimum=19, flip_probability=0.057887, delta=1 / 25**2, pool=True), 2)
+        >>> round(roster_epsilon(25, holding_minimum=19, flip_probability=0.057887, delta=0.0016, rule="malicious"), 2)
         1.0
     """
     f, target = check_flip(flip_probability, num_classes), check_delta(delta)
     epsilon = 0.0
-    for case in _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all):
+    for case in _by_case(size, holding_minimum, colluders, num_classes, Rule(rule)):
         if epsilon < math.inf and not case.fits(f, epsilon, target):
             epsilon = max(epsilon, _least_epsilon(case, f, target, num_classes))
     return epsilon
@@ -283,19 +284,18 @@ def _least_epsilon(roster: TwoClassRoster | ClassRoster, f: float, target: float
     return smallest(holds, low, high, precision=1e-6)
 
 
+@takes_flags("late_members", "pool")
 def plan_roster(
     size: int,
     target_epsilon: float,
     tolerated_loss: float,
     *,
     num_classes: int = 2,
-    late_members: bool = True,
-    pool: bool = False,
+    rule: Rule | str,
 ) -> RosterPlan:
     """Returns the plan that a learner signs for one cluster, with the smallest flip probability that meets a target.
 
-    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers. The
-    target is ``target_epsilon`` at delta = 1/s^2, and it holds whichever members are missing, up to the share
+    The target is ``target_epsilon`` at delta = 1/s^2, and it holds whichever members are missing, up to the share
     ``tolerated_loss``.
 
     Args:
@@ -303,8 +303,10 @@ def plan_roster(
         target_epsilon: Largest allowed epsilon against the learner alone, above 0.
         tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
-        late_members: False gives the value of version 0.1.0, which can be too small. It does not apply to ``pool``.
-        pool: Whether the members agree on one pool, as in the rounds of this version. False is the rule of 0.2.0.
+        rule: The ``Rule`` of the round: ``malicious`` or ``curious`` for a round of this version. Without a rule, the
+            numbers are those of version 0.2.0, and a ``FutureWarning`` says so.
+        late_members: False is an earlier way to say ``rule="0.1.0"``.
+        pool: True is an earlier way to say ``rule="curious"``, and False to say ``rule="0.2.0"``.
 
     Raises:
         ConfigurationError: The target is not positive and finite, or ``tolerated_loss`` is outside [0, 1).
@@ -312,41 +314,35 @@ def plan_roster(
 
     Example:
         >>> from p2p_labeldp import plan_roster
-        >>> plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, pool=True).flip_probability
+        >>> plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, rule="malicious").flip_probability
         0.027279
     """
-    return plan_rosters(
-        [size], target_epsilon, tolerated_loss, num_classes=num_classes, late_members=late_members, pool=pool
-    )[0]
+    return plan_rosters([size], target_epsilon, tolerated_loss, num_classes=num_classes, rule=Rule(rule))[0]
 
 
+@takes_flags("late_members", "pool")
 def plan_rosters(
     sizes: Sequence[int],
     target_epsilon: float,
     tolerated_loss: float,
     *,
     num_classes: int = 2,
-    late_members: bool = True,
-    pool: bool = False,
+    rule: Rule,
 ) -> list[RosterPlan]:
     """Returns the plan of ``plan_roster`` for each size. Sizes can be in any order, and can repeat.
-
-    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
 
     Planning many sizes together is much faster: 166 sizes of 21 to 711 members take about 1.5 s. Plans are cached.
     """
     target, classes = check_target(target_epsilon), check_classes(num_classes)
-    keys = {size: (size, holding_minimum(size, tolerated_loss), target, classes, late_members, pool) for size in sizes}
+    keys = {size: _key(size, holding_minimum(size, tolerated_loss), target, classes, rule) for size in sizes}
     deltas = {size: roster_delta(size) for size in keys}
     flips = {key: flip for key in keys.values() if (flip := _plans.get(key)) is not None}
-    missing = sorted(key for key in keys.values() if key not in flips)
+    missing = [keys[size] for size in sorted(keys) if keys[size] not in flips]
     if batch := [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]:
-        flips.update(zip(batch, _flips_of_two_classes(batch, target, late_members, pool), strict=True))
+        flips.update(zip(batch, _flips_of_two_classes(batch, target, rule), strict=True))
     for size, key in keys.items():
         if key not in flips:
-            flips[key] = least_roster_flip(
-                size, key[1], target, deltas[size], num_classes=classes, late_members=late_members, pool=pool
-            )
+            flips[key] = least_roster_flip(size, key[1], target, deltas[size], num_classes=classes, rule=rule)
     if len(_plans) + len(missing) > KEPT_PLANS:
         _plans.clear()
     _plans.update(flips)
@@ -357,35 +353,37 @@ def plan_rosters(
             holding_minimum=keys[size][1],
             flip_probability=flips[keys[size]],
             num_classes=classes,
-            pool=pool,
-        )
+        ).under(rule)
         for size in sizes
     ]
 
 
 def remember(plan: RosterPlan, target_epsilon: float) -> None:
     """Makes ``plan_rosters`` return this plan, which another process has computed for ``target_epsilon``."""
-    _plans[plan.size, plan.holding_minimum, target_epsilon, plan.num_classes, True, plan.pool] = plan.flip_probability
+    _plans[_key(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes, plan.rule)] = plan.flip_probability
 
 
-def _is_planned(plan: RosterPlan, epsilon: float, delta: float, late_members: bool) -> bool:
+def _key(size: int, holding: int, epsilon: float, num_classes: int, rule: Rule) -> _Key:
+    return size, holding, epsilon, num_classes, cases(size, holding, rule=rule)
+
+
+def _is_planned(plan: RosterPlan, epsilon: float, delta: float, rule: Rule) -> bool:
     """Returns whether ``plan_rosters`` has found this plan for (``epsilon``, ``delta``)."""
-    flip = _plans.get((plan.size, plan.holding_minimum, epsilon, plan.num_classes, late_members, plan.pool))
+    flip = _plans.get(_key(plan.size, plan.holding_minimum, epsilon, plan.num_classes, rule))
     return flip == plan.flip_probability and delta == roster_delta(plan.size)
 
 
-def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float, late_members: bool, pool: bool) -> list[float]:
+def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float, rule: Rule) -> list[float]:
     size, holding = np.array([key[:2] for key in keys], dtype=np.int64).T
     delta = (1 - MARGIN) / size.astype(np.float64) ** 2
     # At this flip the local epsilon is enough, so it never needs to be larger.
     local = (1 - delta) / (1 + math.exp(min(epsilon, 700.0)))
     most = np.array([next_flip(f) for f in local.tolist()])
-    flips = flip_search.least_flips(
-        size, holding, delta=delta, epsilon=epsilon, most=most, late_members=late_members, pool=pool
-    )
+    flips = flip_search.least_flips(size, holding, delta=delta, epsilon=epsilon, most=most, rule=rule)
     return [float(flip) for flip in flips]
 
 
+@takes_flags("late_members", "pool", "calls_all")
 def least_roster_flip(
     size: int,
     holding_minimum: int,
@@ -394,17 +392,13 @@ def least_roster_flip(
     colluders: int = 0,
     *,
     num_classes: int = 2,
-    late_members: bool = True,
-    pool: bool = False,
-    calls_all: bool = False,
+    rule: Rule,
 ) -> float:
     """Returns the smallest flip probability, to five significant digits, at which a roster meets (epsilon, delta).
 
-    Pass ``pool=True`` for a roster of this version. The default is the rule of 0.2.0, which has other numbers.
-
     Both must be above 0. The share ``MARGIN`` of delta is left unused, to allow for rounding errors.
     """
-    first, *others = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all)
+    first, *others = _by_case(size, holding_minimum, colluders, num_classes, rule)
     allowed = delta * (1 - MARGIN)
 
     def least(case: TwoClassRoster | ClassRoster) -> float:

@@ -17,10 +17,14 @@ is the second case. Late and missing members together can leave a pool below h. 
 probes stop many reports. That the two cases cover this is not proved. It is checked for examples with h >= s/2
 (``tests/accounting/test_late_members.py``).
 
-Version 0.1.0 left late members out. ``late_members=False`` gives its numbers, to check what that version has signed.
+Version 0.1.0 left late members out. ``Rule.VERSION_0_1`` gives its numbers, to check what that version has signed.
 """
 
 from enum import Enum, auto
+
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import takes_flags
+from p2p_labeldp.errors import ConfigurationError
 
 
 class Case(Enum):
@@ -36,10 +40,15 @@ class Case(Enum):
     """The members agree on one pool that has at least the holding minimum. This is the only case of such a roster."""
 
 
-def cases(size: int, holding_minimum: int, *, late_members: bool, pool: bool = False) -> tuple[Case, ...]:
+@takes_flags("late_members", "pool")
+def cases(size: int, holding_minimum: int, *, rule: Rule = Rule.VERSION_0_2) -> tuple[Case, ...]:
     """Returns the cases of a roster. No member can be late if all have to hold an answer."""
-    if pool:
+    if rule is Rule.ALL_ANSWER:
+        raise ConfigurationError(
+            "all_answer given, but members of a roster can be missing; use plan or account for this rule", field="rule"
+        )
+    if rule.pool:
         return (Case.POOL,)
-    if not late_members:
+    if rule is Rule.VERSION_0_1:
         return (Case.EARLIER,)
     return (Case.MISSING, Case.LATE) if holding_minimum < size else (Case.MISSING,)

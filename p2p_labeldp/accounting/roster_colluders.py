@@ -23,6 +23,7 @@ import numpy as np
 
 from p2p_labeldp.accounting.distributions.binomial import likely_range, pmf
 from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.accounting.rule import Rule
 
 _MANY_MARKS = 0.1  # probability of more marks than the quantile, relative to that of a marked victim selecting itself
 
@@ -44,13 +45,13 @@ class Remainder:
     known: int
 
 
-def remainder(size: int, holding_minimum: int, colluders: int, case: Case, *, calls_all: bool) -> Remainder:
-    """Returns what ``colluders`` leave of a roster. With ``calls_all``, an agreed pool has no stand-ins."""
+def remainder(size: int, holding_minimum: int, colluders: int, case: Case, rule: Rule) -> Remainder:
+    """Returns what ``colluders`` leave of a roster. Against a malicious learner, there are no stand-ins."""
     unseen = (1 - 1 / size) ** colluders
     if case is not Case.POOL:
         return Remainder(1 - unseen, size, holding_minimum, 2 * colluders)
     members, known = size - colluders, colluders
-    if colluders and not calls_all:
+    if colluders and rule is not Rule.MALICIOUS:
         marked = min(1.0, colluders * (size - 1).bit_length() / (size - 1))
         marks, beyond = _upper_quantile(members, marked, _MANY_MARKS * marked / size)
         unseen, known = unseen * (1 - marked / size) * (1 - beyond), known + marks

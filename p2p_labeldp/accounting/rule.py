@@ -63,3 +63,6 @@ class Rule(StrEnum):
     def pool(self) -> bool:
         """Whether the members agree on one pool, as they do in the rounds of this version."""
         return self.adversary is not None
+
+    def __repr__(self) -> str:
+        return repr(self.value)

@@ -1,6 +1,6 @@
 """Finds the smallest flip probability that meets several targets, or the smallest cluster for a flip probability.
 
-By default, a plan assumes that all members answer. With a tolerated loss, ``planning`` allows for members that fail.
+If all members answer, the calculation is that of ``coalition``. Under any other rule, it is that of ``planning``.
 """
 
 from __future__ import annotations
@@ -8,11 +8,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from p2p_labeldp.accounting import cluster, coalition, planning
-from p2p_labeldp.accounting.adversary import tolerated_loss_against
 from p2p_labeldp.accounting.bisection import smallest_integer
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import fair_bits
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, local_epsilon
 
@@ -29,7 +30,8 @@ class Plan:
         delta: Delta at which ``epsilon`` holds.
         local_epsilon: Epsilon against the learner and all other members together.
         binding: The target that needs the largest flip probability: ``learner``, ``local`` or ``coalition``.
-        holding_minimum: Number of members that must get an answer; None if no tolerated loss was given.
+        holding_minimum: Number of members that must get an answer; None if all answer.
+        rule: The rule under which the plan holds.
     """
 
     flip_probability: float
@@ -38,8 +40,10 @@ class Plan:
     local_epsilon: float
     binding: str
     holding_minimum: int | None
+    rule: Rule = Rule.ALL_ANSWER
 
 
+@warns_without_rule
 def plan(
     *,
     cluster_size: int,
@@ -51,11 +55,9 @@ def plan(
     tolerated_loss: float | None = None,
     num_classes: int = 2,
     adversary: str | None = None,
+    rule: str | None = None,
 ) -> Plan:
     """Returns the plan with the smallest flip probability that meets every target.
-
-    For a roster, pass ``adversary``. Without it and without ``tolerated_loss``, all members are assumed to take part,
-    so the flip probability can be too small for a real round.
 
     Args:
         target_epsilon: Largest allowed epsilon against the learner alone.
@@ -63,9 +65,9 @@ def plan(
         local_target: Optional target against the learner with all other members.
         coalition_target: Largest allowed epsilon against the learner and the colluders, if there are any. Default:
             ``target_epsilon``.
-        tolerated_loss: Share of members that may fail to answer; None assumes that all answer.
-        adversary: ``curious`` or ``malicious`` if the members agree on one pool; ``tolerated_loss`` then has the
-            default of such a round. None is the rule of version 0.2.0.
+        tolerated_loss: Share of members that may fail to answer. Default: that of the rule.
+        adversary: ``curious`` or ``malicious``, in place of the rule of that name.
+        rule: The ``Rule`` of the round. Without it and without ``adversary``, a ``FutureWarning`` says which is used.
 
     Raises:
         ClusterTooSmall: The cluster has only one member, and no delta is given.
@@ -73,19 +75,15 @@ def plan(
     size = check_count(cluster_size, "cluster_size")
     target = check_target(target_epsilon)
     target_delta = planning.roster_delta(size) if delta is None else check_delta(delta)
-    tolerated_loss, pool = tolerated_loss_against(adversary, tolerated_loss), adversary is not None
+    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
     classes = check_classes(num_classes)
-    planner = _Planner(
-        size,
-        classes,
-        size if holding is None and classes > 2 else holding,
-        target_delta,
-        pool,
-        adversary == "malicious",
-    )
+    if holding is None and classes > 2:  # the bound for several classes is that of a roster which tolerates no loss
+        planner = _Planner(size, classes, size, target_delta, Rule.VERSION_0_2)
+    else:
+        planner = _Planner(size, classes, holding, target_delta, rule)
     if tolerated_loss is not None and target_delta == 1 / size**2:  # a round's faster search can end a little higher
-        roster = planning.plan_roster(size, target, tolerated_loss, num_classes=num_classes, pool=pool)
+        roster = planning.plan_roster(size, target, tolerated_loss, num_classes=num_classes, rule=rule)
         flips = {LEARNER: roster.flip_probability}
     else:
         flips = {LEARNER: planner.flip_for(0, target)}
@@ -104,6 +102,7 @@ def plan(
         local_epsilon=local_epsilon(flip, num_classes),
         binding=binding,
         holding_minimum=holding,
+        rule=rule,
     )
 
 
@@ -116,20 +115,12 @@ class _Planner:
     holding: int | None
     """Holding minimum of the roster; None for the exact calculation of two classes in which all members answer."""
     delta: float
-    pool: bool
-    calls_all: bool
+    rule: Rule
 
     def flip_for(self, colluders: int, target: float) -> float:
         if self.holding is not None:
             flip = planning.least_roster_flip(
-                self.size,
-                self.holding,
-                target,
-                self.delta,
-                colluders,
-                num_classes=self.num_classes,
-                pool=self.pool,
-                calls_all=self.calls_all,
+                self.size, self.holding, target, self.delta, colluders, num_classes=self.num_classes, rule=self.rule
             )
         else:
             allowed = self.delta * (1 - planning.MARGIN)  # the search compares delta, which is faster than epsilon
@@ -142,14 +133,7 @@ class _Planner:
         if self.holding is None:
             return coalition.epsilon(self._coalition(colluders, flip), self.delta)
         return planning.roster_epsilon(
-            self.size,
-            self.holding,
-            flip,
-            self.delta,
-            colluders,
-            num_classes=self.num_classes,
-            pool=self.pool,
-            calls_all=self.calls_all,
+            self.size, self.holding, flip, self.delta, colluders, num_classes=self.num_classes, rule=self.rule
         )
 
     def _coalition(self, colluders: int, flip: float) -> Coalition:
@@ -159,8 +143,8 @@ class _Planner:
 def least_size(*, flip_probability: float, target_epsilon: float, delta: float | None = None, most: int = 10**6) -> int:
     """Returns a cluster size that meets the target against the learner, while one member fewer does not.
 
-    For a roster, check the size with ``planning.roster_epsilon`` and ``pool=True``. This function assumes that all
-    members take part, so its size can be too small for a real round, in which some may be missing.
+    For a roster, check the size with ``planning.roster_epsilon``. This function assumes that all members
+    take part, so its size can be too small for a real round, in which some may be missing.
 
     At delta = 1/size^2, a very small cluster can meet a target that a larger one misses, since its delta is large. To
     avoid such sizes, the search halves the size from ``most`` until it misses the target, and then bisects.

@@ -29,6 +29,7 @@ from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING, deltas_by_count
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.roster_colluders import remainder
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
 TAIL = 1e-24  # mass that is truncated from each distribution and added to delta
@@ -45,10 +46,10 @@ class TwoClassRoster:
     """Computes the delta of one roster with two classes, in one case."""
 
     def __init__(
-        self, size: int, holding: int, colluders: int, case: Case = Case.MISSING, calls_all: bool = False
+        self, size: int, holding: int, colluders: int, case: Case = Case.MISSING, rule: Rule = Rule.VERSION_0_2
     ) -> None:
         self.size, self.holding, self.colluders, self.case = size, holding, colluders, case
-        rest = remainder(size, holding, colluders, case, calls_all=calls_all)
+        rest = remainder(size, holding, colluders, case, rule)
         self.members, self.least, self.known = rest.members, rest.least, rest.known
         self.hit = rest.hit
         """Probability that colluders reveal the victim's flipped label."""

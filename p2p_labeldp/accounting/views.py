@@ -17,7 +17,6 @@ from dataclasses import replace
 from functools import partial
 
 from p2p_labeldp.accounting import cluster, coalition, multiclass, repeated_rounds, shuffle
-from p2p_labeldp.accounting.adversary import tolerated_loss_against
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import is_exact
@@ -25,6 +24,8 @@ from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, roster_delta, roster_epsilon, roster_fits
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import rule_and_loss, takes_flags, warns_without_rule
 from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -34,6 +35,7 @@ LOCAL_METHOD = "local: randomized response"
 MATES_METHOD = "encryption: boxes only the learner opens"
 
 
+@warns_without_rule
 def views(
     *,
     cluster_size: int,
@@ -47,12 +49,11 @@ def views(
     fresh: bool = False,
     tolerated_loss: float | None = None,
     adversary: str | None = None,
+    rule: str | None = None,
 ) -> list[Guarantee]:
     """Returns the guarantees against ``learner``, each ``learner+t``, ``learner+all`` and ``mates``, in this order.
 
-    For a roster, pass ``adversary``. Without it and without ``tolerated_loss``, all members are assumed to take part,
-    so the epsilons can be too small for a real round. ``roster_views`` has the guarantees of a roster that is already
-    planned.
+    ``roster_views`` has the guarantees of a roster that is already planned.
 
     Args:
         delta: Delta against the learner and against each coalition. Default: 1/s^2 for the learner. A coalition's
@@ -62,9 +63,9 @@ def views(
         exchange: ``resample``, or ``permute`` (a trusted shuffler).
         rounds: Number of rounds, R.
         fresh: Whether each round draws new flips.
-        tolerated_loss: Share of the members that may fail in a single round of resampling; None if all answer.
-        adversary: ``curious`` or ``malicious`` if the members agree on one pool; ``tolerated_loss`` then has the
-            default of such a round. None is the rule of version 0.2.0.
+        tolerated_loss: Share of the members that may fail in a single round of resampling. Default: that of the rule.
+        adversary: ``curious`` or ``malicious``, in place of the rule of that name.
+        rule: The ``Rule`` of the round. Without it and without ``adversary``, a ``FutureWarning`` says which is used.
 
     Raises:
         ClusterTooSmall: The cluster has only one member, and no delta is given.
@@ -76,7 +77,8 @@ def views(
         raise ConfigurationError(f"{exchange} given; it must be {RESAMPLE} or {PERMUTE}", field="exchange")
     count = check_count(rounds, "rounds")
     learner_delta = roster_delta(size) if delta is None else check_delta(delta)
-    if (tolerated_loss := tolerated_loss_against(adversary, tolerated_loss)) is not None:
+    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
+    if tolerated_loss is not None:
         if exchange != RESAMPLE or reports not in (None, size) or count > 1:
             raise UnsupportedComposition(
                 "a tolerated loss or an adversary describes one round of resampling with one report per member; leave"
@@ -89,9 +91,7 @@ def views(
             holding_minimum=holding,
             flip_probability=f,
             num_classes=num_classes,
-            pool=adversary is not None,
-            calls_all=adversary == "malicious",
-        )
+        ).under(rule)
         return roster_views(plan=plan, colluders=colluders, coalition_delta=delta)
     local = local_epsilon(f, num_classes) * (count if fresh else 1)
     release = _Release(size, f, exchange, num_classes, reports, count, fresh and count > 1)
@@ -100,37 +100,29 @@ def views(
     return all_views(alone, coalitions, local)
 
 
+@takes_flags("late_members", keyword="without_pool")
 def roster_views(
     *,
     plan: RosterPlan,
     target_epsilon: float | None = None,
     colluders: Sequence[int] = (1,),
-    late_members: bool = True,
+    without_pool: Rule = Rule.VERSION_0_2,
     coalition_delta: float | None = None,
 ) -> list[Guarantee]:
     """Returns the guarantees of a planned roster. They hold whichever members are missing or late.
-
-    ``plan.pool`` selects the rule that the members follow.
 
     Args:
         plan: The parameters that the learner signed.
         target_epsilon: Returned as the epsilon against the learner if the roster meets it, which saves a search.
         colluders: Numbers of colluding members. Each gets a guarantee.
+        without_pool: The rule to use if the plan has no agreed pool.
         coalition_delta: Delta of these guarantees. Default: that of ``views``.
     """
     size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
-    least_epsilon = partial(
-        roster_epsilon,
-        size,
-        holding,
-        f,
-        num_classes=classes,
-        late_members=late_members,
-        pool=plan.pool,
-        calls_all=plan.calls_all,
-    )
+    rule = plan.rule if plan.pool else without_pool
+    least_epsilon = partial(roster_epsilon, size, holding, f, num_classes=classes, rule=rule)
     if target_epsilon is not None and roster_fits(
-        size, holding, f, target_epsilon, plan.delta, num_classes=classes, late_members=late_members, pool=plan.pool
+        size, holding, f, target_epsilon, plan.delta, num_classes=classes, rule=rule
     ):
         alone = target_epsilon
     else:

@@ -14,7 +14,6 @@ import numpy.typing as npt
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import planning, targets
-from p2p_labeldp.accounting.adversary import tolerated_loss_against
 from p2p_labeldp.accounting.ledger import dp_events, sum_of_releases
 from p2p_labeldp.accounting.ledger.history import AnyRelease, History
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
@@ -27,6 +26,8 @@ from p2p_labeldp.accounting.ledger.releases import (
     colluders_of,
 )
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.frames import frame_of
 from p2p_labeldp.api.saved_account import SavedAccount
@@ -86,6 +87,7 @@ class Accountant:
         self._lock = threading.RLock()
 
     @own_errors
+    @warns_without_rule
     def labels(
         self,
         *,
@@ -98,30 +100,29 @@ class Accountant:
         fresh: bool = True,
         peers: Iterable[Hashable] | None = None,
         adversary: Adversary | None = None,
+        rule: Rule | str | None = None,
     ) -> None:
         """Records rounds in which peers exchange flipped labels.
-
-        For a round among real peers, pass ``adversary``. Without it and without ``tolerated_loss``, all members are
-        assumed to take part, so the recorded epsilon can be too small for a real round.
 
         Args:
             cluster_size: Size of the cluster, or of each of several disjoint clusters.
             epsilon: Target against the learner at delta = 1/s^2 for cluster size s. It sets the flip probability.
             flip_probability: The flip probability, in place of ``epsilon``.
             num_classes: Number of classes.
-            tolerated_loss: Share of members that may fail to answer; None if all answer.
+            tolerated_loss: Share of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
             rounds: Number of rounds that report the same flipped labels.
             fresh: Whether new flips were drawn. False adds rounds to the last release of labels.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
-            adversary: ``curious`` or ``malicious`` for a round of this version, whose members agree on one pool.
-                ``tolerated_loss`` then defaults to 0.05 or 0.25. None is the rule of version 0.2.0.
+            adversary: ``malicious`` or ``curious`` for a real round, in place of the rule of that name.
+            rule: The ``Rule`` of the round. Without it and without ``adversary``, the rule is ``all_answer``, or
+                ``0.2.0`` if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
 
         Raises:
             UnsupportedComposition: Flips are reused, but not those of the last release of labels.
         """
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
-        tolerated_loss = tolerated_loss_against(adversary, tolerated_loss)
+        rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
         clusters = []
         for given in cluster_size if isinstance(cluster_size, Iterable) else [cluster_size]:
             size = check_count(given, "cluster_size")
@@ -133,10 +134,12 @@ class Accountant:
                     target_epsilon=epsilon,
                     num_classes=num_classes,
                     tolerated_loss=tolerated_loss,
-                    adversary=adversary,
+                    rule=rule,
                 ).flip_probability
             assert flip is not None
-            clusters.append(Members(size=size, flip_probability=flip, holding_minimum=holding, adversary=adversary))
+            clusters.append(
+                Members(size=size, flip_probability=flip, holding_minimum=holding, adversary=rule.adversary)
+            )
         release = LabelRounds(clusters=tuple(clusters), num_classes=num_classes, rounds=rounds, target_epsilon=epsilon)
         if fresh:
             self.record(release, peers=peers)

@@ -59,13 +59,14 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer rows are merged.
-        tolerated_loss: Share of a cluster that may fail to answer in a deployment. A larger share needs more noise.
+        tolerated_loss: Share of a cluster that may fail to answer in a real round of this ``rule``.
         accountant: Records the releases. Default: a new one, shared by all clones.
         random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.
+        rule: ``malicious`` or ``curious`` for the flips that a real round would need; see ``release_labels``.
 
     After ``fit``: ``classes_``, ``estimator_``, ``labels_`` (as released), ``clusters_``, ``flip_probability_``,
-    ``epsilon_``, ``delta_`` and ``local_epsilon_`` (of this fit), ``accountant_`` (of all fits), ``n_features_in_`` and
-    ``feature_names_in_``.
+    ``epsilon_``, ``delta_`` and ``local_epsilon_`` (of this fit), ``rule_`` (for which the flips were planned),
+    ``accountant_`` (of all fits), ``n_features_in_`` and ``feature_names_in_``.
 
     Example:
         >>> from sklearn.datasets import load_wine
@@ -79,6 +80,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         1.0
     """
 
+    rule: str | None = None  # for a classifier that an earlier version has pickled
+
     def __init__(
         self,
         estimator: Any = None,
@@ -91,6 +94,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         tolerated_loss: float = 0.0,
         accountant: Accountant | None = None,
         random_state: Seed = None,
+        rule: str | None = None,
     ) -> None:
         self.estimator = estimator
         self.epsilon = epsilon
@@ -101,6 +105,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.tolerated_loss = tolerated_loss
         self.accountant = accountant
         self.random_state = random_state
+        self.rule = rule
 
     @property
     def accountant_(self) -> Accountant:
@@ -149,11 +154,13 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             accountant=self.accountant_,
             peers=peers,
             random_state=self.random_state,
+            rule=self.rule,
         )
         self.classes_ = released.classes
         self.labels_ = released.y
         self.clusters_ = released.cluster
         self.flip_probability_ = released.flip_probability
+        self.rule_ = released.rule
         self.delta_ = released.delta
         self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)

@@ -15,8 +15,9 @@ import msgspec
 import numpy.typing as npt
 
 from p2p_labeldp.accounting import planning, targets, views
-from p2p_labeldp.accounting.adversary import tolerated_loss_against
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism
 from p2p_labeldp.api.accountant import Accountant
@@ -46,6 +47,7 @@ _TRIALS = Default(20_000)
 
 
 @own_errors
+@warns_without_rule
 def account(
     *,
     cluster_size: int,
@@ -59,11 +61,9 @@ def account(
     fresh: bool = False,
     tolerated_loss: float | None = None,
     adversary: Adversary | None = None,
+    rule: Rule | str | None = None,
 ) -> AccountResult:
     """Returns the epsilon and delta that a flip probability gives in one cluster, against every adversary.
-
-    For a roster, which is the cluster of a real round, pass ``adversary``. Without it and without ``tolerated_loss``,
-    all members are assumed to take part, so the epsilons can be too small for a real round.
 
     Args:
         cluster_size: Number of members, s.
@@ -76,9 +76,10 @@ def account(
         reports: Reports of each round. Default: one from each member.
         rounds: Number of rounds.
         fresh: Whether each round draws new flips.
-        tolerated_loss: Share of members that may fail to answer. Default: all answer.
-        adversary: ``curious`` or ``malicious`` for a round of this version, whose members agree on one pool.
-            ``tolerated_loss`` then defaults to 0.05 or 0.25. None is the rule of version 0.2.0.
+        tolerated_loss: Share of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
+        adversary: ``malicious`` or ``curious`` for a real round, in place of the rule of that name.
+        rule: The ``Rule`` of the round. Without it and without ``adversary``, the rule is ``all_answer``, or ``0.2.0``
+            if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
 
     Raises:
         ConfigurationError: A value is out of range.
@@ -91,7 +92,7 @@ def account(
         >>> round(found.epsilon, 2), found.delta
         (0.82, 0.0016)
     """
-    tolerated_loss = tolerated_loss_against(adversary, tolerated_loss)
+    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
     anew = fresh and rounds > 1
     if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
         colluders = ()
@@ -106,11 +107,11 @@ def account(
         rounds=rounds,
         fresh=fresh,
         tolerated_loss=tolerated_loss,
-        adversary=adversary,
+        rule=rule,
     )
     holding = None if tolerated_loss is None else planning.holding_minimum(cluster_size, tolerated_loss)
     members = Members(
-        size=cluster_size, flip_probability=flip_probability, holding_minimum=holding, adversary=adversary
+        size=cluster_size, flip_probability=flip_probability, holding_minimum=holding, adversary=rule.adversary
     )
     release = LabelRounds(
         clusters=(members,),
@@ -121,10 +122,11 @@ def account(
     )
     accountant = Accountant()
     accountant.record(*[release] * (rounds if anew else 1))
-    return AccountResult(guarantees=tuple(guarantees), accountant=accountant)
+    return AccountResult(guarantees=tuple(guarantees), accountant=accountant, rule=rule)
 
 
 @own_errors
+@warns_without_rule
 def plan(
     *,
     cluster_size: int,
@@ -136,11 +138,9 @@ def plan(
     colluder_epsilon: float | None = None,
     tolerated_loss: float | None = None,
     adversary: Adversary | None = None,
+    rule: Rule | str | None = None,
 ) -> PlanResult:
     """Returns the smallest flip probability at which a cluster meets your targets for epsilon.
-
-    For a roster, which is the cluster of a real round, pass ``adversary``. Without it and without ``tolerated_loss``,
-    all members are assumed to take part, so the flip probability can be too small for a real round.
 
     Args:
         cluster_size: Number of members, s.
@@ -150,9 +150,10 @@ def plan(
         local_epsilon: Target against the learner with all other members. Default: no such target.
         colluders: Number of members that collude with the learner and follow the protocol.
         colluder_epsilon: Target against the learner with the colluding members, at ``delta``. Default: ``epsilon``.
-        tolerated_loss: Share of members that may fail to answer. Default: all answer.
-        adversary: ``curious`` or ``malicious`` for a round of this version, whose members agree on one pool.
-            ``tolerated_loss`` then defaults to 0.05 or 0.25. None is the rule of version 0.2.0.
+        tolerated_loss: Share of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
+        adversary: ``malicious`` or ``curious`` for a real round, in place of the rule of that name.
+        rule: The ``Rule`` of the round. Without it and without ``adversary``, the rule is ``all_answer``, or ``0.2.0``
+            if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
 
     Raises:
         ConfigurationError: A target or a share is out of range.
@@ -162,9 +163,10 @@ def plan(
         >>> from p2p_labeldp import plan
         >>> plan(cluster_size=100, epsilon=1.0, adversary="malicious").flip_probability
         0.027279
-        >>> plan(cluster_size=100, epsilon=1.0).flip_probability  # if all take part
+        >>> plan(cluster_size=100, epsilon=1.0, rule="all_answer").flip_probability
         0.023421
     """
+    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
     found = targets.plan(
         cluster_size=cluster_size,
         target_epsilon=epsilon,
@@ -174,7 +176,7 @@ def plan(
         colluders=colluders,
         coalition_target=colluder_epsilon,
         tolerated_loss=tolerated_loss,
-        adversary=adversary,
+        rule=rule,
     )
     return PlanResult(**asdict(found))
 

@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 from p2p_labeldp.accounting.guarantee import Guarantee
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import Row, printed_tables, result_files
@@ -22,6 +23,7 @@ class AccountResult(Tabular):
     Args:
         guarantees: One for each adversary, the learner alone first.
         accountant: An accountant that holds these releases, to which further releases can be added.
+        rule: The ``Rule`` under which the guarantees hold.
 
     Example:
         >>> from p2p_labeldp import account
@@ -32,6 +34,7 @@ class AccountResult(Tabular):
 
     guarantees: tuple[Guarantee, ...]
     accountant: Accountant | None = None
+    rule: Rule = Rule.ALL_ANSWER
 
     @property
     def epsilon(self) -> float:
@@ -44,7 +47,7 @@ class AccountResult(Tabular):
         return self.guarantees[0].delta
 
     def _rows(self) -> list[dict[str, Any]]:
-        return [asdict(guarantee) for guarantee in self.guarantees]
+        return [asdict(guarantee) | {"rule": self.rule} for guarantee in self.guarantees]
 
     def __repr__(self) -> str:
         others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])
@@ -65,7 +68,8 @@ class PlanResult(Tabular):
         delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
         local_epsilon: Epsilon against the learner with all other members.
         binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
-        holding_minimum: Number of members that must remain for any of them to report; None without a tolerated loss.
+        holding_minimum: Number of members that must remain for any of them to report; None if all answer.
+        rule: The ``Rule`` under which the plan holds.
 
     Example:
         >>> from p2p_labeldp import plan
@@ -80,6 +84,7 @@ class PlanResult(Tabular):
     local_epsilon: float
     binding: str
     holding_minimum: int | None
+    rule: Rule = Rule.ALL_ANSWER
 
     def _rows(self) -> list[dict[str, Any]]:
         return [asdict(self)]

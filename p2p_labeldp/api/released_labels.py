@@ -22,6 +22,8 @@ from p2p_labeldp.accounting.ledger.history import check_peers
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warn_of_default
 from p2p_labeldp.api import array_warnings, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import own_errors
@@ -29,7 +31,7 @@ from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.engines import population
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.experiment import PUBLIC_SEED, central_release
 from p2p_labeldp.experiment.suggested_clusters import count_for
 from p2p_labeldp.mechanisms import kinds, no_privacy
@@ -58,6 +60,7 @@ class ReleasedLabels:
         release: Parameters of the mechanism, from which an accountant computes epsilon.
         accountant: The accountant that recorded this release, and possibly others.
         sums_delta: Delta of masked feature sums, a tenth of 1/n; 0 for other mechanisms.
+        rule: The ``Rule`` for which the flips were planned; None for other mechanisms than resampling.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -79,6 +82,7 @@ class ReleasedLabels:
     release: LabelRounds | PureRelease | MaskedSums
     accountant: Accountant
     sums_delta: float = 0.0
+    rule: Rule | None = None
 
     @property
     def delta(self) -> float:
@@ -108,7 +112,9 @@ class ReleasedLabels:
     def __repr__(self) -> str:
         sizes = np.bincount(self.cluster)
         clusters = f"{len(sizes)} clusters of {sizes.min()} to {sizes.max()}" if len(sizes) > 1 else "one cluster"
-        return f"{len(self.y)} released labels of {len(self.classes)} classes, in {clusters}\n{self.accountant!r}"
+        planned = "" if self.rule in (None, Rule.ALL_ANSWER) else f", with the flips of the rule {self.rule}"
+        released = f"{len(self.y)} released labels of {len(self.classes)} classes, in {clusters}{planned}"
+        return f"{released}\n{self.accountant!r}"
 
 
 def _corrected_accuracy(estimator: Any, X: Any, y: Any, *, right: float, wrong: float) -> float:
@@ -131,6 +137,7 @@ def release_labels(
     accountant: Accountant | None = None,
     peers: Iterable[Hashable] | None = None,
     random_state: Seed = None,
+    rule: Rule | str | None = None,
 ) -> ReleasedLabels:
     """Returns a noisy label for each row, with label differential privacy.
 
@@ -151,12 +158,14 @@ def release_labels(
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer rows are merged.
-        tolerated_loss: Share of a cluster that may fail to answer in a deployment. Here all members answer, but the
-            flip probability allows for this loss.
+        tolerated_loss: Share of a cluster that may fail to answer in a real round of this ``rule``. Here all members
+            answer, but the flip probability allows for this loss.
         accountant: Records the release. Default: a new one.
         peers: Ids of the labels' owners, for the accountant. Default: the same owners in all its releases.
         random_state: None uses randomness of the operating system. With a seed, the release is repeatable and not
             private.
+        rule: ``malicious`` or ``curious`` for the flips that a real round would need. Default: ``all_answer``, or with
+            a tolerated loss ``0.2.0`` and a ``FutureWarning``.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -177,6 +186,7 @@ def release_labels(
     check_target(epsilon, "epsilon")
     if not isinstance(accountant, Accountant | None):
         raise ConfigurationError(f"{reprlib.repr(accountant)} given; an Accountant is needed", field="accountant")
+    rule = _rule_of_flips(kind.key, rule, tolerated_loss)
     values, labels = _indexed(y, classes)
     seed = seed_of(random_state, "random_state")
     if groups is None:
@@ -193,8 +203,10 @@ def release_labels(
     account = Accountant() if accountant is None else accountant
     sizes, delta = np.bincount(cluster).tolist(), 0.0
     release: LabelRounds | PureRelease | MaskedSums | None
-    if kind.key == RESAMPLING:
-        plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values))
+    if rule is not None:
+        # Released versions planned a cluster in which all answer as a roster that tolerates no loss, which is enough.
+        planned = Rule.VERSION_0_2 if rule is Rule.ALL_ANSWER else rule
+        plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values), rule=planned)
         flips = [plan.flip_probability for plan in plans]
         members = (Members(size=size, flip_probability=flip) for size, flip in zip(sizes, flips, strict=True))
         release = LabelRounds(clusters=distinct_clusters(members), num_classes=len(values), target_epsilon=epsilon)
@@ -222,7 +234,22 @@ def release_labels(
         release=release,
         accountant=account,
         sums_delta=delta,
+        rule=rule,
     )
+
+
+def _rule_of_flips(mechanism: str, rule: str | None, tolerated_loss: float) -> Rule | None:
+    """Returns the rule for which the flips of resampling are planned, and None for any other mechanism."""
+    if mechanism != RESAMPLING:
+        if rule is not None:
+            raise ConfigurationError(f"{rule} given, but only resampling has a rule; leave it out", field="rule")
+        return None
+    if rule is not None:
+        return rule_and_loss(rule, None, tolerated_loss)[0]
+    if check_number(tolerated_loss, "tolerated_loss", least=0, below=1) == 0:
+        return Rule.ALL_ANSWER
+    warn_of_default("release_labels", Rule.VERSION_0_2)
+    return Rule.VERSION_0_2
 
 
 def _distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], Ids]:

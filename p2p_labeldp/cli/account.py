@@ -134,14 +134,14 @@ def resampling(
         "num_classes": classes,
     }
     with refusing("adversary"):
-        adversary, tolerated_loss = completed(adversary, tolerated_loss)
-        options |= {"tolerated_loss": tolerated_loss, "adversary": adversary}
+        rule, tolerated_loss = completed(adversary, tolerated_loss)
+        options |= {"tolerated_loss": tolerated_loss, "rule": rule}
         record = _resampling_record(options, delta, colluders, epsilons or [])
-    if adversary is not None:
+    if rule.pool:
         record |= {
             "holding_minimum": _holding_minimum(options),
             "tolerated_loss": tolerated_loss,
-            "adversary": adversary,
+            "adversary": rule.adversary,
         }
     from p2p_labeldp.reports.terminal import answers as tables
 
@@ -201,7 +201,7 @@ def _default_colluders(options: dict[str, Any]) -> int:
     if options["reports"] not in (None, size) or (options["fresh"] and rounds > 1):
         return 0
     large = LARGE_CLUSTER if options["num_classes"] == 2 else LARGE_CLUSTER_OF_CLASSES
-    if options["adversary"]:
+    if options["rule"].pool:
         large = min(large, _LARGE_ROSTER)
     return 1 if size > 1 and size * rounds <= large else 0
 
@@ -214,7 +214,7 @@ def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[i
     from p2p_labeldp.accounting import cluster as resampling
     from p2p_labeldp.accounting import shuffle
 
-    if not learner.method.startswith("exact") or options["num_classes"] > 2 or options["adversary"]:
+    if not learner.method.startswith("exact") or options["num_classes"] > 2 or options["rule"].pool:
         return None, None
     cluster = {name: options[name] for name in ("cluster_size", "flip_probability")}
     if options["exchange"] == "permute":
@@ -229,9 +229,10 @@ def _profile(options: dict[str, Any], epsilons: list[float]) -> list[dict[str, f
     from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
     from p2p_labeldp.accounting.planning import roster_profile
 
-    if options["adversary"]:
+    if options["rule"].pool:
+        classes, rule = options["num_classes"], options["rule"]
         roster = options["cluster_size"], _holding_minimum(options), options["flip_probability"]
-        deltas = [roster_profile(*roster, point, num_classes=options["num_classes"], pool=True) for point in epsilons]
+        deltas = [roster_profile(*roster, point, num_classes=classes, rule=rule) for point in epsilons]
         return [{"epsilon": epsilon, "delta": delta} for epsilon, delta in zip(epsilons, deltas, strict=True)]
     if options["fresh"] and options["rounds"] > 1:
         raise UnsupportedComposition("no delta can be computed for an epsilon with --fresh; leave --epsilon out")

@@ -232,6 +232,7 @@ def _smallest_size(opened: OpenedManifest) -> int:
 
 
 def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, adversary: Adversary | None) -> str | None:
+    from p2p_labeldp.accounting.rule import Rule
     from p2p_labeldp.protocol.roster import MAX_ENDORSING, plan_for
     from p2p_labeldp.protocol.summing.counts import mechanism_of
 
@@ -243,7 +244,7 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, advers
             return f"policy: {exc}"
     if adversary == "malicious" and size > MAX_ENDORSING:  # no such roster exists
         adversary = "curious"
-    plan = plan_for(size, opened.manifest, pool=adversary is not None)
+    plan = plan_for(size, opened.manifest, rule=Rule.of(adversary))
     return policy.against_roster(
         size=size,
         holding_minimum=plan.holding_minimum,

@@ -88,7 +88,7 @@ def command(
                 tolerated_loss = remaining_pool.tolerated_loss_for(size, leaving, majority=majority)
                 share = remaining_pool.reporting_share(size, tolerated_loss, leaving, majority=majority)
                 record = {"tolerated_loss": tolerated_loss, "reporting_share": round(share, 3)}
-            adversary, tolerated_loss = completed(adversary, tolerated_loss)
+            rule, tolerated_loss = completed(adversary, tolerated_loss)
             at = delta_of(size, delta)
             plan = targets.plan(
                 cluster_size=size,
@@ -98,14 +98,14 @@ def command(
                 colluders=check_colluders(colluders, size),
                 tolerated_loss=tolerated_loss,
                 num_classes=classes,
-                adversary=adversary,
+                rule=rule,
             )
             record |= {"flip": plan.flip_probability, "epsilon": plan.epsilon, "binding": plan.binding}
-            if adversary is not None:
+            if rule.pool:
                 record |= {
                     "holding_minimum": plan.holding_minimum,
                     "tolerated_loss": tolerated_loss,
-                    "adversary": adversary,
+                    "adversary": rule.adversary,
                 }
     from p2p_labeldp.reports.terminal import answers
 

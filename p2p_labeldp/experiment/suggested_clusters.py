@@ -24,6 +24,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.experiment import config_checks
@@ -100,7 +101,7 @@ def suggest(
     fitted = clustering.clustered(features, count=count, minimum_size=minimum_size, seed=seed)
     sizes = sorted(np.bincount(fitted.clusters).tolist())
     plans = planning.plan_rosters(
-        sorted(set(sizes)), target_epsilon, tolerated_loss, num_classes=num_classes, pool=True
+        sorted(set(sizes)), target_epsilon, tolerated_loss, num_classes=num_classes, rule=Rule.CURIOUS
     )
     flips = [plan.flip_probability for plan in plans]
     return Suggestion(

@@ -8,6 +8,7 @@ learner of 0.1.0 has computed too small.
 import msgspec
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.protocol.manifest import KIND, OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
@@ -25,4 +26,7 @@ def met_target(accepted: OpenedRoster, opened: OpenedManifest) -> float | None:
     if target is None or signed.is_for_sum or signed.adversary is not None:
         return target
     roster = (len(accepted.members), signed.holding_minimum, signed.flip_probability)
-    return target if planning.roster_fits(*roster, target, signed.delta, num_classes=len(opened.label_space)) else None
+    fits = planning.roster_fits(
+        *roster, target, signed.delta, num_classes=len(opened.label_space), rule=Rule.VERSION_0_2
+    )
+    return target if fits else None

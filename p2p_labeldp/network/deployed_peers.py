@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError
@@ -125,4 +126,4 @@ def epsilon_of(guarantee: Guaranteed) -> float:
         return guarantee.epsilon
     assert guarantee.flip_probability is not None
     parameters = guarantee.size, guarantee.holding_minimum, guarantee.flip_probability, guarantee.delta
-    return planning.roster_epsilon(*parameters, num_classes=guarantee.num_classes, pool=guarantee.adversary is not None)
+    return planning.roster_epsilon(*parameters, num_classes=guarantee.num_classes, rule=Rule.of(guarantee.adversary))

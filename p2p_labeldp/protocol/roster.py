@@ -20,6 +20,7 @@ import msgspec
 from msgspec import Meta
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import (
@@ -114,7 +115,7 @@ def make(
         ConfigurationError: The cluster is too large for a certificate.
     """
     check_size(len(members), adversary)
-    plan = plan_for(len(members), opened.manifest, pool=adversary is not None)
+    plan = plan_for(len(members), opened.manifest, rule=Rule.of(adversary))
     roster = Roster(
         round_id=opened.round_id,
         cluster=cluster,
@@ -150,18 +151,20 @@ class RosterParameters(Protocol):
     def tolerated_loss(self) -> float: ...
 
 
-def plan_for(size: int, terms: RosterParameters, *, pool: bool | None = None) -> planning.RosterPlan:
+def plan_for(size: int, terms: RosterParameters, *, rule: Rule | None = None) -> planning.RosterPlan:
     """Returns the privacy parameters of a cluster. The flip probability is the smallest that meets the target epsilon,
     or the value that ``terms`` fixes. For masked counts with K classes it is (K - 1)/K.
 
-    ``pool`` says whether the members agree on a pool. By default they do if ``terms`` name an adversary, which the
-    learner's ``RoundParameters`` can and a manifest cannot.
+    The default ``rule`` is that of the adversary in ``terms``. The learner's ``RoundParameters`` can name one, and a
+    manifest cannot.
     """
     classes = len(terms.classes)
     if getattr(terms, "masking", None) is not None:  # parameters that programs of version 0.1 define have no such field
-        return replace(_plan(size, None, largest_flip(classes), terms.tolerated_loss, classes, False), delta=0.0)
-    pool = _has_pool(terms) if pool is None else pool
-    return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, classes, pool)
+        plan = _plan(size, None, largest_flip(classes), terms.tolerated_loss, classes, Rule.VERSION_0_2)
+        return replace(plan, delta=0.0)
+    return _plan(
+        size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, classes, rule or _rule(terms)
+    )
 
 
 def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
@@ -172,12 +175,12 @@ def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
             terms.target_epsilon,
             terms.tolerated_loss,
             num_classes=len(terms.classes),
-            pool=_has_pool(terms),
+            rule=_rule(terms),
         )
 
 
-def _has_pool(parameters: RosterParameters) -> bool:
-    return getattr(parameters, "adversary", None) is not None
+def _rule(parameters: RosterParameters) -> Rule:
+    return Rule.of(getattr(parameters, "adversary", None))
 
 
 @lru_cache(maxsize=4096)
@@ -187,10 +190,10 @@ def _plan(
     flip_probability: float | None,
     tolerated_loss: float,
     num_classes: int,
-    pool: bool,
+    rule: Rule,
 ) -> planning.RosterPlan:
     if target_epsilon is not None:
-        return planning.plan_roster(size, target_epsilon, tolerated_loss, num_classes=num_classes, pool=pool)
+        return planning.plan_roster(size, target_epsilon, tolerated_loss, num_classes=num_classes, rule=rule)
     assert flip_probability is not None  # the manifest gives one of the two
     return planning.RosterPlan(
         size=size,
@@ -198,8 +201,7 @@ def _plan(
         holding_minimum=planning.holding_minimum(size, tolerated_loss),
         flip_probability=flip_probability,
         num_classes=num_classes,
-        pool=pool,
-    )
+    ).under(rule)
 
 
 def open_roster(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest, cluster: int) -> OpenedRoster:
@@ -282,18 +284,20 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
     else:
         target = manifest.target_epsilon
         assert target is not None
-        classes, pool = len(opened.label_space), roster.adversary is not None
-        if not fits(size, roster.holding_minimum, roster.flip_probability, target, classes, pool):
+        rule = Rule.VERSION_0_1 if roster.adversary is None else Rule.of(roster.adversary)
+        if not fits(size, roster.holding_minimum, roster.flip_probability, target, len(opened.label_space), rule):
             raise PrivacyError("the roster's flip probability is too small for the target epsilon")
 
 
 @lru_cache(maxsize=4096)
 def fits(
-    size: int, holding_minimum: int, flip_probability: float, epsilon: float, num_classes: int, pool: bool = False
+    size: int,
+    holding_minimum: int,
+    flip_probability: float,
+    epsilon: float,
+    num_classes: int,
+    rule: Rule = Rule.VERSION_0_1,
 ) -> bool:
-    """Whether a roster meets a manifest's ``epsilon`` at delta = 1/size^2. Cached.
-
-    Without ``pool``, it uses the formula of version 0.1.0.
-    """
+    """Whether a roster meets a manifest's ``epsilon`` at delta = 1/size^2. Cached."""
     roster, delta = (size, holding_minimum, flip_probability), planning.roster_delta(size)
-    return planning.roster_fits(*roster, epsilon, delta, num_classes=num_classes, late_members=pool, pool=pool)
+    return planning.roster_fits(*roster, epsilon, delta, num_classes=num_classes, rule=rule)

@@ -8,6 +8,7 @@ from functools import lru_cache
 from p2p_labeldp.accounting import cluster as resampling
 from p2p_labeldp.accounting import multiclass, planning, shuffle
 from p2p_labeldp.accounting.multiclass import Classes
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.results.adversaries import SITE
 from p2p_labeldp.results.result import ClusterResult
 from p2p_labeldp.results.round_guarantees import shuffled_epsilon
@@ -119,7 +120,7 @@ def _epsilon_without_losses(run: SavedRun, s: int, f: float, num_classes: int) -
         return shuffled_epsilon(s, f, delta, num_classes)
     if num_classes == 2:
         return resampling.epsilon(cluster_size=s, flip_probability=f, delta=delta)
-    return planning.roster_epsilon(s, s, f, delta, num_classes=num_classes)
+    return planning.roster_epsilon(s, s, f, delta, num_classes=num_classes, rule=Rule.VERSION_0_2)
 
 
 def _among_sites(run: SavedRun) -> bool:
@@ -157,10 +158,10 @@ def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], flo
     holding = run.happened.holding.get(cluster.id)
     if holding is None:
         holding = planning.holding_minimum(s, float(run.config["mechanism"]["tolerated_loss"]))
-    pool = cluster.adversary is not None
-    quick = pool or s - holding <= ROSTER_LOSSES
+    rule = Rule.of(cluster.adversary)
+    quick = rule.pool or s - holding <= ROSTER_LOSSES
     if s <= ROSTER_SIZE and quick if num_classes == 2 else s <= CLASS_ROSTER_SIZE:
-        return (lambda at: _roster_profile(s, holding, f, at, num_classes=num_classes, pool=pool)), True
+        return (lambda at: _roster_profile(s, holding, f, at, num_classes=num_classes, rule=rule)), True
     if num_classes > 2:
         bound = multiclass.resampled_bound(classes)
         return (lambda at: min(bound.delta(at), classes.local_delta(at))), False

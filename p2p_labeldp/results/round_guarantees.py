@@ -19,6 +19,8 @@ from p2p_labeldp.accounting import multiclass, planning, shuffle
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.planning import RosterPlan
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import takes_flags
 from p2p_labeldp.accounting.views import PERMUTE, all_views, roster_method, roster_views, views, worst_of_clusters
 from p2p_labeldp.config import Config
 from p2p_labeldp.mechanisms import randomized_response
@@ -36,18 +38,19 @@ TRIED = (1.0, 1.1, 1.5)
 """Candidates for a coalition's epsilon, as multiples of the epsilon against the learner alone."""
 
 
+@takes_flags("late_members", keyword="without_pool")
 def of_clusters(
-    rosters: Iterable[CollectedRoster], config: Config, num_classes: int, *, late_members: bool = True
+    rosters: Iterable[CollectedRoster], config: Config, num_classes: int, *, without_pool: Rule = Rule.VERSION_0_2
 ) -> list[ClusterResult]:
     """Returns the guarantee of each roster, calculated from its size, flip probability and minimum of answers.
 
-    ``late_members=False`` gives the values of version 0.1.0, which can be too small.
+    ``without_pool`` is the rule for rosters that name no adversary.
     """
     known, target, permuted = list(rosters), config.mechanism.target_epsilon, config.exchange.kind == PERMUTE
     within_target: dict[RosterPlan, float] = {}
     if not permuted and target is not None and len(known) > 1:  # one batch is faster than a check of each roster
         plans = list({_plan(roster, num_classes) for roster in known})
-        fits = planning.rosters_fit(plans, target, [plan.delta for plan in plans], late_members=late_members)
+        fits = planning.rosters_fit(plans, target, [plan.delta for plan in plans], without_pool=without_pool)
         within_target = {plan: target for plan, holds in zip(plans, fits, strict=True) if holds}
 
     def epsilon(roster: CollectedRoster) -> float:
@@ -56,7 +59,7 @@ def of_clusters(
             return shuffled_epsilon(size, f, roster.delta, num_classes)
         if (plan := _plan(roster, num_classes)) in within_target:
             return within_target[plan]
-        return _resampled(plan, roster.delta, target, late_members)
+        return _resampled(plan, roster.delta, target, without_pool)
 
     return [
         ClusterResult(
@@ -72,13 +75,14 @@ def of_clusters(
     ]
 
 
+@takes_flags("late_members", keyword="without_pool")
 def of_views(
     rosters: Sequence[CollectedRoster],
     clusters: Sequence[ClusterResult],
     config: Config,
     num_classes: int,
     *,
-    late_members: bool = True,
+    without_pool: Rule = Rule.VERSION_0_2,
 ) -> list[ViewResult]:
     """Returns the guarantee of the worst cluster against each adversary; nothing without rosters.
 
@@ -88,7 +92,7 @@ def of_views(
     with_one: dict[RosterPlan, Guarantee] = {}
     if config.exchange.kind != PERMUTE and num_classes == 2:
         alone = {_plan(roster, 2): stated.epsilon for roster, stated in zip(rosters, clusters, strict=True)}
-        with_one = _with_one_member(tuple(alone.items()), late_members)
+        with_one = _with_one_member(tuple(alone.items()), without_pool)
     by_view: dict[str, list[Guarantee]] = {}
     for roster, cluster in zip(rosters, clusters, strict=True):
         if config.exchange.kind == PERMUTE:
@@ -96,7 +100,7 @@ def of_views(
         elif (plan := _plan(roster, num_classes)) in with_one:
             guarantees = _all_views(plan, cluster.epsilon, with_one[plan])
         else:
-            guarantees = _roster_views(plan, cluster.epsilon, late_members)
+            guarantees = _roster_views(plan, cluster.epsilon, without_pool)
         for guarantee in guarantees:
             by_view.setdefault(guarantee.view, []).append(guarantee)
     return [_worst(guarantees) for guarantees in by_view.values()]
@@ -149,13 +153,11 @@ def _plan(roster: CollectedRoster, num_classes: int) -> RosterPlan:
         holding_minimum=roster.holding_minimum,
         flip_probability=roster.flip_probability,
         num_classes=num_classes,
-        pool=roster.adversary is not None,
-        calls_all=roster.adversary == "malicious",
-    )
+    ).under(Rule.of(roster.adversary))
 
 
 @lru_cache(maxsize=4)
-def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], late_members: bool) -> dict[RosterPlan, Guarantee]:
+def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], without_pool: Rule) -> dict[RosterPlan, Guarantee]:
     """Returns guarantees against the learner with one member, for the rosters of a table with ``MANY`` clusters.
 
     Each roster comes with its epsilon against the learner alone. Only the largest epsilon of all clusters is reported.
@@ -171,10 +173,8 @@ def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], late_members
         deltas = [_delta_with_one(plan) for plan in pending]
         first = pending[0]
         roster = (first.size, first.holding_minimum, first.flip_probability)
-        epsilon = planning.roster_epsilon(
-            *roster, deltas[0], 1, late_members=late_members, pool=first.pool, calls_all=first.calls_all
-        )
-        fits = planning.rosters_fit(pending, epsilon, deltas, 1, late_members=late_members)
+        epsilon = planning.roster_epsilon(*roster, deltas[0], 1, rule=first.rule if first.pool else without_pool)
+        fits = planning.rosters_fit(pending, epsilon, deltas, 1, without_pool=without_pool)
         fits[0] = True
         for plan, delta, holds in zip(pending, deltas, fits, strict=True):
             if holds:
@@ -186,7 +186,7 @@ def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], late_members
         pending = [p for p, e in epsilons.items() if e == alone and SEARCHED_SIZE < p.size <= TRIED_SIZE]
         for factor in TRIED if len(pending) >= MANY else ():
             deltas = [_delta_with_one(plan) for plan in pending]
-            fits = planning.rosters_fit(pending, factor * alone, deltas, 1, late_members=late_members)
+            fits = planning.rosters_fit(pending, factor * alone, deltas, 1, without_pool=without_pool)
             for plan, delta, holds in zip(pending, deltas, fits, strict=True):
                 if holds and factor * alone < randomized_response.local_epsilon(plan.flip_probability):
                     found[plan] = Guarantee(view="learner+1", epsilon=factor * alone, delta=delta, method=NOT_SEARCHED)
@@ -213,17 +213,16 @@ def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_class
 
 
 @lru_cache(maxsize=1024)
-def _resampled(plan: RosterPlan, delta: float, target: float | None, late_members: bool) -> float:
+def _resampled(plan: RosterPlan, delta: float, target: float | None, without_pool: Rule) -> float:
     """Returns ``target`` if the roster meets this epsilon, otherwise the roster's computed epsilon.
 
     If the target is met, the exact epsilon is only slightly smaller and takes twenty times as long to find.
     """
     roster, classes = (plan.size, plan.holding_minimum, plan.flip_probability), plan.num_classes
-    if target is not None and planning.roster_fits(
-        *roster, target, delta, num_classes=classes, late_members=late_members, pool=plan.pool
-    ):
+    rule = plan.rule if plan.pool else without_pool
+    if target is not None and planning.roster_fits(*roster, target, delta, num_classes=classes, rule=rule):
         return target
-    return planning.roster_epsilon(*roster, delta, num_classes=classes, late_members=late_members, pool=plan.pool)
+    return planning.roster_epsilon(*roster, delta, num_classes=classes, rule=rule)
 
 
 @lru_cache(maxsize=1024)
@@ -232,12 +231,12 @@ def _permuted_views(size: int, flip_probability: float, num_classes: int) -> lis
 
 
 @lru_cache(maxsize=1024)
-def _roster_views(plan: RosterPlan, epsilon: float, late_members: bool) -> list[Guarantee]:
+def _roster_views(plan: RosterPlan, epsilon: float, without_pool: Rule) -> list[Guarantee]:
     """Returns ``accounting.views.roster_views``, with a faster bound for coalitions in large rosters."""
     known = None if epsilon in (0.0, math.inf) else epsilon  # already calculated for the cluster
     if plan.size <= SEARCHED_SIZE:
-        return roster_views(plan=plan, target_epsilon=known, late_members=late_members)
-    return _all_views(plan, epsilon, _tried_with_one_member(plan, epsilon, late_members))
+        return roster_views(plan=plan, target_epsilon=known, without_pool=without_pool)
+    return _all_views(plan, epsilon, _tried_with_one_member(plan, epsilon, without_pool))
 
 
 def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Guarantee]:
@@ -246,7 +245,7 @@ def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Gu
     return all_views(alone, [with_one], local)
 
 
-def _tried_with_one_member(plan: RosterPlan, alone: float, late_members: bool) -> Guarantee:
+def _tried_with_one_member(plan: RosterPlan, alone: float, without_pool: Rule) -> Guarantee:
     """Returns a quick bound on epsilon against the learner with one colluding member.
 
     Tries the multiples ``TRIED`` of ``alone``, the epsilon against the learner alone. Returns the first that is a valid
@@ -263,9 +262,7 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, late_members: bool) -
                 delta,
                 1,
                 num_classes=plan.num_classes,
-                late_members=late_members,
-                pool=plan.pool,
-                calls_all=plan.calls_all,
+                rule=plan.rule if plan.pool else without_pool,
             ):
                 return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
     return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value")

@@ -8,6 +8,7 @@ import math
 from collections.abc import Collection
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.mechanisms.randomized_response import largest_flip
 from p2p_labeldp.protocol import roster
@@ -34,14 +35,16 @@ def flip_probability(study: Study) -> float:
         sizes.append(min(math.ceil(_LADDER * sizes[-1]), largest))
     for size in sizes:
         if not flip or not _fits(study, size, flip):
-            plan = planning.plan_roster(size, study.epsilon, study.tolerated_loss, num_classes=classes, pool=True)
+            plan = planning.plan_roster(
+                size, study.epsilon, study.tolerated_loss, num_classes=classes, rule=Rule.MALICIOUS
+            )
             flip = plan.flip_probability * (1 if size in study.planned_sizes else _BETWEEN)
     return min(flip, largest_flip(classes))
 
 
 def _fits(study: Study, size: int, flip: float) -> bool:
     minimum = planning.holding_minimum(size, study.tolerated_loss)
-    return roster.fits(size, minimum, flip, study.epsilon, len(study.classes), pool=True)
+    return roster.fits(size, minimum, flip, study.epsilon, len(study.classes), rule=Rule.MALICIOUS)
 
 
 def covers(invitation: Invitation, size: int) -> bool:
@@ -49,7 +52,8 @@ def covers(invitation: Invitation, size: int) -> bool:
     study, flip = invitation.study, invitation.flip_probability
     if invitation.adversary is None:
         # legacy: an earlier invitation has another formula
-        return votes.covers_all_attempts(study, size, flip, late_members=not invitation.earlier)
+        rule = Rule.VERSION_0_1 if invitation.earlier else Rule.VERSION_0_2
+        return votes.covers_all_attempts(study, size, flip, rule=rule)
     return _fits(study, size, flip)
 
 

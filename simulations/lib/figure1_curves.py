@@ -29,6 +29,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.dp_sgd import gaussian, subsampled_gaussian
 from p2p_labeldp.accounting.dp_sgd.iteration import Iteration
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.engines import population
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise, scores, soft_targets
 from p2p_labeldp.learning.dp_sgd import DPSGD, predict
@@ -359,10 +360,16 @@ def flips(cell: FlipCell) -> Value:
             found[str(size)] = largest_flip(cell.num_classes)
             continue
         floor = size if size < 12 else math.floor(GRID ** math.floor(math.log(size) / math.log(GRID)))
-        flip = planning.plan_roster(min(floor, size), cell.epsilon, 0.0, num_classes=cell.num_classes).flip_probability
+        flip = planning.plan_roster(
+            min(floor, size), cell.epsilon, 0.0, num_classes=cell.num_classes, rule=Rule.VERSION_0_2
+        ).flip_probability
         delta = planning.roster_delta(size)
-        if not planning.roster_fits(size, size, flip, cell.epsilon, delta, num_classes=cell.num_classes):
-            flip = planning.plan_roster(size, cell.epsilon, 0.0, num_classes=cell.num_classes).flip_probability
+        if not planning.roster_fits(
+            size, size, flip, cell.epsilon, delta, num_classes=cell.num_classes, rule=Rule.VERSION_0_2
+        ):
+            flip = planning.plan_roster(
+                size, cell.epsilon, 0.0, num_classes=cell.num_classes, rule=Rule.VERSION_0_2
+            ).flip_probability
         found[str(size)] = flip
     return {"flips": found}
 

@@ -214,7 +214,10 @@ def test_each_plan_is_checked_and_remembered_under_its_own_rule(classes):
     planning._plans.clear()
     planning.remember(agreed, 1.0)
     assert planning.rosters_fit([agreed, replace(agreed, pool=False)], 1.0, [agreed.delta] * 2) == [True, False]
-    assert planning.plan_roster(50, 1.0, 0.25, num_classes=classes).flip_probability > agreed.flip_probability
+    assert (
+        planning.plan_roster(50, 1.0, 0.25, num_classes=classes, rule="0.2.0").flip_probability
+        > agreed.flip_probability
+    )
 
 
 def test_a_roster_that_clearly_fails_is_refused_without_halving_all_blocks(monkeypatch):

@@ -189,8 +189,8 @@ def test_flips_too_small_for_doubles_count_as_none():
         for flip_probability in (1e-301, 5e-324):
             assert epsilon(cluster_size=size, flip_probability=flip_probability, delta=0.01) == math.inf
             assert delta_at(size, flip_probability, 5.0) == delta_at(size, 0.0, 5.0)
-    assert planning.roster_epsilon(5, 5, 1e-301, 0.01) == math.inf
-    assert not planning.roster_fits(5, 5, 1e-301, 700.0, 0.01)
+    assert planning.roster_epsilon(5, 5, 1e-301, 0.01, rule="0.2.0") == math.inf
+    assert not planning.roster_fits(5, 5, 1e-301, 700.0, 0.01, rule="0.2.0")
 
 
 @pytest.mark.parametrize("point", [-0.1, math.nan, math.inf])

@@ -152,11 +152,11 @@ def test_many_classes_are_bounded():
 def test_the_bound_of_a_roster_with_colluders_covers_a_round_without_losses(size, holding, colluders):
     full = Coalition(cluster_size=size, colluders=colluders, flip_probability=0.2)
     for point in (0.2, 0.8):
-        promised = planning.roster_profile(size, holding, 0.2, point, colluders)
+        promised = planning.roster_profile(size, holding, 0.2, point, colluders, rule="0.2.0")
         assert promised >= coalition.delta(full, point)
-        assert promised >= planning.roster_profile(size, holding, 0.2, point)
-        assert planning.roster_fits(size, holding, 0.2, point, promised * (1 + 1e-8), colluders)
-        assert not planning.roster_fits(size, holding, 0.2, point, promised * 0.99, colluders)
+        assert promised >= planning.roster_profile(size, holding, 0.2, point, rule="0.2.0")
+        assert planning.roster_fits(size, holding, 0.2, point, promised * (1 + 1e-8), colluders, rule="0.2.0")
+        assert not planning.roster_fits(size, holding, 0.2, point, promised * 0.99, colluders, rule="0.2.0")
 
 
 @pytest.mark.parametrize("colluders", [-1, 5, True])

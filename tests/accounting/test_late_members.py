@@ -18,7 +18,7 @@ from p2p_labeldp.legacy import cut_off as probes
 
 @pytest.mark.parametrize(("size", "epsilon"), [(40, 0.5), (35, 1.0), (20, 2.0)])
 def test_a_plan_covers_late_members_and_that_of_the_earlier_formula_does_not(size, epsilon):
-    plan, earlier = (planning.plan_roster(size, epsilon, 0.05, late_members=late) for late in (True, False))
+    plan, earlier = (planning.plan_roster(size, epsilon, 0.05, rule=rule) for rule in ("0.2.0", "0.1.0"))
     holding = plan.holding_minimum
     added = probes.cut_off_delta(size, holding, plan.flip_probability, epsilon, case=Case.LATE)
     worst = max(late_delta(size, ready, size, plan.flip_probability, epsilon) for ready in range(holding, size + 1))
@@ -41,7 +41,11 @@ def test_every_flip_and_selection_with_a_late_member_stays_within_the_late_case(
     question = (size, ready, float(flip), math.log(ratio))
     late = planning._by_case(size, ready, colluders, num_classes, True)[-1]
     assert late.case is Case.LATE
-    assert lost <= late.delta(*question[2:]) <= planning.roster_profile(*question, colluders, num_classes=num_classes)
+    assert (
+        lost
+        <= late.delta(*question[2:])
+        <= planning.roster_profile(*question, colluders, num_classes=num_classes, rule="0.2.0")
+    )
     if (num_classes, colluders) == (2, 0):
         assert late.worst_pool(*question[2:]) == pytest.approx(float(lost), rel=1e-9)
 
@@ -72,13 +76,17 @@ def test_the_earlier_formula_gives_the_plans_of_the_earlier_release(size, epsilo
     planning._plans.clear()  # otherwise the plan is not checked again
     assert planning.rosters_fit([plan], epsilon, [plan.delta], late_members=False) == [True]
     assert planning.rosters_fit([plan], epsilon, [plan.delta]) == [False]
-    assert epsilon < planning.roster_epsilon(*roster, flip, plan.delta, num_classes=num_classes) < 1.05 * epsilon
+    assert (
+        epsilon
+        < planning.roster_epsilon(*roster, flip, plan.delta, num_classes=num_classes, rule="0.2.0")
+        < 1.05 * epsilon
+    )
 
 
 @pytest.mark.slow
 def test_a_flip_probability_grows_only_if_it_was_too_small_and_earlier_peers_accept_it():
     sizes = range(2, 70, 3)
-    plans, before = (planning.plan_rosters(sizes, 1.0, 0.05, late_members=late) for late in (True, False))
+    plans, before = (planning.plan_rosters(sizes, 1.0, 0.05, rule=rule) for rule in ("0.2.0", "0.1.0"))
     deltas = [plan.delta for plan in plans]
     planning._plans.clear()  # otherwise the plans are not checked again
     assert [new == old for new, old in zip(plans, before, strict=True)] == planning.rosters_fit(before, 1.0, deltas)
@@ -95,7 +103,7 @@ def test_late_and_missing_members_together_stay_within_delta(size, loss, epsilon
 
     At worst the round goes on exactly when there are the most reports, and the late members report too.
     """
-    plan = planning.plan_roster(size, epsilon, loss)
+    plan = planning.plan_roster(size, epsilon, loss, rule="0.2.0")
     holding, number = plan.holding_minimum, min(probes.number_of_probes(size, plan.holding_minimum), size - 2)
     for pool in range(1, holding):
         deltas = deltas_by_reports(pool, size, plan.flip_probability, epsilon)

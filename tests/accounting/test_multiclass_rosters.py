@@ -44,7 +44,7 @@ def test_enumerated_labels_and_pools_stay_within_the_bound(num_classes, size, po
     flip = Fraction(1, 4)
     worst = worst_enumerated(num_classes, flip, size=size, pool=pool, holding=holding)
     for point, lost in zip(POINTS, worst, strict=True):
-        promised = planning.roster_profile(size, holding, 0.25, math.log(point), num_classes=num_classes)
+        promised = planning.roster_profile(size, holding, 0.25, math.log(point), num_classes=num_classes, rule="0.2.0")
         assert float(lost) <= promised * (1 + 1e-12)
 
 
@@ -52,10 +52,10 @@ def test_enumerated_labels_and_pools_stay_within_the_bound(num_classes, size, po
 def test_enumerated_coalitions_stay_within_the_bound(pool, holding):
     worst = worst_enumerated(3, Fraction(1, 4), size=3, pool=pool, holding=holding, colluders=1)
     for point, lost in zip(POINTS, worst, strict=True):
-        promised = planning.roster_profile(3, holding, 0.25, math.log(point), 1, num_classes=3)
+        promised = planning.roster_profile(3, holding, 0.25, math.log(point), 1, num_classes=3, rule="0.2.0")
         assert float(lost) <= promised * (1 + 1e-12)
         if pool == 3 and point == 1:  # the enumeration shows that the guarantee against the learner alone is stronger
-            assert float(lost) > planning.roster_profile(3, holding, 0.25, 0.0, num_classes=3)
+            assert float(lost) > planning.roster_profile(3, holding, 0.25, 0.0, num_classes=3, rule="0.2.0")
 
 
 def naive(size, holding, flip, point, num_classes, pools=None):
@@ -89,12 +89,12 @@ def defined(size, holding, flip, point, num_classes):
 )
 def test_the_profile_equals_its_defining_sum(size, holding, flip, point, num_classes):
     exact = defined(size, holding, flip, point, num_classes)
-    found = planning.roster_profile(size, holding, flip, point, num_classes=num_classes)
+    found = planning.roster_profile(size, holding, flip, point, num_classes=num_classes, rule="0.2.0")
     assert (
         exact * (1 - 1e-9) - 1e-13 <= found <= exact * (1 + 1e-3)
     )  # late members: the rarest numbers of reports are rounded up
-    assert planning.roster_fits(size, holding, flip, point, found * (1 + 1e-9), num_classes=num_classes)
-    assert not planning.roster_fits(size, holding, flip, point, found * 0.99, num_classes=num_classes)
+    assert planning.roster_fits(size, holding, flip, point, found * (1 + 1e-9), num_classes=num_classes, rule="0.2.0")
+    assert not planning.roster_fits(size, holding, flip, point, found * 0.99, num_classes=num_classes, rule="0.2.0")
 
 
 @pytest.mark.slow
@@ -104,7 +104,7 @@ def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_t
     for num_classes in (3, 3, 4, 10, 10, 100):
         size, loss = rng.randint(2, 14), rng.choice([0.0, 0.05, 0.3])
         epsilon = math.exp(rng.uniform(math.log(0.3), math.log(6)))
-        plan = planning.plan_roster(size, epsilon, loss, num_classes=num_classes)
+        plan = planning.plan_roster(size, epsilon, loss, num_classes=num_classes, rule="0.2.0")
         planned, fewer = (
             defined(size, plan.holding_minimum, share * plan.flip_probability, epsilon, num_classes)
             for share in (1, 0.99)
@@ -114,32 +114,36 @@ def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_t
 
 @pytest.mark.slow
 def test_a_plan_for_three_classes_holds_by_the_exact_distribution_of_the_reports():
-    plan = planning.plan_roster(60, 1.0, 0.0, num_classes=3)
+    plan = planning.plan_roster(60, 1.0, 0.0, num_classes=3, rule="0.2.0")
     classes = Classes(cluster_size=60, num_classes=3, flip_probability=plan.flip_probability)
     assert 0.7 < multiclass.three_categories(classes).epsilon(plan.delta) <= 1.0
 
 
 @pytest.mark.parametrize(("size", "num_classes", "flip"), [(100, 3, 0.17438), (300, 10, 0.3909), (1000, 3, 0.042891)])
 def test_plans_of_larger_rosters_are_those_that_bisection_found(size, num_classes, flip):
-    plan = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes)
+    plan = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes, rule="0.2.0")
     assert plan.flip_probability == pytest.approx(flip, rel=1e-4)
 
 
 def test_the_guarantee_for_two_classes_does_not_hold_for_three():
-    flip = planning.plan_roster(3, 1.0, 0.0).flip_probability
+    flip = planning.plan_roster(3, 1.0, 0.0, rule="0.2.0").flip_probability
     lost = worst_enumerated(3, Fraction(flip), size=3, pool=3, holding=3)[0]
-    assert float(lost) > planning.roster_profile(3, 3, flip, 0.0) * 1.01
+    assert float(lost) > planning.roster_profile(3, 3, flip, 0.0, rule="0.2.0") * 1.01
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("num_classes", "size", "target"), [(3, 2, 1.0), (3, 40, 0.5), (10, 30, 1.0), (4, 25, 6.0)])
 def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
-    plan = planning.plan_roster(size, target, 0.05, num_classes=num_classes)
+    plan = planning.plan_roster(size, target, 0.05, num_classes=num_classes, rule="0.2.0")
     holding, flip = plan.holding_minimum, plan.flip_probability
     assert (plan.num_classes, float(f"{flip:.4e}")) == (num_classes, flip)
-    assert planning.roster_fits(size, holding, flip, target, plan.delta, num_classes=num_classes)
-    assert not planning.roster_fits(size, holding, flip * (1 - 1e-3), target, plan.delta, num_classes=num_classes)
-    assert planning.roster_epsilon(size, holding, flip, plan.delta, num_classes=num_classes) <= target * (1 + 1e-6)
+    assert planning.roster_fits(size, holding, flip, target, plan.delta, num_classes=num_classes, rule="0.2.0")
+    assert not planning.roster_fits(
+        size, holding, flip * (1 - 1e-3), target, plan.delta, num_classes=num_classes, rule="0.2.0"
+    )
+    assert planning.roster_epsilon(size, holding, flip, plan.delta, num_classes=num_classes, rule="0.2.0") <= target * (
+        1 + 1e-6
+    )
 
 
 def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch):
@@ -157,45 +161,45 @@ def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch)
 
 
 def test_more_loss_more_colluders_and_fewer_flips_cost_more():
-    least = planning.roster_epsilon(30, 30, 0.3, 1 / 900, num_classes=3)
-    assert least < planning.roster_epsilon(30, 15, 0.3, 1 / 900, num_classes=3)
-    assert least < planning.roster_epsilon(30, 30, 0.3, 1 / 900, 1, num_classes=3)
-    assert least < planning.roster_epsilon(30, 30, 0.2, 1 / 900, num_classes=3)
-    assert least < planning.roster_epsilon(30, 30, 0.3, 1 / 900, num_classes=10)
+    least = planning.roster_epsilon(30, 30, 0.3, 1 / 900, num_classes=3, rule="0.2.0")
+    assert least < planning.roster_epsilon(30, 15, 0.3, 1 / 900, num_classes=3, rule="0.2.0")
+    assert least < planning.roster_epsilon(30, 30, 0.3, 1 / 900, 1, num_classes=3, rule="0.2.0")
+    assert least < planning.roster_epsilon(30, 30, 0.2, 1 / 900, num_classes=3, rule="0.2.0")
+    assert least < planning.roster_epsilon(30, 30, 0.3, 1 / 900, num_classes=10, rule="0.2.0")
 
 
 @pytest.mark.slow
 def test_a_large_cluster_is_within_two_percent_of_the_bound_without_loss():
-    plan = planning.plan_roster(1000, 1.0, 0.0, num_classes=3)
+    plan = planning.plan_roster(1000, 1.0, 0.0, num_classes=3, rule="0.2.0")
     classes = Classes(cluster_size=1000, num_classes=3, flip_probability=plan.flip_probability)
     assert 0.98 < multiclass.resampled_bound(classes).epsilon(1e-6) <= 1.0
 
 
 def test_rosters_accept_extreme_values():
-    assert planning.roster_profile(10, 9, 2 / 3, 0.0, num_classes=3) < 1e-16  # rounding of 2/3
-    assert planning.roster_epsilon(10, 9, 0.9, 0.01, num_classes=10) == 0.0
-    assert planning.roster_epsilon(10, 9, 0.0, 0.01, num_classes=3) == math.inf
-    assert planning.roster_profile(10, 9, 0.3, local_epsilon(0.3, 3) + 1e-9, num_classes=3) == 0.0
-    assert planning.roster_profile(10, 9, 0.0, 800.0, num_classes=3) > 0.65
-    assert planning.plan_roster(5, 1e-9, 0.0, num_classes=3).flip_probability <= 2 / 3
-    assert planning.roster_profile(1, 1, 0.25, 1.0, num_classes=4) == pytest.approx(0.75 - math.e / 12)
+    assert planning.roster_profile(10, 9, 2 / 3, 0.0, num_classes=3, rule="0.2.0") < 1e-16  # rounding of 2/3
+    assert planning.roster_epsilon(10, 9, 0.9, 0.01, num_classes=10, rule="0.2.0") == 0.0
+    assert planning.roster_epsilon(10, 9, 0.0, 0.01, num_classes=3, rule="0.2.0") == math.inf
+    assert planning.roster_profile(10, 9, 0.3, local_epsilon(0.3, 3) + 1e-9, num_classes=3, rule="0.2.0") == 0.0
+    assert planning.roster_profile(10, 9, 0.0, 800.0, num_classes=3, rule="0.2.0") > 0.65
+    assert planning.plan_roster(5, 1e-9, 0.0, num_classes=3, rule="0.2.0").flip_probability <= 2 / 3
+    assert planning.roster_profile(1, 1, 0.25, 1.0, num_classes=4, rule="0.2.0") == pytest.approx(0.75 - math.e / 12)
 
 
 def test_impossible_rosters_are_refused():
     with pytest.raises(ConfigurationError, match=r"0 to 0\.666667 with 3 classes"):
-        planning.roster_profile(10, 9, 0.7, 1.0, num_classes=3)
+        planning.roster_profile(10, 9, 0.7, 1.0, num_classes=3, rule="0.2.0")
     with pytest.raises(ConfigurationError, match="num_classes"):
-        planning.plan_roster(10, 1.0, 0.05, num_classes=1)
+        planning.plan_roster(10, 1.0, 0.05, num_classes=1, rule="0.2.0")
     with pytest.raises(ConfigurationError, match="holding_minimum"):
-        planning.roster_profile(10, 11, 0.1, 1.0, num_classes=3)
+        planning.roster_profile(10, 11, 0.1, 1.0, num_classes=3, rule="0.2.0")
     with pytest.raises(ConfigurationError, match="colluders"):
-        planning.roster_profile(10, 9, 0.1, 1.0, 10, num_classes=3)
+        planning.roster_profile(10, 9, 0.1, 1.0, 10, num_classes=3, rule="0.2.0")
 
 
 @pytest.mark.parametrize("num_classes", [2, 3, 256])
 @pytest.mark.parametrize("flip", [5e-324, 1e-310])
 def test_a_flip_probability_too_small_for_accounting_counts_as_zero(num_classes, flip):
-    classes = {"num_classes": num_classes}
+    classes = {"num_classes": num_classes, "rule": "0.2.0"}
     for point in (0.0, 3.0, 800.0):
         promised = planning.roster_profile(5, 4, flip, point, **classes)
         assert promised == planning.roster_profile(5, 4, 0.0, point, **classes) > 0.6

@@ -40,7 +40,7 @@ def test_the_roster_profile_equals_its_defining_sum(size, holding, flip_probabil
     late = max(late_delta(size, ready, size, flip_probability, point) for ready in range(holding, size + 1))
     late += cut_off_delta(size, holding, flip_probability, point, case=Case.LATE)
     exact = min(max(missing, late), local_delta(flip_probability, point))
-    found = planning.roster_profile(size, holding, flip_probability, point)
+    found = planning.roster_profile(size, holding, flip_probability, point, rule="0.2.0")
     assert exact * (1 - 1e-12) <= found <= exact * (1 + 1e-9) + 1e-15
 
 
@@ -49,29 +49,31 @@ def test_the_roster_profile_equals_its_defining_sum(size, holding, flip_probabil
     (3, 3, 0.109), (10, 10, 0.073), (20, 19, 0.060), (50, 48, 0.0374), (75, 72, 0.0304), (190, 181, 0.0196)
 ])  # fmt: skip
 def test_rosters_of_the_design_are_planned_with_no_more_flips(size, holding, flip_probability):
-    plan = planning.plan_roster(size, 1.0, 0.05)
+    plan = planning.plan_roster(size, 1.0, 0.05, rule="0.2.0")
     assert (plan.holding_minimum, plan.delta) == (holding, 1 / size**2)
     assert 0.99 * flip_probability < plan.flip_probability <= flip_probability
-    assert planning.roster_profile(size, holding, plan.flip_probability, 1.0) <= 1 / size**2
+    assert planning.roster_profile(size, holding, plan.flip_probability, 1.0, rule="0.2.0") <= 1 / size**2
 
 
 @pytest.mark.parametrize(("size", "target", "loss"), [(2, 0.3, 0.0), (20, 0.5, 0.1), (30, 4.0, 0.05), (25, 12.0, 0.0)])
 def test_a_plan_fits_and_the_next_smaller_flip_does_not(size, target, loss):
-    plan = planning.plan_roster(size, target, loss)
+    plan = planning.plan_roster(size, target, loss, rule="0.2.0")
     holding = plan.holding_minimum
-    assert planning.roster_fits(size, holding, plan.flip_probability, target, plan.delta)
+    assert planning.roster_fits(size, holding, plan.flip_probability, target, plan.delta, rule="0.2.0")
     smaller = plan.flip_probability * (1 - 2e-4)
-    assert not planning.roster_fits(size, holding, smaller, target, plan.delta)
-    assert planning.roster_epsilon(size, holding, plan.flip_probability, plan.delta) <= target * (1 + 1e-6)
+    assert not planning.roster_fits(size, holding, smaller, target, plan.delta, rule="0.2.0")
+    assert planning.roster_epsilon(size, holding, plan.flip_probability, plan.delta, rule="0.2.0") <= target * (
+        1 + 1e-6
+    )
 
 
 def test_planning_sizes_together_gives_the_same_plans_as_alone():
     sizes = [40, 3, 12, 2, 25, 12, 61]
-    together = planning.plan_rosters(sizes, 1.0, 0.05)
+    together = planning.plan_rosters(sizes, 1.0, 0.05, rule="0.2.0")
     assert [plan.size for plan in together] == sizes
     for plan in together:
         planning._plans.clear()
-        assert planning.plan_roster(plan.size, 1.0, 0.05) == plan
+        assert planning.plan_roster(plan.size, 1.0, 0.05, rule="0.2.0") == plan
 
 
 @pytest.mark.slow
@@ -81,43 +83,43 @@ def test_plans_of_random_rosters_hold_by_the_exact_accountant_and_are_nearly_the
     for _ in range(12):
         size, loss = rng.randint(2, 45), rng.choice([0.0, 0.05, rng.uniform(0, 0.4)])
         epsilon = math.exp(rng.uniform(math.log(0.2), math.log(6)))
-        plan = planning.plan_roster(size, epsilon, loss)
+        plan = planning.plan_roster(size, epsilon, loss, rule="0.2.0")
         roster = (size, plan.holding_minimum)
-        assert planning.roster_profile(*roster, plan.flip_probability, epsilon) <= plan.delta
-        assert planning.roster_profile(*roster, 0.99 * plan.flip_probability, epsilon) > plan.delta
-        assert planning.roster_fits(*roster, plan.flip_probability, epsilon, plan.delta)
+        assert planning.roster_profile(*roster, plan.flip_probability, epsilon, rule="0.2.0") <= plan.delta
+        assert planning.roster_profile(*roster, 0.99 * plan.flip_probability, epsilon, rule="0.2.0") > plan.delta
+        assert planning.roster_fits(*roster, plan.flip_probability, epsilon, plan.delta, rule="0.2.0")
 
 
 def test_large_rosters_are_planned():
     """Flips found by bisection with the exact accountant, which takes some ten seconds for each."""
-    flips = [plan.flip_probability for plan in planning.plan_rosters([190, 300], 1.0, 0.05)]
+    flips = [plan.flip_probability for plan in planning.plan_rosters([190, 300], 1.0, 0.05, rule="0.2.0")]
     assert flips == pytest.approx([0.019457, 0.015426], rel=1e-4)
 
 
 def test_planned_flips_have_five_digits():
-    flip_probability = planning.plan_roster(20, 1.0, 0.05).flip_probability
+    flip_probability = planning.plan_roster(20, 1.0, 0.05, rule="0.2.0").flip_probability
     assert float(f"{flip_probability:.4e}") == flip_probability
 
 
 def test_the_roster_epsilon_is_one_that_was_evaluated_to_fit():
-    found = planning.roster_epsilon(20, 19, 0.1, 1 / 400)
-    assert planning.roster_profile(20, 19, 0.1, found) <= 1 / 400
-    assert planning.roster_profile(20, 19, 0.1, found * (1 - 1e-5)) > 1 / 400
+    found = planning.roster_epsilon(20, 19, 0.1, 1 / 400, rule="0.2.0")
+    assert planning.roster_profile(20, 19, 0.1, found, rule="0.2.0") <= 1 / 400
+    assert planning.roster_profile(20, 19, 0.1, found * (1 - 1e-5), rule="0.2.0") > 1 / 400
 
 
 def test_rosters_accept_extreme_values():
-    assert planning.roster_profile(10, 9, 0.5, 0.0) == 0.0
-    assert planning.roster_epsilon(10, 9, 0.5, 0.01) == 0.0
-    assert planning.roster_epsilon(10, 9, 0.0, 0.01) == math.inf
-    assert planning.roster_profile(10, 9, 0.1, math.log(9) + 1e-9) == 0.0  # local
-    assert planning.roster_profile(10, 9, 0.0, 800.0) > 0.65
-    assert planning.roster_profile(1, 1, 0.1, 1.0) == pytest.approx(0.9 - math.e / 10)
+    assert planning.roster_profile(10, 9, 0.5, 0.0, rule="0.2.0") == 0.0
+    assert planning.roster_epsilon(10, 9, 0.5, 0.01, rule="0.2.0") == 0.0
+    assert planning.roster_epsilon(10, 9, 0.0, 0.01, rule="0.2.0") == math.inf
+    assert planning.roster_profile(10, 9, 0.1, math.log(9) + 1e-9, rule="0.2.0") == 0.0  # local
+    assert planning.roster_profile(10, 9, 0.0, 800.0, rule="0.2.0") > 0.65
+    assert planning.roster_profile(1, 1, 0.1, 1.0, rule="0.2.0") == pytest.approx(0.9 - math.e / 10)
 
 
 def test_delta_includes_the_bias_of_64_bit_random_words():
     """At f = 0.2 and eps just below the local one the exact delta vanishes and the charge remains."""
-    assert 0 < planning.roster_profile(30, 30, 0.4, 0.4) < 1e-15
-    assert not planning.roster_fits(30, 30, 0.4, 0.4, 0.0)
+    assert 0 < planning.roster_profile(30, 30, 0.4, 0.4, rule="0.2.0") < 1e-15
+    assert not planning.roster_fits(30, 30, 0.4, 0.4, 0.0, rule="0.2.0")
 
 
 @pytest.mark.parametrize(
@@ -131,36 +133,36 @@ def test_the_holding_minimum_takes_the_loss_as_it_is_written(size, loss, holding
 
 def test_a_cluster_of_one_is_refused():
     with pytest.raises(ClusterTooSmall):
-        planning.plan_roster(1, 1.0, 0.05)
+        planning.plan_roster(1, 1.0, 0.05, rule="0.2.0")
     assert planning.roster_delta(2) == 0.25
 
 
 @pytest.mark.parametrize("target", [0.0, -1.0, math.nan, math.inf, True])
 def test_impossible_targets_are_refused(target):
     with pytest.raises(ConfigurationError, match="target_epsilon"):
-        planning.plan_roster(10, target, 0.05)
+        planning.plan_roster(10, target, 0.05, rule="0.2.0")
 
 
 @pytest.mark.parametrize("loss", [-0.01, 1.0, math.nan, True])
 def test_impossible_losses_are_refused(loss):
     with pytest.raises(ConfigurationError, match="tolerated_loss"):
-        planning.plan_roster(10, 1.0, loss)
+        planning.plan_roster(10, 1.0, loss, rule="0.2.0")
 
 
 @pytest.mark.parametrize("holding", [0, 11])
 def test_impossible_holding_minima_are_refused(holding):
     with pytest.raises(ConfigurationError, match="holding_minimum"):
-        planning.roster_profile(10, holding, 0.1, 1.0)
+        planning.roster_profile(10, holding, 0.1, 1.0, rule="0.2.0")
 
 
 @pytest.mark.parametrize(("size", "loss", "flip"), [(4, 0.75, 0.25214), (10, 0.95, 0.26626)])
 def test_planning_ends_if_the_local_delta_alone_is_small_enough(size, loss, flip):
-    assert planning.plan_roster(size, 1.0, loss).flip_probability == flip
+    assert planning.plan_roster(size, 1.0, loss, rule="0.2.0").flip_probability == flip
 
 
 def test_the_bound_of_large_rosters_is_above_the_exact_delta():
     for size, loss, colluders in ((60, 0.05, 0), (90, 0.1, 1), (120, 0.0, 0)):
-        plan = planning.plan_roster(size, 1.0, loss)
+        plan = planning.plan_roster(size, 1.0, loss, rule="0.2.0")
         roster = TwoClassRoster(size, plan.holding_minimum, colluders)
         exact = roster.delta(plan.flip_probability, 1.0)
         assert exact <= roster.bound(plan.flip_probability, 1.0, 1e-3 * exact)
@@ -168,27 +170,27 @@ def test_the_bound_of_large_rosters_is_above_the_exact_delta():
 
 @pytest.mark.slow
 def test_rosters_above_20000_members_are_planned_with_few_flips():
-    large = planning.plan_roster(40_000, 1.0, 0.05)
+    large = planning.plan_roster(40_000, 1.0, 0.05, rule="0.2.0")
     assert 2e-4 < large.flip_probability < 9.5e-4  # at 20,000 members: 9.487e-4
-    assert planning.roster_fits(40_000, 38_000, large.flip_probability, 1.0, large.delta)
-    assert planning.roster_profile(40_000, 38_000, large.flip_probability, 1.0) <= large.delta
+    assert planning.roster_fits(40_000, 38_000, large.flip_probability, 1.0, large.delta, rule="0.2.0")
+    assert planning.roster_profile(40_000, 38_000, large.flip_probability, 1.0, rule="0.2.0") <= large.delta
 
 
 @pytest.mark.slow
 def test_the_profile_of_a_roster_above_1000_members_agrees_with_its_plan():
-    plan = planning.plan_roster(1500, 1.0, 0.05)
-    found = planning.roster_profile(1500, plan.holding_minimum, plan.flip_probability, 1.0)
+    plan = planning.plan_roster(1500, 1.0, 0.05, rule="0.2.0")
+    found = planning.roster_profile(1500, plan.holding_minimum, plan.flip_probability, 1.0, rule="0.2.0")
     assert 0.9 * plan.delta < found <= plan.delta
 
 
 def test_a_cached_plan_is_returned_by_the_call_that_overflows_the_cache(monkeypatch):
     monkeypatch.setattr(planning, "KEPT_PLANS", 1)
-    (first,) = planning.plan_rosters([10], 1.0625, 0.05)
-    assert planning.plan_rosters([10, 11], 1.0625, 0.05)[0] == first
+    (first,) = planning.plan_rosters([10], 1.0625, 0.05, rule="0.2.0")
+    assert planning.plan_rosters([10, 11], 1.0625, 0.05, rule="0.2.0")[0] == first
 
 
 def test_a_plan_is_checked_again_unless_it_was_found_for_the_same_question(monkeypatch):
-    plan = planning.plan_roster(30, 1.0, 0.05)
+    plan = planning.plan_roster(30, 1.0, 0.05, rule="0.2.0")
     fewer_flips = dataclasses.replace(plan, flip_probability=0.9 * plan.flip_probability)
     assert planning.rosters_fit([plan, fewer_flips], 1.0, [plan.delta] * 2) == [True, False]
     assert planning.rosters_fit([plan], 1.0, [plan.delta / 2]) == [False]

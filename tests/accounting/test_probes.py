@@ -154,7 +154,7 @@ def arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, victi
 @pytest.mark.parametrize(("epsilon", "flip"), [(1.0, 0.059582), (1.5, 0.024237), (2.5, 0.0060914)])
 def test_a_learner_that_cuts_peers_off_stays_within_delta_and_would_not_without_probes(epsilon, flip):
     size, holding, delta = 20, 19, 1 / 400
-    assert planning.plan_roster(size, epsilon, 0.05).flip_probability == flip  # the added delta is in it
+    assert planning.plan_roster(size, epsilon, 0.05, rule="0.2.0").flip_probability == flip  # the added delta is in it
     for cut_off, pool, reachable in itertools.product((1, 3), (20, 19), (8, 13, 18)):
         earlier = float(probes.pass_probability(size, holding, reachable)) / size
         own, other = map(float, probes._label_weights(size, holding, np.array(float(reachable))))
@@ -190,7 +190,7 @@ def delta_with_own_weight(pool, flip, epsilon, own, other):
 @pytest.mark.parametrize("epsilon", [0.5, 2.0])
 def test_the_weight_of_the_own_label_changes_delta_by_less_than_the_missing_reports(epsilon):
     size, holding = 20, 18
-    plan = planning.plan_roster(size, epsilon, 0.1)
+    plan = planning.plan_roster(size, epsilon, 0.1, rule="0.2.0")
     own, other = map(float, probes._label_weights(size, holding, np.array(float(holding))))
     equal, found = (delta_with_own_weight(holding, plan.flip_probability, epsilon, w, other) for w in (other, own))
     assert own > other
@@ -200,7 +200,7 @@ def test_the_weight_of_the_own_label_changes_delta_by_less_than_the_missing_repo
 
 @pytest.mark.parametrize(("size", "tolerated_loss"), [(20, 0.55), (20, 0.75), (22, 0.75)])
 def test_delta_covers_the_weight_of_the_own_label_at_the_tolerated_losses_for_leaving_members(size, tolerated_loss):
-    plan = planning.plan_roster(size, 1.0, tolerated_loss)
+    plan = planning.plan_roster(size, 1.0, tolerated_loss, rule="0.2.0")
     own, other = map(float, probes._label_weights(size, plan.holding_minimum, np.array(float(plan.holding_minimum))))
     assert delta_with_own_weight(plan.holding_minimum, plan.flip_probability, 1.0, own, other) < plan.delta
 

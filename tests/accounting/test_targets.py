@@ -16,7 +16,7 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
     ("size", "flip"), [(50, 0.0357), (100, 0.0235), (200, 0.0147), (500, 0.0075), (1000, 0.0044), (2000, 0.0025)]
 )
 def test_the_smallest_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_up(size, flip):
-    found = plan(cluster_size=size, target_epsilon=1.0)
+    found = plan(cluster_size=size, target_epsilon=1.0, rule="all_answer")
     assert flip - 1e-4 < found.flip_probability <= flip
     assert found.epsilon <= 1.0
     assert found.epsilon == cluster.epsilon(
@@ -29,7 +29,7 @@ def test_the_smallest_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_
     ("size", "target", "delta"), [(2, 0.5, None), (10, 0.05, 1e-6), (40, 3.0, None), (30, 1.0, 0.2)]
 )
 def test_a_slightly_smaller_flip_misses_the_target(size, target, delta):
-    found = plan(cluster_size=size, target_epsilon=target, delta=delta)
+    found = plan(cluster_size=size, target_epsilon=target, delta=delta, rule="all_answer")
     assert found.epsilon <= target
     less = found.flip_probability * (1 - 2e-4)
     assert cluster.epsilon(cluster_size=size, flip_probability=less, delta=found.delta) > target
@@ -38,34 +38,34 @@ def test_a_slightly_smaller_flip_misses_the_target(size, target, delta):
 @pytest.mark.slow
 def test_the_plateau_at_one_is_crossed():
     """f for eps 0.9 is four times that for 1 at s = 1000."""
-    below = plan(cluster_size=1000, target_epsilon=0.9).flip_probability
-    above = plan(cluster_size=1000, target_epsilon=1.0).flip_probability
+    below = plan(cluster_size=1000, target_epsilon=0.9, rule="all_answer").flip_probability
+    above = plan(cluster_size=1000, target_epsilon=1.0, rule="all_answer").flip_probability
     assert 3.5 < below / above < 4.5
 
 
 def test_a_local_target_can_bind():
-    found = plan(cluster_size=100, target_epsilon=1.0, local_target=2.0)
+    found = plan(cluster_size=100, target_epsilon=1.0, local_target=2.0, rule="all_answer")
     assert (found.binding, found.local_epsilon <= 2.0) == ("local", True)
     assert found.flip_probability == pytest.approx(1 / (1 + math.e**2), rel=2e-4)
-    loose = plan(cluster_size=100, target_epsilon=1.0, local_target=5.0)
+    loose = plan(cluster_size=100, target_epsilon=1.0, local_target=5.0, rule="all_answer")
     assert loose.binding == "learner"
 
 
 @pytest.mark.slow
 def test_a_coalition_can_bind():
-    found = plan(cluster_size=40, target_epsilon=1.0, colluders=1)
+    found = plan(cluster_size=40, target_epsilon=1.0, colluders=1, rule="all_answer")
     assert found.binding == "coalition"
     group = Coalition(cluster_size=40, colluders=1, flip_probability=found.flip_probability)
     assert coalition.epsilon(group, 1 / 1600) == found.epsilon <= 1.0
-    apart = plan(cluster_size=40, target_epsilon=0.5, colluders=1, coalition_target=3.0)
+    apart = plan(cluster_size=40, target_epsilon=0.5, colluders=1, coalition_target=3.0, rule="all_answer")
     assert apart.binding == "learner" or apart.epsilon <= 3.0
 
 
 @pytest.mark.slow
 def test_a_tolerated_loss_asks_for_more_flips():
-    exact = plan(cluster_size=20, target_epsilon=1.0)
-    lossy = plan(cluster_size=20, target_epsilon=1.0, tolerated_loss=0.05)
-    both = plan(cluster_size=20, target_epsilon=1.0, tolerated_loss=0.05, colluders=1, delta=0.1)
+    exact = plan(cluster_size=20, target_epsilon=1.0, rule="all_answer")
+    lossy = plan(cluster_size=20, target_epsilon=1.0, tolerated_loss=0.05, rule="0.2.0")
+    both = plan(cluster_size=20, target_epsilon=1.0, tolerated_loss=0.05, colluders=1, delta=0.1, rule="0.2.0")
     assert lossy.holding_minimum == 19
     assert exact.flip_probability < lossy.flip_probability == pytest.approx(0.0596, abs=1e-4)
     assert both.binding == "coalition"
@@ -74,8 +74,8 @@ def test_a_tolerated_loss_asks_for_more_flips():
 
 def test_one_member_is_refused_unless_a_delta_is_given():
     with pytest.raises(ClusterTooSmall):
-        plan(cluster_size=1, target_epsilon=1.0)
-    found = plan(cluster_size=1, target_epsilon=1.0, delta=0.1)
+        plan(cluster_size=1, target_epsilon=1.0, rule="all_answer")
+    found = plan(cluster_size=1, target_epsilon=1.0, delta=0.1, rule="all_answer")
     assert found.epsilon <= 1.0 < local_epsilon(found.flip_probability)
 
 
@@ -120,11 +120,11 @@ def test_impossible_targets_are_refused_by_name(field, arguments):
 
 
 def test_more_classes_are_planned_by_the_bound_of_a_roster_without_losses():
-    found = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=4.0)
+    found = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=4.0, rule="all_answer")
     assert found.holding_minimum is None
     assert (found.binding, found.local_epsilon) == ("learner", local_epsilon(found.flip_probability, 3))
     assert 0.99 < found.epsilon <= 1
-    assert found.flip_probability == planning.plan_roster(30, 1.0, 0.0, num_classes=3).flip_probability
-    local = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=0.1)
+    assert found.flip_probability == planning.plan_roster(30, 1.0, 0.0, num_classes=3, rule="0.2.0").flip_probability
+    local = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=0.1, rule="all_answer")
     assert local.binding == "local"
     assert local.local_epsilon <= 0.1

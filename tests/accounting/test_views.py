@@ -13,11 +13,12 @@ from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, UnsupportedC
 
 
 def by_view(**question):
-    return {guarantee.view: guarantee for guarantee in views(**question)}
+    rule = "0.2.0" if "tolerated_loss" in question else "all_answer"
+    return {guarantee.view: guarantee for guarantee in views(**question, rule=rule)}
 
 
 def test_a_cluster_has_four_views():
-    stated = views(cluster_size=20, flip_probability=0.1)
+    stated = views(cluster_size=20, flip_probability=0.1, rule="all_answer")
     assert [guarantee.view for guarantee in stated] == ["learner", "learner+1", "learner+all", "mates"]
     learner, one, everyone, members = stated
     assert learner.epsilon == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
@@ -68,7 +69,7 @@ def test_many_classes_publish_the_certified_bound():
 
 def test_a_cluster_of_one_has_no_default_delta():
     with pytest.raises(ClusterTooSmall):
-        views(cluster_size=1, flip_probability=0.1)
+        views(cluster_size=1, flip_probability=0.1, rule="all_answer")
     stated = by_view(cluster_size=1, flip_probability=0.1, delta=0.2)
     assert set(stated) == {"learner", "learner+all", "mates"}
 
@@ -82,13 +83,13 @@ def test_unsupported_combinations_are_errors():
     ):
         with pytest.raises(UnsupportedComposition):
             views(cluster_size=20, flip_probability=0.1, **question)
-    assert views(cluster_size=20, flip_probability=0.1, reports=30, colluders=())
+    assert views(cluster_size=20, flip_probability=0.1, reports=30, colluders=(), rule="all_answer")
     with pytest.raises(ConfigurationError, match="exchange"):
-        views(cluster_size=20, flip_probability=0.1, exchange="gossip")
+        views(cluster_size=20, flip_probability=0.1, exchange="gossip", rule="all_answer")
 
 
 def test_the_guarantee_of_a_roster_holds_whichever_members_fail_to_answer():
-    plan = plan_roster(20, 1.0, 0.05)
+    plan = plan_roster(20, 1.0, 0.05, rule="0.2.0")
     stated = {guarantee.view: guarantee for guarantee in roster_views(plan=plan, target_epsilon=1.0)}
     assert set(stated) == {"learner", "learner+1", "learner+all", "mates"}
     assert (stated["learner"].epsilon, stated["learner"].delta) == (1.0, 1 / 400)

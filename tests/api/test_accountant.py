@@ -18,8 +18,8 @@ from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
 
 def test_one_round_has_the_epsilon_of_account():
     spent = Accountant()
-    spent.labels(cluster_size=50, flip_probability=0.05)
-    said = p2p_labeldp.account(cluster_size=50, flip_probability=0.05)
+    spent.labels(cluster_size=50, flip_probability=0.05, rule="all_answer")
+    said = p2p_labeldp.account(cluster_size=50, flip_probability=0.05, rule="all_answer")
     assert (spent.epsilon(), spent.kind) == (said.epsilon, "exact")
     assert spent.epsilon(0.0, view="learner+all") == said.guarantees[-2].epsilon
     assert spent.delta(said.epsilon) == pytest.approx(said.delta, rel=1e-6)
@@ -28,19 +28,24 @@ def test_one_round_has_the_epsilon_of_account():
 @pytest.mark.slow
 def test_reused_flips_are_one_longer_round():
     spent = Accountant()
-    spent.labels(cluster_size=50, flip_probability=0.05)
-    spent.labels(cluster_size=50, flip_probability=0.05, fresh=False)
-    assert spent.epsilon() == p2p_labeldp.account(cluster_size=50, flip_probability=0.05, rounds=2).epsilon
+    spent.labels(cluster_size=50, flip_probability=0.05, rule="all_answer")
+    spent.labels(cluster_size=50, flip_probability=0.05, fresh=False, rule="all_answer")
+    assert (
+        spent.epsilon()
+        == p2p_labeldp.account(cluster_size=50, flip_probability=0.05, rounds=2, rule="all_answer").epsilon
+    )
     with pytest.raises(UnsupportedComposition, match="only flips of the same clusters can be reused"):
-        spent.labels(cluster_size=60, flip_probability=0.05, fresh=False)
+        spent.labels(cluster_size=60, flip_probability=0.05, fresh=False, rule="all_answer")
 
 
 @pytest.mark.slow
 def test_new_flips_cost_what_composition_says():
     spent = Accountant()
     for _ in range(2):
-        spent.labels(cluster_size=50, flip_probability=0.05)
-    two_rounds = p2p_labeldp.account(cluster_size=50, flip_probability=0.05, rounds=2, fresh=True, colluders=()).epsilon
+        spent.labels(cluster_size=50, flip_probability=0.05, rule="all_answer")
+    two_rounds = p2p_labeldp.account(
+        cluster_size=50, flip_probability=0.05, rounds=2, fresh=True, colluders=(), rule="all_answer"
+    ).epsilon
     assert two_rounds * 0.999 <= spent.epsilon() <= 1.03 * two_rounds
     assert spent.kind == "bound"
 
@@ -49,7 +54,7 @@ def test_new_flips_cost_what_composition_says():
 def test_releases_exported_to_dp_accounting_compose_there_as_here():
     labels, steps, both = Accountant(), Accountant(), Accountant()
     for one in (labels, both):
-        one.labels(cluster_size=50, flip_probability=0.05)
+        one.labels(cluster_size=50, flip_probability=0.05, rule="all_answer")
     for one in (steps, both):
         one.dp_sgd(noise_multiplier=2.0, sampling_probability=0.01, steps=100)
     there = labels.to_pld().compose(steps.to_pld())
@@ -71,7 +76,7 @@ def test_events_of_dp_accounting_go_both_ways():
         assert there.get_epsilon(1e-5) == pytest.approx(spent.epsilon(1e-5), rel=1e-3)
     with pytest.raises(UnsupportedComposition, match="UnsupportedDpEvent can't be composed"):
         spent.compose(dp.UnsupportedDpEvent())
-    spent.labels(cluster_size=50, flip_probability=0.05)
+    spent.labels(cluster_size=50, flip_probability=0.05, rule="all_answer")
     with pytest.raises(UnsupportedComposition, match="use to_pld"):
         spent.to_event()
 
@@ -80,14 +85,16 @@ def test_events_of_dp_accounting_go_both_ways():
 def test_a_label_costs_only_the_releases_that_it_was_in():
     folds, two = Accountant(), Accountant()
     for fold in range(3):
-        folds.labels(cluster_size=40, epsilon=1.0, peers=[peer for peer in range(60) if peer % 3 != fold])
+        folds.labels(
+            cluster_size=40, epsilon=1.0, peers=[peer for peer in range(60) if peer % 3 != fold], rule="all_answer"
+        )
     for _ in range(2):
-        two.labels(cluster_size=40, epsilon=1.0)
+        two.labels(cluster_size=40, epsilon=1.0, rule="all_answer")
     assert folds.epsilon() == pytest.approx(two.epsilon(), rel=1e-6)
     assert "3 releases, each label in at most 2" in repr(folds)
-    folds.labels(cluster_size=40, epsilon=0.5, peers=range(100, 140))
+    folds.labels(cluster_size=40, epsilon=0.5, peers=range(100, 140), rule="all_answer")
     assert folds.epsilon() == pytest.approx(two.epsilon(), rel=1e-6)
-    folds.labels(cluster_size=40, epsilon=1.0)  # the maximum over all peers
+    folds.labels(cluster_size=40, epsilon=1.0, rule="all_answer")  # the maximum over all peers
     assert folds.epsilon() > two.epsilon()
 
 
@@ -102,10 +109,10 @@ def test_adversaries_are_never_mixed():
 
 def test_a_budget_refuses_before_anything_is_recorded():
     spent = Accountant(budget=(0.8, 1e-3))
-    spent.labels(cluster_size=50, epsilon=0.7)
+    spent.labels(cluster_size=50, epsilon=0.7, rule="all_answer")
     before = spent.epsilon()
     with pytest.raises(BudgetExhausted, match=r"above the budget of 0\.8; nothing was released"):
-        spent.labels(cluster_size=50, epsilon=0.7)
+        spent.labels(cluster_size=50, epsilon=0.7, rule="all_answer")
     assert (spent.epsilon(), len(spent.parts)) == (before, 1)
 
 
@@ -116,22 +123,22 @@ def test_copies_in_this_process_are_the_same_account():
 
 def test_a_copy_from_another_process_is_read_only():
     spent = Accountant()
-    spent.labels(cluster_size=50, epsilon=1.0)
+    spent.labels(cluster_size=50, epsilon=1.0, rule="all_answer")
     other = pickle.loads(pickle.dumps(spent))
     assert other.epsilon() == spent.epsilon()
     with pytest.raises(PrivacyError, match="n_jobs=1"):
-        other.labels(cluster_size=50, epsilon=1.0)
+        other.labels(cluster_size=50, epsilon=1.0, rule="all_answer")
 
 
 def test_an_account_survives_as_json_without_the_ids_of_peers():
     spent = Accountant(budget=(9.0, 1e-3))
-    spent.labels(cluster_size=40, epsilon=1.0, peers=["ann", "bob"])
-    spent.labels(cluster_size=40, epsilon=1.0, peers=["cid"])
+    spent.labels(cluster_size=40, epsilon=1.0, peers=["ann", "bob"], rule="all_answer")
+    spent.labels(cluster_size=40, epsilon=1.0, peers=["cid"], rule="all_answer")
     text = spent.to_json()
     assert "ann" not in text
     again = Accountant.from_json(text)
     assert again.epsilon() == spent.epsilon()
-    again.labels(cluster_size=40, epsilon=1.0, peers=["dot"])  # may be any of the earlier ones
+    again.labels(cluster_size=40, epsilon=1.0, peers=["dot"], rule="all_answer")  # may be any of the earlier ones
     assert again.epsilon() > spent.epsilon()
     for broken in ("{}", "[", text.replace("[1]", "[7]"), text.replace('"size":40', '"size":0')):
         with pytest.raises(ConfigurationError, match="text: not the JSON of an Accountant"):
@@ -140,7 +147,7 @@ def test_an_account_survives_as_json_without_the_ids_of_peers():
 
 def test_several_deltas_give_an_array():
     spent = Accountant()
-    spent.labels(cluster_size=50, epsilon=1.0)
+    spent.labels(cluster_size=50, epsilon=1.0, rule="all_answer")
     found = spent.epsilon([1e-3, 1e-4])
     assert found.tolist() == [spent.epsilon(1e-3), spent.epsilon(1e-4)]
     assert (np.diff(spent.delta(np.array([0.1, 0.5, 1.0]))) < 0).all()
@@ -151,7 +158,7 @@ def test_a_frame_and_a_plot_show_the_releases():
     from matplotlib.figure import Figure
 
     spent = Accountant()
-    spent.labels(cluster_size=50, epsilon=1.0)
+    spent.labels(cluster_size=50, epsilon=1.0, rule="all_answer")
     assert spent.frame()["kind"].tolist() == ["exact"]
     axes = Figure().subplots()
     assert spent.plot(ax=axes) is axes
@@ -203,14 +210,14 @@ def test_repeated_pure_releases_have_the_same_epsilon_in_dp_accounting(calls, co
 def test_ids_that_would_make_epsilon_too_small_are_refused(peers):
     spent = Accountant()
     with pytest.raises(ConfigurationError, match=r"^peers: "):
-        spent.labels(cluster_size=10, flip_probability=0.1, peers=peers)
+        spent.labels(cluster_size=10, flip_probability=0.1, peers=peers, rule="all_answer")
     assert not spent.parts
 
 
 @pytest.mark.parametrize("together", [[], [[]]])
 def test_a_saved_account_must_count_each_release(together):
     spent = Accountant()
-    spent.labels(cluster_size=10, flip_probability=0.1)
+    spent.labels(cluster_size=10, flip_probability=0.1, rule="all_answer")
     with pytest.raises(ConfigurationError, match="list of releases does not match"):
         Accountant.from_json(json.dumps({**json.loads(spent.to_json()), "together": together}))
 
@@ -219,12 +226,12 @@ def test_an_accountant_in_a_forked_process_records_nothing(monkeypatch):
     spent = Accountant()
     monkeypatch.setattr(os, "getpid", os.getppid)
     with pytest.raises(PrivacyError, match="another process"):
-        spent.labels(cluster_size=10, flip_probability=0.1)
+        spent.labels(cluster_size=10, flip_probability=0.1, rule="all_answer")
 
 
 def test_numbers_of_numpy_are_recorded_and_saved():
     spent = Accountant()
-    spent.labels(cluster_size=np.int64(10), flip_probability=np.float64(0.1), rounds=np.int64(2))
+    spent.labels(cluster_size=np.int64(10), flip_probability=np.float64(0.1), rounds=np.int64(2), rule="all_answer")
     assert Accountant.from_json(spent.to_json()).parts == spent.parts
     with pytest.raises(ConfigurationError, match=r"^delta: \['x'\] given"):
         spent.epsilon(["x"])
@@ -233,7 +240,7 @@ def test_numbers_of_numpy_are_recorded_and_saved():
 def test_losses_beyond_the_grid_are_added_up():
     spent = Accountant()
     spent.updates(noise_multiplier=1.0, sampling_probability=0.1, rounds=1000, report_epsilon=50.0)
-    spent.labels(cluster_size=20, flip_probability=0.1)
+    spent.labels(cluster_size=20, flip_probability=0.1, rule="all_answer")
     assert 50_000 < spent.epsilon(1e-5) < 50_000 + math.log(9)
 
 

@@ -21,7 +21,8 @@ ROUND = {"cluster_size": 25, "flip_probability": 0.057887, "tolerated_loss": 0.2
 def account(*rounds):
     accountant = Accountant()
     for arguments in rounds:
-        accountant.labels(**arguments)
+        without_pool = "0.2.0" if arguments.get("tolerated_loss") else "all_answer"
+        accountant.labels(**arguments, rule=arguments.get("adversary", without_pool))
     return accountant
 
 
@@ -32,12 +33,12 @@ def test_an_adversary_selects_the_agreed_pool_and_its_default_tolerated_loss():
     given = account(ROUND | {"adversary": "curious"})
     assert given.epsilon() == pytest.approx(1, abs=1e-3)
     assert given.delta(1.0, view="learner+2") == planning.roster_profile(25, 19, 0.057887, 1.0, 2, pool=True)
-    assert account(ROUND).epsilon() == planning.roster_epsilon(25, 19, 0.057887, 1 / 25**2) > 1.1
+    assert account(ROUND).epsilon() == planning.roster_epsilon(25, 19, 0.057887, 1 / 25**2, rule="0.2.0") > 1.1
 
 
 def test_the_functions_for_notebooks_take_the_same_argument():
     assert p2p_labeldp.plan(cluster_size=25, epsilon=1.0, adversary="malicious").flip_probability == 0.057887
-    assert p2p_labeldp.plan(cluster_size=25, epsilon=1.0, tolerated_loss=0.25).flip_probability > 0.09
+    assert p2p_labeldp.plan(cluster_size=25, epsilon=1.0, tolerated_loss=0.25, rule="0.2.0").flip_probability > 0.09
     known = p2p_labeldp.account(cluster_size=25, flip_probability=0.057887, adversary="malicious")
     assert known.epsilon == known.accountant.epsilon() == pytest.approx(1, abs=1e-3)
     assert str(rule_of("malicious")) in repr(known)

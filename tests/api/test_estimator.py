@@ -110,7 +110,9 @@ def test_released_labels_are_those_of_a_simulated_round():
     train = done.noisy.features
     place = {row.tobytes(): i for i, row in enumerate(X)}
     labels = Y[[place[row.tobytes()] for row in train]]
-    released = release_labels(train, labels, epsilon=1.0, clusters=8, tolerated_loss=0.05, random_state=3)
+    released = release_labels(
+        train, labels, epsilon=1.0, clusters=8, tolerated_loss=0.05, random_state=3, rule="curious"
+    )
     assert (released.y == done.noisy.labels).all()
     assert "No privacy: a release used a known seed" in repr(released)
 

@@ -59,13 +59,13 @@ def test_a_data_set_by_name_has_its_classes():
 
 @pytest.mark.slow
 def test_accounting_and_planning_return_the_values_of_the_library():
-    said = p2p_labeldp.account(cluster_size=100, flip_probability=0.1)
+    said = p2p_labeldp.account(cluster_size=100, flip_probability=0.1, rule="all_answer")
     assert said.epsilon == pytest.approx(0.7299, abs=1e-4)
     assert [guarantee.view for guarantee in said.guarantees] == ["learner", "learner+1", "learner+all", "mates"]
-    planned = p2p_labeldp.plan(cluster_size=100, epsilon=1.0)
+    planned = p2p_labeldp.plan(cluster_size=100, epsilon=1.0, rule="all_answer")
     assert planned.flip_probability == pytest.approx(0.0235, abs=1e-4)
     assert planned.local_epsilon == local_epsilon(planned.flip_probability)
-    assert p2p_labeldp.plan(cluster_size=100, epsilon=1.0, num_classes=10).flip_probability > 0.5
+    assert p2p_labeldp.plan(cluster_size=100, epsilon=1.0, num_classes=10, rule="all_answer").flip_probability > 0.5
 
 
 @pytest.mark.slow
@@ -86,9 +86,9 @@ def test_frames_have_a_row_for_each_value():
     frame = done.frame()
     assert frame["size"].sum() == 160
     assert list(frame.columns) == ["id", "size", "flip_probability", "epsilon", "delta", "local_epsilon", "adversary"]
-    said = p2p_labeldp.account(cluster_size=20, flip_probability=0.1)
+    said = p2p_labeldp.account(cluster_size=20, flip_probability=0.1, rule="all_answer")
     assert said.frame().set_index("view").loc["learner", "epsilon"] == said.epsilon
-    assert p2p_labeldp.plan(cluster_size=20, epsilon=1.0).frame().shape == (1, 6)
+    assert p2p_labeldp.plan(cluster_size=20, epsilon=1.0, rule="all_answer").frame().shape == (1, 6)
     measured = p2p_labeldp.measure(sizes=(8,), trials=100, steps=0, settings={"data.peers": 40}).frame()
     assert measured["cluster_size"].tolist() == [8]
 
@@ -96,7 +96,7 @@ def test_frames_have_a_row_for_each_value():
 def test_without_pandas_a_frame_says_what_to_install(monkeypatch):
     monkeypatch.setitem(sys.modules, "pandas", None)
     with pytest.raises(ConfigurationError, match=r"pip install 'p2p-labeldp\[pandas\]'"):
-        p2p_labeldp.account(cluster_size=20, flip_probability=0.1).frame()
+        p2p_labeldp.account(cluster_size=20, flip_probability=0.1, rule="all_answer").frame()
 
 
 @pytest.mark.parametrize(

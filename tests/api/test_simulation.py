@@ -66,8 +66,8 @@ def test_results_are_shown_in_four_lines_and_as_a_table():
     features, positive = rows()
     shown = [
         simulate(X=features, y=positive, seed=0),
-        p2p_labeldp.account(cluster_size=20, flip_probability=0.1),
-        p2p_labeldp.plan(cluster_size=20, epsilon=1.0),
+        p2p_labeldp.account(cluster_size=20, flip_probability=0.1, rule="all_answer"),
+        p2p_labeldp.plan(cluster_size=20, epsilon=1.0, rule="all_answer"),
         p2p_labeldp.audit(cluster_size=10, flip_probability=0.1, trials=1000, steps=0),
     ]
     for result in shown:

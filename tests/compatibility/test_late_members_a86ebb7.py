@@ -6,7 +6,6 @@ Never regenerate it.
 
 import dataclasses
 import json
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -65,7 +64,8 @@ def _earlier_learner(monkeypatch):
 
     monkeypatch.setattr(preparation, "RoundParameters", without_a_pool)  # no configuration selects the earlier rule
     monkeypatch.setattr(roster, "_plan", roster._plan.__wrapped__)  # without its cache
-    monkeypatch.setattr(planning, "plan_roster", partial(planning.plan_roster, late_members=False))
+    plan = planning.plan_roster
+    monkeypatch.setattr(planning, "plan_roster", lambda *args, **more: plan(*args, **more | {"rule": "0.1.0"}))
 
 
 @pytest.mark.usefixtures("_earlier_learner")

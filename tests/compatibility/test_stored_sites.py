@@ -75,7 +75,7 @@ def test_a_round_finishes_with_warnings_and_its_statement_has_the_corrected_epsi
     assert main(["verify", "heart", "--receipt", "Graz/row-2.state"]) == 0
     [cluster] = json.loads(Path("heart/guarantee.json").read_text())["statement"]["clusters"]
     assert (cluster["flip_probability"], cluster["epsilon"]) == (0.3954, CORRECTED)
-    assert CORRECTED - 0.001 < planning.roster_epsilon(9, 7, 0.3954, 1 / 81) <= CORRECTED
+    assert CORRECTED - 0.001 < planning.roster_epsilon(9, 7, 0.3954, 1 / 81, rule="0.2.0") <= CORRECTED
 
 
 @pytest.mark.slow

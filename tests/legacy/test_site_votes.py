@@ -76,10 +76,10 @@ def test_attempts_together_keep_the_guarantee_whichever_members_are_silent(size,
 
 
 def test_the_flip_probability_of_one_attempt_does_not_cover_three():
-    flip = planning.plan_roster(4, 1.0, 0.25).flip_probability
+    flip = planning.plan_roster(4, 1.0, 0.25, rule="0.2.0").flip_probability
     assert delta(4, 3, flip, (4,)) <= 1 / 16 < delta(4, 3, flip, (2, 2, 4))
 
 
 def test_repeating_a_round_with_reports_would_break_the_guarantee():
-    flip = planning.least_roster_flip(4, 4, 1.0, 1 / 32)
+    flip = planning.least_roster_flip(4, 4, 1.0, 1 / 32, rule="0.2.0")
     assert delta(4, 4, flip, (4, 4), again=True) > 1 / 16

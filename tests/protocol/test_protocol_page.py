@@ -21,6 +21,7 @@ from support.rounds.one_cluster import IDS, KEYS, ROUND, Cluster
 from support.rounds.socket_round import LEARNER, terms
 
 import p2p_labeldp
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.network.http import server
@@ -118,7 +119,7 @@ def passes(s, h, f, epsilon, x1, x2, y1, y2):
 @pytest.mark.parametrize(("flip", "expected"), [(0.058, True), (0.057, False)])
 def test_the_roster_check_of_the_page_decides_as_a_peer_does(flip, expected):
     assert f"*f* = {flip}" in PAGE
-    assert passes(25, 19, flip, 1.0, 0, 24, 0, 24) == roster.fits(25, 19, flip, 1.0, 2, pool=True) == expected
+    assert passes(25, 19, flip, 1.0, 0, 24, 0, 24) == roster.fits(25, 19, flip, 1.0, 2, Rule.MALICIOUS) == expected
 
 
 def test_the_page_is_enough_to_open_a_call_and_its_reply():

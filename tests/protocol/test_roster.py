@@ -264,7 +264,7 @@ def test_a_roster_of_more_classes_is_made_and_checked_by_their_bound(num_classes
     made = open_roster(envelope, opened=opened).roster
     assert plan.num_classes == num_classes
     rosters.check_guarantee(made, size, opened)
-    of_two = planning.plan_roster(size, target_epsilon=1.0, tolerated_loss=0.05).flip_probability
+    of_two = planning.plan_roster(size, target_epsilon=1.0, tolerated_loss=0.05, rule="0.2.0").flip_probability
     assert of_two < 0.99 * made.flip_probability
     earlier = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes, late_members=False).flip_probability
     for flip in (of_two, 0.99 * earlier):  # what two classes would have to flip; less than a learner of 0.1.0 signs
@@ -300,7 +300,9 @@ def test_a_peer_refuses_for_three_classes_a_flip_that_is_enough_only_for_two(mon
 
 
 def test_a_peer_accepts_the_planned_or_a_fixed_flip_for_three_classes():
-    flip = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05, num_classes=3).flip_probability
+    flip = planning.plan_roster(
+        5, target_epsilon=1.0, tolerated_loss=0.05, num_classes=3, rule="0.2.0"
+    ).flip_probability
     assert given_for_three(flip).machine.state is PeerState.EXCHANGING
     fixed = {"target_epsilon": None, "flip_probability": 0.3}
     assert given_for_three(0.3, **fixed).machine.state is PeerState.EXCHANGING

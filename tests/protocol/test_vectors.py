@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from support.exact.page_divergence import divergence
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.identity import derive_seed
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.sealing import SealingKey
@@ -136,7 +137,7 @@ def test_numbers_of_the_roster_check():
             one["d"], rel=1e-9
         )
     for one in VECTORS["guarantees"]:
-        assert roster.fits(one["s"], one["h"], one["f"], one["epsilon"], 2, pool=True) == one["passes"]
+        assert roster.fits(one["s"], one["h"], one["f"], one["epsilon"], 2, Rule.MALICIOUS) == one["passes"]
 
 
 @pytest.mark.parametrize("case", VECTORS["rosters"]["cases"], ids=lambda case: case["about"])

@@ -38,7 +38,9 @@ def test_curves_of_more_than_two_classes_agree_with_the_accountant(exchange, siz
     if exchange == "permute":
         promised = multiclass.shuffled(classes).epsilon(delta)
     else:
-        promised = planning.roster_epsilon(size, planning.holding_minimum(size, 0.05), f, delta, num_classes=3)
+        promised = planning.roster_epsilon(
+            size, planning.holding_minimum(size, 0.05), f, delta, num_classes=3, rule="0.2.0"
+        )
     one = cluster(size=size, flip_probability=f, epsilon=promised, delta=delta, local_epsilon=math.log(0.95 * 2 / f))
     run = kept(changed(clusters=[one]), happened=[], exchange={"kind": exchange})
     found = privacy_curves.profile(run)
@@ -66,7 +68,7 @@ def test_epsilon_by_size_has_points_for_more_than_two_classes(exchange):
     if exchange == "permute":
         assert epsilon == min(one.local_epsilon, shuffled.epsilon(1 / size**2))
     else:
-        assert epsilon == planning.roster_epsilon(size, size, 0.05, 1 / size**2, num_classes=3)
+        assert epsilon == planning.roster_epsilon(size, size, 0.05, 1 / size**2, num_classes=3, rule="0.2.0")
 
 
 def test_curves_of_gaussian_noise_stay_at_or_above_the_stated_delta():

@@ -36,7 +36,7 @@ def test_a_single_cluster_keeps_its_method():
 
 @pytest.mark.parametrize("size", [20, 40])
 def test_quick_coalition_bounds_are_at_least_the_searched_value(monkeypatch, size):
-    flip = planning.plan_roster(size, 1.0, 0.05).flip_probability
+    flip = planning.plan_roster(size, 1.0, 0.05, rule="0.2.0").flip_probability
     searched = promised(roster(size, flip))["learner+1"]
     round_guarantees._roster_views.cache_clear()
     monkeypatch.setattr(round_guarantees, "SEARCHED_SIZE", 5)

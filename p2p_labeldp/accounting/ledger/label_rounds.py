@@ -20,6 +20,7 @@ from p2p_labeldp.accounting.ledger.privacy_profile import EPSILONS
 from p2p_labeldp.accounting.ledger.releases import Release, colluders_of
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.ranges import check_count, check_flip
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE, RESAMPLE, views
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.events import Adversary
@@ -50,6 +51,11 @@ class Members(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def pool(self) -> bool:
         """Whether the members agreed on one pool."""
         return self.adversary is not None
+
+    @property
+    def rule(self) -> Rule:
+        """The rule that the members followed."""
+        return Rule.ALL_ANSWER if self.holding_minimum is None and not self.pool else Rule.of(self.adversary)
 
 
 class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="labels"):
@@ -146,7 +152,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
                 self.target_epsilon,
                 planning.roster_delta(members.size),
                 num_classes=self.num_classes,
-                pool=members.pool,
+                rule=Rule.of(members.adversary),  # if all answer, a roster without losses gives a bound
             )
             for members in self.clusters
         )
@@ -156,12 +162,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             return local_epsilon(members.flip_probability, self.num_classes)
         if members.holding_minimum is not None:
             return planning.roster_epsilon(
-                *_roster(members),
-                delta,
-                colluders,
-                num_classes=self.num_classes,
-                pool=members.pool,
-                calls_all=members.adversary == "malicious",
+                *_roster(members), delta, colluders, num_classes=self.num_classes, rule=members.rule
             )
         guarantees = views(
             cluster_size=members.size,
@@ -172,6 +173,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             num_classes=self.num_classes,
             reports=self.reports,
             rounds=self.rounds,
+            rule=Rule.ALL_ANSWER,
         )
         return guarantees[min(colluders, 1)].epsilon
 
@@ -180,12 +182,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             return self._classes(members, 1, 1).local_delta(epsilon)
         if members.holding_minimum is not None:
             return planning.roster_profile(
-                *_roster(members),
-                epsilon,
-                colluders,
-                num_classes=self.num_classes,
-                pool=members.pool,
-                calls_all=members.adversary == "malicious",
+                *_roster(members), epsilon, colluders, num_classes=self.num_classes, rule=members.rule
             )
         if self.exchange == PERMUTE:
             rest = self._classes(members, members.size - colluders, None)

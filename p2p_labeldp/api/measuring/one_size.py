@@ -22,6 +22,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import published_bounds, shuffle, targets
 from p2p_labeldp.accounting.planning import RosterPlan, least_roster_flip, roster_delta
 from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE, roster_views, views
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.measuring import model_quality
@@ -230,8 +231,12 @@ def planned_flip(config: Config, size: int, classes: int = 2) -> float:
         return given
     assert target is not None  # a configuration has one of the two
     if (pool := model_quality.pool_size(size, config.conditions.leaving)) < size:
-        return least_roster_flip(size, pool, target, roster_delta(size), pool=True)
-    return targets.plan(cluster_size=size, target_epsilon=target, num_classes=classes).flip_probability
+        return least_roster_flip(
+            size, pool, target, roster_delta(size), rule=Rule.CURIOUS
+        )  # the same for both learners
+    return targets.plan(
+        cluster_size=size, target_epsilon=target, num_classes=classes, rule=Rule.ALL_ANSWER
+    ).flip_probability
 
 
 def measure(
@@ -302,13 +307,13 @@ def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Play
     flip, delta = claimed_flip(settings, size), roster_delta(size)
     classes, pool = settings.classes, audit.pool
     if pool is None:
-        alone, with_colluder, *_ = views(cluster_size=size, flip_probability=flip, colluders=(1,), num_classes=classes)
-    else:
-        calls_all = settings.config.exchange.adversary == "malicious"
-        plan = RosterPlan(
-            size=size, delta=delta, holding_minimum=pool, flip_probability=flip, pool=True, calls_all=calls_all
+        alone, with_colluder, *_ = views(
+            cluster_size=size, flip_probability=flip, num_classes=classes, rule=Rule.ALL_ANSWER
         )
-        alone, with_colluder, *_ = roster_views(plan=plan)
+    else:
+        rule = Rule.of(settings.config.exchange.adversary or "curious")
+        plan = RosterPlan(size=size, delta=delta, holding_minimum=pool, flip_probability=flip)
+        alone, with_colluder, *_ = roster_views(plan=plan.under(rule))
     if classes == 2:
         audited, record = audit.of_resampling(_tested(settings, size, flip, playing), flip)
         record["paper_epsilon"] = published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip)

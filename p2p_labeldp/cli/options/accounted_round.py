@@ -1,8 +1,13 @@
 """The options with which ``plan`` and ``account resampling`` describe a round in which members may fail."""
 
-from typing import Annotated
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated
 
 import typer
+
+if TYPE_CHECKING:
+    from p2p_labeldp.accounting.rule import Rule
 
 Adversary = Annotated[
     str | None,
@@ -22,13 +27,15 @@ ToleratedLoss = Annotated[
 ]
 
 
-def completed(adversary: str | None, tolerated_loss: float | None) -> tuple[str | None, float | None]:
-    """Returns the adversary and the tolerated loss. If only one is given, the other gets the default of a local run.
+def completed(adversary: str | None, tolerated_loss: float | None) -> tuple[Rule, float | None]:
+    """Returns the rule and the tolerated loss. If only one option is given, the other gets the default of a local run.
 
-    If neither is given, both are None, and the command describes a cluster in which all members take part.
+    If neither is given, the command describes a cluster in which all members take part, and the loss is None.
     """
-    from p2p_labeldp.accounting.adversary import tolerated_loss_against
+    from p2p_labeldp.accounting.rule import Rule
+    from p2p_labeldp.accounting.rule_arguments import loss_under
 
-    if adversary is None and tolerated_loss is not None:
-        return "curious", tolerated_loss
-    return adversary, tolerated_loss_against(adversary, tolerated_loss)
+    if adversary is None and tolerated_loss is None:
+        return Rule.ALL_ANSWER, None
+    rule = Rule.CURIOUS if adversary is None else Rule.of(adversary)
+    return rule, loss_under(rule, tolerated_loss)

@@ -30,6 +30,8 @@ import math
 from collections.abc import Iterable
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import takes_flags
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.protocol.messages import Hash
 from p2p_labeldp.sites import messages
@@ -61,14 +63,12 @@ def decision(votes: Iterable[bool], sites: int) -> bool | None:
     return False if 2 * cast.count(False) >= sites else None
 
 
-def covers_all_attempts(study: Study, size: int, flip_probability: float, *, late_members: bool = True) -> bool:
-    """Returns whether a roster of s members meets the study's epsilon at delta = 1/(attempts * s^2).
-
-    Without ``late_members`` this is the check of version 0.1.0; see ``accounting.planning``.
-    """
+@takes_flags("late_members")
+def covers_all_attempts(study: Study, size: int, flip_probability: float, *, rule: Rule = Rule.VERSION_0_2) -> bool:
+    """Returns whether a roster of s members meets the study's epsilon at delta = 1/(attempts * s^2)."""
     holding, delta = _parameters(study, size)
     return planning.roster_fits(
-        size, holding, flip_probability, study.epsilon, delta, num_classes=len(study.classes), late_members=late_members
+        size, holding, flip_probability, study.epsilon, delta, num_classes=len(study.classes), rule=rule
     )
 
 
@@ -78,7 +78,9 @@ def flip_probability(study: Study) -> float:
     for size in study.planned_sizes:
         if not flip or not covers_all_attempts(study, size, flip):
             holding, delta = _parameters(study, size)
-            flip = planning.least_roster_flip(size, holding, study.epsilon, delta, num_classes=len(study.classes))
+            flip = planning.least_roster_flip(
+                size, holding, study.epsilon, delta, num_classes=len(study.classes), rule=Rule.VERSION_0_2
+            )
     return flip
 
 
@@ -88,8 +90,12 @@ def epsilon_at(study: Study, flip_probability: float, sizes: Iterable[int] = ())
     epsilon, classes = study.epsilon, len(study.classes)
     for size in sorted({*study.planned_sizes, *sizes}):
         holding, delta = _parameters(study, size)
-        if not planning.roster_fits(size, holding, flip_probability, epsilon, delta, num_classes=classes):
-            epsilon = planning.roster_epsilon(size, holding, flip_probability, delta, num_classes=classes)
+        if not planning.roster_fits(
+            size, holding, flip_probability, epsilon, delta, num_classes=classes, rule=Rule.VERSION_0_2
+        ):
+            epsilon = planning.roster_epsilon(
+                size, holding, flip_probability, delta, num_classes=classes, rule=Rule.VERSION_0_2
+            )
             if epsilon == math.inf:
                 break
             epsilon = math.ceil(1000 * epsilon) / 1000

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from p2p_labeldp.accounting.planning import RosterPlan
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Adversary, Event, Listed, Name, Signed
 from p2p_labeldp.protocol import roster
@@ -34,8 +35,7 @@ class ClusterRoster:
             delta=content.delta,
             holding_minimum=content.holding_minimum,
             flip_probability=content.flip_probability,
-            pool=content.adversary is not None,
-        )
+        ).under(Rule.of(content.adversary))
         return cls(
             cluster=signed.cluster,
             envelope=opened.envelope,

@@ -10,6 +10,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
 from p2p_labeldp.protocol import roster
@@ -45,8 +46,8 @@ SLOWEST_PULL = 4  # longest pause between requests to a cluster without new reco
 class PeerDiscovery:
     """Requests peer records until the rosters are signed.
 
-    It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``pool`` says whether
-    the rosters are expected to name an adversary.
+    It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``rule`` is the one
+    for which it plans rosters ahead.
     """
 
     def __init__(
@@ -58,7 +59,7 @@ class PeerDiscovery:
         keys: KeyRing,
         rng: random.Random,
         all_there: Callable[[float], None] = lambda _now: None,
-        pool: bool = False,
+        rule: Rule = Rule.VERSION_0_2,
     ) -> None:
         self._machine = machine
         self._records = census
@@ -75,7 +76,7 @@ class PeerDiscovery:
         self._saved_count = 0
         self._over = False
         self._all_there = all_there
-        self._pool = pool
+        self._rule = rule
         self._expected: set[bytes] = set()  # peers that requested the manifest, without a record yet
 
     def note(self, place: Address, now: float) -> None:
@@ -252,5 +253,5 @@ class PeerDiscovery:
             size = len(self._records.members(cluster))
             if self._quiet.get(cluster, 0) and size not in self._planned and size >= self._manifest.minimum_size:
                 self._planned.add(size)
-                roster.plan_for(size, self._manifest, pool=self._pool)
+                roster.plan_for(size, self._manifest, rule=self._rule)
                 return

@@ -23,6 +23,7 @@ from __future__ import annotations
 import random
 from abc import abstractmethod
 
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError
 from p2p_labeldp.events import Adversary, Name
@@ -84,7 +85,7 @@ class RosterSigner(StateMachine):
             keys=keys,
             rng=rng,
             all_there=self._on_all_there,
-            pool=adversary is not None,
+            rule=Rule.of(adversary),
         )
         self._fan_out = fan_out
         self._survey = GossipSurvey(

@@ -31,6 +31,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from p2p_labeldp.accounting import masked_sums, planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import randomized_response
@@ -225,7 +226,7 @@ def _against_roster(
             return f"policy: {name} above {limit:g}, because the roster has only {size} members"
         delta = planning.roster_delta(size)
         roster = size, holding_minimum, flip_probability
-        rule = {"pool": adversary is not None, "calls_all": adversary == "malicious"}
-        if not planning.roster_fits(*roster, limit, delta, colluders=colluding, num_classes=num_classes, **rule):
+        rule = Rule.of(adversary)
+        if not planning.roster_fits(*roster, limit, delta, colluders=colluding, num_classes=num_classes, rule=rule):
             return f"policy: {name} above {limit:g} at delta {delta:.6g}"
     return None

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from itertools import zip_longest
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.labels import MAX_CLASSES
@@ -48,8 +49,8 @@ def checks(statement: Statement) -> Iterator[Check]:
     # legacy: a statement of 0.1.0 is checked by the formula of that version
     earlier = resampled and earlier_statements.leaves_late_members_out(statement.versions)
     try:
-        clusters, views = _calculated(statement, config, late_members=not earlier)
-        corrected = _calculated(statement, config, late_members=True) if earlier else (clusters, views)
+        clusters, views = _calculated(statement, config, without_pool=Rule.VERSION_0_1 if earlier else Rule.VERSION_0_2)
+        corrected = _calculated(statement, config, without_pool=Rule.VERSION_0_2) if earlier else (clusters, views)
     except (LabelDPError, ValueError, ArithmeticError) as exc:
         yield failed("epsilons", f"cannot be calculated from the stated values: {exc}")
         return
@@ -117,7 +118,7 @@ def _flips(statement: Statement, config: Config) -> Check:
 
 
 def _calculated(
-    statement: Statement, config: Config, *, late_members: bool
+    statement: Statement, config: Config, *, without_pool: Rule
 ) -> tuple[list[ClusterResult], list[ViewResult]]:
     classes, sizes = statement.num_classes, [cluster.size for cluster in statement.clusters]
     if statement.mechanism.kind != kinds.RESAMPLING:
@@ -128,8 +129,8 @@ def _calculated(
             return masked_rounds.of_rosters(mechanism, {group.id: group.size for group in statement.clusters})
         return central_mechanisms.guarantees(kind, mechanism, sizes)
     rosters = [_roster(cluster, config) for cluster in statement.clusters]
-    clusters = round_guarantees.of_clusters(rosters, config, classes, late_members=late_members)
-    return clusters, round_guarantees.of_views(rosters, clusters, config, classes, late_members=late_members)
+    clusters = round_guarantees.of_clusters(rosters, config, classes, without_pool=without_pool)
+    return clusters, round_guarantees.of_views(rosters, clusters, config, classes, without_pool=without_pool)
 
 
 def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
@@ -157,7 +158,7 @@ def _epsilons(
     text = f"at most {_number(worst)} against the {whom}, calculated again for each cluster"
     if target is not None and not worst <= target * (1 + TOLERANCE):
         # legacy: this version can finish a round whose rosters 0.1.0 has signed, and states their true epsilon
-        if not _largest(_calculated(statement, config, late_members=False)[0]) <= target * (1 + TOLERANCE):
+        if not _largest(_calculated(statement, config, without_pool=Rule.VERSION_0_1)[0]) <= target * (1 + TOLERANCE):
             return failed("epsilons", f"{worst:g} calculated, above the target {target:g}")
         text += earlier_statements.above_target(target)
     if (true := _largest(corrected)) > worst:

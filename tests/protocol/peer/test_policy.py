@@ -58,7 +58,7 @@ def test_a_larger_flip_probability_than_planned_can_satisfy_a_stricter_limit():
 def test_a_limit_takes_the_tolerated_losses_into_account():
     """At the same flip probability, three of five answers hide a label less than five of five."""
     parameters = {"target_epsilon": None, "flip_probability": FLIP, "tolerated_loss": 0.4}
-    all_hold, three_hold = (planning.roster_epsilon(5, h, FLIP, 1 / 25) for h in (5, 3))
+    all_hold, three_hold = (planning.roster_epsilon(5, h, FLIP, 1 / 25, rule="0.2.0") for h in (5, 3))
     limit = (all_hold + three_hold) / 2
     assert all_hold < limit < three_hold
     assert wanting({"epsilon": limit}, **parameters).end == REFUSED

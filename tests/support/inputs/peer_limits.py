@@ -5,9 +5,9 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.peer.policy import Policy
 from support.rounds.hand_driven_round import gathered, given, open_round, roster
 
-FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05).flip_probability
+FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05, rule="0.2.0").flip_probability
 LOCAL = local_epsilon(FLIP)
-COALITION = planning.roster_epsilon(5, 5, FLIP, 1 / 25, 1)  # with one colluding member
+COALITION = planning.roster_epsilon(5, 5, FLIP, 1 / 25, 1, rule="0.2.0")  # with one colluding member
 LIMITS = {
     "the local view": (
         {"local_epsilon": 2.0},

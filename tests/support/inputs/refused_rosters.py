@@ -12,7 +12,7 @@ from support.rounds.hand_driven_round import (
     state_id,
 )
 
-FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05).flip_probability
+FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05, rule="0.2.0").flip_probability
 MISMATCH = (Outcome.REFUSED, Reason.ROSTER_MISMATCH)
 POLICY = (Outcome.REFUSED, Reason.POLICY)
 POOL_FLIP = planning.plan_roster(5, 1.0, 0.05, pool=True).flip_probability

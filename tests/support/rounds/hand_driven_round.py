@@ -5,6 +5,7 @@ from functools import lru_cache
 import msgspec
 
 from p2p_labeldp import randomness
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
@@ -112,7 +113,7 @@ def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, adversary=None, **
     Without ``adversary``, it follows the rule of 0.2.0.
     """
     parameters = opened.manifest
-    plan = rosters.plan_for(max(len(members), 2), parameters, pool=adversary is not None)
+    plan = rosters.plan_for(max(len(members), 2), parameters, rule=Rule.of(adversary))
     values = {
         "round_id": opened.round_id,
         "cluster": 0,
