@@ -235,7 +235,7 @@ def test_a_roster_that_clearly_fails_is_refused_without_halving_all_blocks(monke
 @pytest.mark.slow
 def test_targets_and_views_use_the_rule_that_they_are_asked_for():
     cluster = {"cluster_size": 50, "tolerated_loss": 0.25}
-    assert targets.plan(**cluster, target_epsilon=1.0).flip_probability == 0.070621
+    assert targets.plan(**cluster, target_epsilon=1.0, rule="0.2.0").flip_probability == 0.070621
     assert targets.plan(**cluster, target_epsilon=1.0, adversary="curious").flip_probability == 0.040867
     plan = targets.plan(**cluster, target_epsilon=1.0, delta=0.02, colluders=1, adversary="malicious")
     learner, coalition, *_ = views.views(

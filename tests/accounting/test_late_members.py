@@ -12,6 +12,7 @@ from support.exact.exact_reports import deltas_by_reports, late_delta
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.two_class_rosters import TwoClassRoster
 from p2p_labeldp.legacy import cut_off as probes
 
@@ -39,7 +40,7 @@ def test_every_flip_and_selection_with_a_late_member_stays_within_the_late_case(
         )
         lost = max(lost, brute_force.divergence(first, second, ratio), brute_force.divergence(second, first, ratio))
     question = (size, ready, float(flip), math.log(ratio))
-    late = planning._by_case(size, ready, colluders, num_classes, True)[-1]
+    late = planning._by_case(size, ready, colluders, num_classes, Rule.VERSION_0_2)[-1]
     assert late.case is Case.LATE
     assert (
         lost

@@ -88,7 +88,7 @@ def test_frames_have_a_row_for_each_value():
     assert list(frame.columns) == ["id", "size", "flip_probability", "epsilon", "delta", "local_epsilon", "adversary"]
     said = p2p_labeldp.account(cluster_size=20, flip_probability=0.1, rule="all_answer")
     assert said.frame().set_index("view").loc["learner", "epsilon"] == said.epsilon
-    assert p2p_labeldp.plan(cluster_size=20, epsilon=1.0, rule="all_answer").frame().shape == (1, 6)
+    assert p2p_labeldp.plan(cluster_size=20, epsilon=1.0, rule="all_answer").frame().shape == (1, 7)
     measured = p2p_labeldp.measure(sizes=(8,), trials=100, steps=0, settings={"data.peers": 40}).frame()
     assert measured["cluster_size"].tolist() == [8]
 

@@ -113,7 +113,7 @@ def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, adversary=None, **
     Without ``adversary``, it follows the rule of 0.2.0.
     """
     parameters = opened.manifest
-    plan = rosters.plan_for(max(len(members), 2), parameters, rule=Rule.of(adversary))
+    plan = rosters.plan_for(max(len(members), 2), parameters, rule=Rule.CURIOUS if adversary else Rule.VERSION_0_2)
     values = {
         "round_id": opened.round_id,
         "cluster": 0,
