@@ -65,6 +65,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.api.accountant import Accountant
     from p2p_labeldp.api.audits import audit
     from p2p_labeldp.api.estimator import LabelDPClassifier
+    from p2p_labeldp.api.federated_model import FederatedModel
     from p2p_labeldp.api.federation import federate
     from p2p_labeldp.api.learner_round import open_round
     from p2p_labeldp.api.notebook import account, compare, measure, plan, simulate
@@ -79,6 +80,7 @@ __all__ = [
     "Accountant",
     "Config",
     "ConfigurationError",
+    "FederatedModel",
     "LabelDPClassifier",
     "LabelDPError",
     "ReleasedLabels",
@@ -110,6 +112,7 @@ _HOMES = {
     "api.accountant": ("Accountant",),
     "api.audits": ("audit",),
     "api.estimator": ("LabelDPClassifier",),
+    "api.federated_model": ("FederatedModel",),
     "api.federation": ("federate",),
     "api.notebook": ("account", "compare", "measure", "plan", "simulate"),
     "api.released_labels": ("ReleasedLabels", "release_labels"),

@@ -56,7 +56,7 @@ TOPICS = {
         Entry("simulate"),
         Entry("api.simulation.Simulated", returned=True),
         Entry("federate"),
-        Entry("api.federated_model.FederatedModel", returned=True, internal=("of", "run")),
+        Entry("FederatedModel", returned=True, internal=("of", "run")),
     ),
     "Compute privacy": (
         Entry("Rule", returned=True, internal=("of", "named")),

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -16,7 +17,7 @@ from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables.column_readings import Floats
-from p2p_labeldp.data.user_tables.table import rows_of
+from p2p_labeldp.data.user_tables.table import cell_text, rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.reports import updates_summary
 from p2p_labeldp.results import run_directory
@@ -40,12 +41,14 @@ class FederatedModel(Tabular):
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
-        >>> from p2p_labeldp import federate
+        >>> from p2p_labeldp import FederatedModel, federate
         >>> X, y = load_breast_cancer(return_X_y=True)
         >>> model = federate(X=X, y=y, settings={"updates.rounds": 5})
         >>> model.predict_proba(X[:3]).shape
         (3, 2)
         >>> model.save("private-model")  # a new directory, for the commands predict, verify and report
+        >>> FederatedModel.load("private-model").result.rounds
+        5
     """
 
     run: Finished
@@ -55,6 +58,7 @@ class FederatedModel(Tabular):
     warnings: tuple[str, ...] = ()
     _keys: Keys | None = None
     _manifest: bytes | None = None
+    _files: Mapping[str, bytes] | None = None  # of a loaded model, so that saving it again keeps its signature
 
     @classmethod
     def of(
@@ -82,6 +86,27 @@ class FederatedModel(Tabular):
         values = np.array(run.model.reading.classes if classes is None else classes)
         model = cls(run=run, classes_=values, accountant=accountant, notes=tuple(notes), warnings=tuple(warnings))
         return replace(model, _keys=keys, _manifest=manifest)
+
+    @classmethod
+    @own_errors
+    def load(cls, directory: str | Path, *, classes: Sequence[Any] | None = None) -> FederatedModel:
+        """Reads a model that ``save``, ``federate --out`` or the learner of private updates wrote.
+
+        Args:
+            directory: The directory of the run.
+            classes: The values that ``predict`` returns, in the saved order. The files hold only their texts, so by
+                default they are numbers or truth values if all texts spell such values, and otherwise the texts.
+
+        Raises:
+            ConfigurationError: The directory holds no run of private updates, or does not pass the command ``verify``.
+        """
+        with renaming_field({"DIR": "directory"}):
+            run, files = saved_run.load(directory)
+        texts = run.model.reading.classes
+        if classes is not None and tuple(map(cell_text, classes)) != texts:
+            raise ConfigurationError(f"the model has the classes {', '.join(texts)}, in this order", field="classes")
+        notes = [updates_summary.unprotected(run.result), *run.result.notes]
+        return replace(cls.of(run, classes=_values(texts) if classes is None else classes, notes=notes), _files=files)
 
     @property
     def result(self) -> SharedResult:
@@ -120,9 +145,12 @@ class FederatedModel(Tabular):
 
     @own_errors
     def save(self, directory: str | Path) -> None:
-        """Writes a new or empty directory, which the commands ``predict``, ``verify`` and ``report`` read."""
+        """Writes a new or empty directory, for ``load`` and the commands ``predict``, ``verify`` and ``report``."""
         with renaming_field({"--out": "directory"}), run_directory.claimed(directory) as claimed:
-            saved_run.save(self.run, claimed, keys=self._keys, manifest=self._manifest)
+            if self._files is None:
+                saved_run.save(self.run, claimed, keys=self._keys, manifest=self._manifest)
+            else:
+                claimed.write_files(self._files)
 
     def _rows(self) -> list[dict[str, Any]]:
         central, local = self.result.central, self.result.local
@@ -133,3 +161,15 @@ class FederatedModel(Tabular):
 
     def __repr__(self) -> str:
         return "\n".join(updates_summary.lines(self.result))
+
+
+def _values(texts: Sequence[str]) -> Sequence[Any]:
+    """Returns the truth values or numbers that the texts of classes spell, or else the texts."""
+    if set(texts) == {"False", "True"}:
+        return [text == "True" for text in texts]
+    for kind in (int, float):
+        with suppress(ValueError):
+            values = list(map(kind, texts))
+            if all(text in (str(value), cell_text(value)) for text, value in zip(texts, values, strict=True)):
+                return values
+    return texts

@@ -12,9 +12,10 @@ from p2p_labeldp.api.federated_model import FederatedModel
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.seeds import seed_of
 from p2p_labeldp.config.public_features import given_updates
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.updates import experiment, given_rows, table_settings, table_split
+from p2p_labeldp.updates.guarantees import compared_rows
 from p2p_labeldp.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.updates.result import FederatedResult
 
@@ -45,13 +46,15 @@ class Federated(Tabular):
         return (
             f"accuracy {accuracy.private:.3f} after {self.result.rounds} rounds, {accuracy.non_private:.3f} without"
             f" privacy\nepsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)} against those who see"
-            f" the models, {places_up(local.epsilon)} against the learner\nNo privacy: the random values come from seed"
+            f" the models, {places_up(local.epsilon)} against the learner\nagainst those who see the models,"
+            f" {compared_rows(central.epsilon_changed_row)}\nNo privacy: the random values come from seed"
             f" {self.result.seed}."
         )
 
 
 _SEED = Default(0)
 _DATA = "updates"
+_CENTRAL = "updates.central_epsilon"
 
 
 @own_errors
@@ -65,6 +68,7 @@ def federate(
     y: Any = None,
     classes: Sequence[Any] | None = None,
     public: tuple[Any, Any] | None = None,
+    epsilon: float | None = None,
 ) -> Any:
     """Trains a model from private model updates, which protect the features of a row as well as its label.
 
@@ -81,11 +85,12 @@ def federate(
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         seed: Seed of all random choices. It is for tests, because it protects no row. Default: none for your own rows,
             and 0 for a built-in data set.
-        settings: Values of the configuration by their keys: ``{"updates.central_epsilon": 1}``.
+        settings: Values of the configuration by their keys: ``{"updates.rounds": 50}``.
         X: Your own features, as numbers of shape (n, d) or as a data frame.
         y: Their labels, shape (n,).
         classes: The classes. Default: those of the unprotected rows.
         public: Features and labels that need no protection, as a pair. No row of ``X`` is then held out.
+        epsilon: Target of the central epsilon, ``updates.central_epsilon``. Default: as configured, or 2.
 
     Returns:
         A ``FederatedModel``, which predicts. A seeded run on a built-in data set gives a ``Federated`` instead, which
@@ -103,6 +108,10 @@ def federate(
         (3,)
     """
     overrides, own, values = overrides_of(settings), None, None
+    if epsilon is not None:
+        if _CENTRAL in (settings or {}):
+            raise ConfigurationError(f"given together with {_CENTRAL}; leave one of them out", field="epsilon")
+        overrides += overrides_of({_CENTRAL: float(check_number(epsilon, "epsilon", above=0))})
     if X is None:
         for name, value in (("y", y), ("classes", classes), ("public", public)):
             if value is not None:
@@ -118,7 +127,8 @@ def federate(
         share = table_split.share_of(config, has_public=public is not None)
         own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed)
     given = given_updates(overrides, source=data if X is None else None)
-    prepared = experiment.prepare(config, engine=engine, seed=seed, given=given, own=own)
+    with renaming_field({} if epsilon is None else {_CENTRAL: "epsilon"}):
+        prepared = experiment.prepare(config, engine=engine, seed=seed, given=given, own=own)
     if prepared.own is None and seed is not None:
         return _with_baselines(prepared)
     experiment.refuse_masks(config)

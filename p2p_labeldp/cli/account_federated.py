@@ -37,7 +37,7 @@ Examples:
         --epsilon-direction 50 --epsilon-magnitude 10 --epsilon 1.76 --delta 1e-9 --sigma 0.01 --json
 """
 _ADVERSARIES = {
-    "central epsilon": "anyone who sees the models, but not the learner",
+    "central epsilon": "anyone who sees the models, but not the learner; for a missing row",
     "local epsilon": EVERYONE,
     "reconstruction success": "a guess of a uniform direction; no guarantee for real updates",
 }
@@ -122,6 +122,7 @@ def _central(planned: Rounds, epsilon: float | None, delta: float, sigma: float 
     return {
         "epsilon": guarantee.epsilon,
         "delta": delta,
+        "epsilon_changed_row": planned.epsilon_changed_row(sigma=added, delta=delta),
         "method": guarantee.method,
         "sigma": added,
         "noise_multiplier": planned.noise_multiplier(added),

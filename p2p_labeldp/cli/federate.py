@@ -247,6 +247,7 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
     """Formats a training result as lines: accuracy, and the central and local guarantees, rounded up."""
     from p2p_labeldp.reports.rounding import places_up
     from p2p_labeldp.reports.terminal.answers import small
+    from p2p_labeldp.updates.guarantees import compared_rows
 
     accuracy, central, local = done.accuracy, done.central, done.local
     noise = f"noise sigma {central.sigma:.4g}"
@@ -257,6 +258,8 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
         adversary = f"the learner and {done.masks.colluders} malicious peer{'s' * (done.masks.colluders != 1)}"
     at_delta = f"at delta {small(central.delta)}"
     rows = {"central": f"epsilon {places_up(central.epsilon)} {at_delta}, against {adversary} ({noise})"}
+    if central.sigma:
+        rows["central"] += f"; {compared_rows(central.epsilon_changed_row)}"
     if done.masks is not None:
         with_all = places_up(done.masks.epsilon_with_all)
         rows["local"] = f"epsilon {with_all} {at_delta}, against the learner and any number of malicious peers"

@@ -91,12 +91,13 @@ def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Cautio
     from p2p_labeldp.updates import statement
 
     runs = [(Path(directory).resolve().name, statement.result_in(directory)) for directory in directories]
+    faults = list(map(statement.fault_of, directories))
     warnings = [
         (name, Caution(code=code, text=text, remedy=updates_summary.REMEDIES[code]))
-        for name, result in runs
-        for code, text in updates_summary.warnings(result).items()
+        for (name, result), fault in zip(runs, faults, strict=True)
+        for code, text in updates_summary.warnings(result, fault).items()
     ]
-    return updates_page.render(runs), warnings
+    return updates_page.render(runs, faults), warnings
 
 
 def _measured(directory: Path, config_hash: str) -> Sequence[Band]:

@@ -22,6 +22,7 @@ from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.updates import public_run
 from p2p_labeldp.updates.experiment import Prepared
+from p2p_labeldp.updates.guarantees import compared_rows
 from p2p_labeldp.updates.protocol.policy import exceeds
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY
 
@@ -72,10 +73,11 @@ def promise(prepared: Prepared, plan: Plan) -> str:
     """Says in one sentence what the planned run guarantees."""
     chosen, report = prepared.config.updates, prepared.mechanism.epsilon
     total = min(chosen.rounds * report, chosen.budget or math.inf, plan.shards[0].limits.max_local_epsilon or math.inf)
+    changed = prepared.planned.epsilon_changed_row(sigma=prepared.noise.sigma, delta=chosen.delta)
     return (
         f"private updates in {chosen.rounds:,} rounds: central epsilon {places_up(prepared.noise.stated.epsilon)} at"
-        f" delta {chosen.delta:g} against {CENTRAL_ADVERSARY}; local epsilon at most {places_up(total)} against"
-        f" {LOCAL_ADVERSARY}"
+        f" delta {chosen.delta:g} against {CENTRAL_ADVERSARY} ({compared_rows(changed)}); local epsilon at most"
+        f" {places_up(total)} against {LOCAL_ADVERSARY}"
     )
 
 

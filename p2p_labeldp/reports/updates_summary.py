@@ -5,14 +5,17 @@ import math
 from p2p_labeldp.reports import epsilon_scale, privacy_answer
 from p2p_labeldp.reports.privacy_answer import Statement
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.updates.guarantees import compared_rows, large_delta
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, SharedResult
 
 REMEDIES = {
     "seeded": "Use a seed only for tests and public data.",
     "no-noise": "Set a central epsilon before you publish a model.",
     "reduced-noise": "Rely on the central epsilon that the result states, and not on the target.",
+    "large-delta": "Set updates.delta far below 1/n, such as 1e-9, before you publish a model.",
     "weak-local": "Let only a party that the peers trust be the learner. A smaller local epsilon costs accuracy.",
     "incomplete": "Check the model's figures before you use it.",
+    "unverified": "Run `p2p-labeldp verify` on the directory, and get an unchanged copy of the run.",
 }
 """What the user can do about each of the ``warnings``, by its code."""
 
@@ -42,10 +45,11 @@ def guarantees(result: SharedResult) -> list[tuple[str, str]]:
     central, local = result.central, result.local
     count = f"{local.reports} report{'s' * (local.reports != 1)}"
     reports = f"a peer sends at most {count} with epsilon {local.epsilon_report:g}{' each' * (local.reports != 1)}"
+    stated = f"epsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)}, against {CENTRAL_ADVERSARY}"
     return [
         (
             "central",
-            f"epsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)}, against {CENTRAL_ADVERSARY}",
+            stated if math.isinf(central.epsilon) else f"{stated}; {compared_rows(central.epsilon_changed_row)}",
         ),
         ("local", f"epsilon {places_up(local.epsilon)} at delta 0, against {LOCAL_ADVERSARY}: {reports}"),
     ]
@@ -55,10 +59,12 @@ def statements(result: SharedResult) -> list[Statement]:
     """Answers "How private are features and labels?" in words, the most important statement first."""
     central, local, seeded = result.central, result.local, result.seed is not None
     subject, verb = ("Without a seed, the protection", "would be") if seeded else ("The protection", "is")
+    rated = central.epsilon_changed_row or central.epsilon  # the scale is explained by a row that is changed
     published = Statement(
-        f"{subject} {verb} {epsilon_scale.rating(central.epsilon, central.delta)} against anyone who sees the models"
+        f"{subject} {verb} {epsilon_scale.rating(rated, central.delta)} against anyone who sees the models"
         " without knowing which peers took part in a round",
-        f"the central epsilon is {places_up(central.epsilon)} at delta {digits_up(central.delta)}",
+        f"the central epsilon is {places_up(central.epsilon)} at delta {digits_up(central.delta)};"
+        f" {compared_rows(central.epsilon_changed_row)}",
     )
     if math.isinf(central.epsilon):
         published = Statement("There is no central guarantee", "the learner added no noise to the models")
@@ -76,10 +82,15 @@ def unprotected(result: SharedResult) -> str:
     return f"The {result.unprotected:,} {result.source} are not protected."
 
 
-def warnings(result: SharedResult) -> dict[str, str]:
-    """Returns what a reader of the result must not overlook, by a code that stays when a sentence is reworded."""
+def warnings(result: SharedResult, fault: str | None = None) -> dict[str, str]:
+    """Returns what a reader of the result must not overlook, by a code that stays when a sentence is reworded.
+
+    ``fault`` says why the saved run does not pass ``verify``, if it does not.
+    """
     central, local = result.central, result.local
     found = {}
+    if fault is not None:
+        found["unverified"] = f"do not rely on the stated epsilons, because the run does not pass `verify` ({fault})"
     if result.seed is not None:
         found["seeded"] = f"no privacy: anyone who knows seed {result.seed} can compute every update"
     if math.isinf(central.epsilon):
@@ -88,6 +99,8 @@ def warnings(result: SharedResult) -> dict[str, str]:
         )
     elif central.reduced:
         found["reduced-noise"] = f"the noise is less than a central epsilon of {central.target_epsilon:g} requires"
+    if (too_large := large_delta(central.delta, result.peers)) is not None:
+        found["large-delta"] = too_large
     if epsilon_scale.is_weak(local.epsilon):
         found["weak-local"] = f"a local epsilon of {local.epsilon:g} is weak, so the peers have to trust the learner"
     if not result.complete:

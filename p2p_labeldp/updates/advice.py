@@ -1,4 +1,7 @@
-"""Estimates how many rows, or which epsilon, would give a useful model.
+"""Finds the likely cause of a poor model, and estimates what would give a useful one.
+
+More rows or a larger epsilon cost data or privacy, and help only against noise. So two other causes are ruled out
+first: that the present run should have been useful, and that one of the user's settings has spoiled it.
 
 The estimate uses the public rows only, so it costs no privacy. The rounds are repeated on them with cross-validation.
 In each round the mean of their clipped gradients gets as much Gaussian noise as the reports and the learner would add
@@ -9,10 +12,12 @@ simulation cannot learn more than they show.
 from __future__ import annotations
 
 import math
+from collections.abc import Collection
 
 import msgspec
 import numpy as np
 from scipy.special import expit, softmax
+from scipy.stats import binom
 
 from p2p_labeldp.config import Updates
 from p2p_labeldp.errors import ConfigurationError
@@ -20,7 +25,7 @@ from p2p_labeldp.learning.terms import Floats
 from p2p_labeldp.results.risk_figures import auc
 from p2p_labeldp.results.verdict import SMALL_SKILL, USEFUL_AUC
 from p2p_labeldp.updates import table_settings
-from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
+from p2p_labeldp.updates.accounting.epsilon import PeerLedger, Rounds, safe_projection
 from p2p_labeldp.updates.engines.interface import FederationTerms, standardised
 from p2p_labeldp.updates.mechanisms.separated import Separated
 from p2p_labeldp.updates.public_rows import PublicRows
@@ -29,37 +34,77 @@ _FOLDS, _REPEATS = 5, 4
 _MOST_CELLS, _MOST_ROUNDS = 50_000, 200  # of the simulation, so that it takes seconds
 _MORE_ROWS = (2, 4, 8, 16, 32, 64, 256)
 _LARGER_EPSILONS = ((2, 1), (4, 1), (2, 2), (4, 4), (8, 8))  # factors of the central epsilon and of a report's
+_TRAINING = ("budget", "learning_rate", "sampling_rate", "max_radius", "projection", "rounds")
+"""Keys that can spoil a model, although they make the central epsilon no smaller."""
+_EPSILONS = ("central_epsilon", "epsilon_direction", "epsilon_magnitude")
+_KEYS = (*_TRAINING, *_EPSILONS, "sigma")
+_DECIDE_THE_NOISE = ("central_epsilon", "sampling_rate", "rounds", "sigma")
+_AGAIN = "a further run spends privacy again"
 
 
 def for_a_useful_model(public: PublicRows, parameters: FederationTerms, chosen: Updates) -> list[str]:
     """Returns sentences on what would make the model useful. The same public rows and settings give the same ones."""
+    report = chosen.epsilon_direction + chosen.epsilon_magnitude
+    if PeerLedger(epsilon=report, budget=chosen.budget).spent_up:
+        return [
+            f"updates.budget={chosen.budget:g} allows no report, so the model is only noise; one report needs a"
+            f" budget of {report:g}"
+        ]
     if parameters.rounds > _MOST_ROUNDS:
         return [f"what would help is estimated only for runs of up to {_MOST_ROUNDS} rounds"]
-    trial = _Trial(public, parameters, chosen)
+    trial, peers = _Trial(public, parameters, chosen), parameters.population
     basis = f"in a simulation on the {len(public.labels):,} {public.source}"
     goal = f"a mean AUC of {USEFUL_AUC}" if len(parameters.classes) == 2 else "a useful recall"
-    enough = (
-        factor * parameters.population
-        for factor in _MORE_ROWS
-        if trial.is_useful(factor * parameters.population, chosen)
-    )
+    if trial.is_useful(peers, chosen):
+        return [f"{basis}, the present rows and settings reach {goal}, so {_worse_than_expected(public)}"]
+
+    def blaming(keys: Collection[str]) -> list[str]:
+        """Names the first of these settings without which the run would be useful, or else all of them."""
+        for harmful in [*([key] for key in keys), *[keys] * (len(keys) > 1)]:
+            if trial.is_useful(peers, trial.without(harmful)):
+                named = ", ".join(f"updates.{key}={getattr(chosen, key):g}" for key in harmful)
+                return [f"{basis}, the present rows reach {goal} without {named}; {_AGAIN}"]
+        return []
+
+    advice = blaming(trial.own(_TRAINING))
+    if advice:
+        return advice
+    advice = blaming(trial.own(["sigma"]))  # such a run is only noisy, so more rows would help too
+    enough = (factor * peers for factor in _MORE_ROWS if trial.is_useful(factor * peers, chosen))
     if (rows := next(enough, None)) is None:
-        return [
+        nothing_helps = (
             f"{basis}, not even {_MORE_ROWS[-1]} times as many protected rows reach {goal}: either the columns say"
             " little about the label, or these rows are too few to show it"
-        ]
-    advice = [f"{basis}, about {float(f'{rows:.2g}'):,.0f} protected rows reach {goal} at this epsilon"]
+        )
+        return advice or blaming(trial.own(_EPSILONS)) or [nothing_helps]
+    more_rows = f"{basis}, about {float(f'{rows:.2g}'):,.0f} protected rows reach {goal} at this epsilon"
+    return [more_rows, *(advice or [_with_larger_epsilons(trial, peers, chosen)])]
+
+
+def _worse_than_expected(public: PublicRows) -> str:
+    compare = "look TABLE --public-table FILE" if public.source == "public rows" else "look TABLE"
+    return (
+        "this run did worse than expected. The likely causes are bad luck with the noise, peers that were missing, or"
+        f" protected rows whose labels, categories or numbers are coded unlike the {public.source}. The command"
+        f" `{compare}` shows such rows to the table's owner, and spends no privacy"
+    )
+
+
+def _with_larger_epsilons(trial: _Trial, peers: int, chosen: Updates) -> str:
     for central, report in _LARGER_EPSILONS:
         larger = {"central_epsilon": central * chosen.central_epsilon}
         if report > 1:
             larger |= {name: report * getattr(chosen, name) for name in ("epsilon_direction", "epsilon_magnitude")}
+            if chosen.budget is not None:  # or the peers could afford fewer reports, or none
+                larger["budget"] = report * chosen.budget
         try:
-            if trial.is_useful(parameters.population, msgspec.structs.replace(chosen, **larger)):
+            if trial.is_useful(peers, msgspec.structs.replace(chosen, sigma=None, **larger)):
                 settings = ", ".join(f"updates.{name}={value:g}" for name, value in larger.items())
-                return [*advice, f"with the present rows it takes {settings}; a further run spends privacy again"]
+                settings += " and no updates.sigma" * (chosen.sigma is not None)
+                return f"with the present rows it takes {settings}; {_AGAIN}"
         except ConfigurationError:  # an epsilon above the mechanism's limit
             break
-    return [*advice, f"with the present rows, even {_LARGER_EPSILONS[-1][0]} times the epsilons are not enough"]
+    return f"with the present rows, even {_LARGER_EPSILONS[-1][0]} times the epsilons are not enough"
 
 
 class _Trial:
@@ -72,50 +117,77 @@ class _Trial:
         self._rows, self._labels = np.column_stack([rows, np.ones(len(rows))]), np.array(public.labels)[sample]
         self._parameters, self._chosen, self._dimension = parameters, chosen, parameters.built().dimension
         self._targets = np.eye(len(parameters.classes))[self._labels][:, int(len(parameters.classes) == 2) :]
+        self._own = [key for key in _KEYS if getattr(self._usual(set(_KEYS) - {key}), key) != getattr(chosen, key)]
+
+    def own(self, keys: Collection[str]) -> list[str]:
+        """Returns those of the keys whose value is not the one that would be chosen for these rows."""
+        return [key for key in keys if key in self._own]
+
+    def without(self, keys: Collection[str]) -> Updates:
+        """Returns the settings that the run would have had if the user had not given these keys."""
+        return self._usual(set(self._own) - set(keys))
+
+    def _usual(self, kept: Collection[str]) -> Updates:
+        plain = msgspec.structs.replace(
+            self._chosen, **{key: getattr(Updates(), key) for key in _KEYS if key not in kept}
+        )
+        return table_settings.for_size(plain, rows=self._parameters.population, dimension=self._dimension, given=kept)
 
     def is_useful(self, peers: int, settings: Updates) -> bool:
         """Returns whether runs with so many peers and these settings give a useful model on average."""
-        noise = self._noise(peers, settings)
-        rate = table_settings.learning_rate(settings, rows=peers, dimension=self._dimension)
         if np.ptp(self._labels) == 0:
             return False
-        scores = [self._cross_validated(noise, rate) for _ in range(_REPEATS)]
+        if peers != self._parameters.population and "learning_rate" not in self._own:
+            rate = table_settings.learning_rate(settings, rows=peers, dimension=self._dimension)
+            settings = msgspec.structs.replace(settings, learning_rate=rate)
+        rounds = self._rounds(peers, settings)
+        scores = [self._cross_validated(rounds, settings) for _ in range(_REPEATS)]
         if self._targets.shape[1] == 1:
             return bool(np.mean([auc(one[:, 0], self._labels == 1) for one in scores]) >= USEFUL_AUC)
         present = np.unique(self._labels)
         recall = np.mean([np.mean(one.argmax(axis=1)[self._labels == k] == k) for one in scores for k in present])
         return bool(recall - 1 / len(present) >= SMALL_SKILL * (1 - 1 / len(present)))
 
-    def _noise(self, peers: int, settings: Updates) -> float:
-        """Returns the standard deviation of all noise on one coordinate of a round's average."""
-        parameters = self._parameters
+    def _rounds(self, peers: int, settings: Updates) -> list[tuple[float, float]]:
+        """Returns for each round the factor of the gradient in its average, and the noise on one coordinate."""
+        parameters, rate = self._parameters, settings.sampling_rate
         mechanism = Separated.calibrated(
             dimension=self._dimension,
             epsilon_direction=settings.epsilon_direction,
             epsilon_magnitude=settings.epsilon_magnitude,
-            max_radius=parameters.max_radius,
-            magnitude=parameters.magnitude,
+            max_radius=settings.max_radius,
+            magnitude=settings.magnitude,
         )
-        rate, projection = parameters.sampling_rate, safe_projection(mechanism)
-        planned = Rounds(population=peers, sampling_rate=rate, rounds=parameters.rounds, projection=projection)
-        if settings.central_epsilon == self._chosen.central_epsilon:
+        projection = settings.projection or safe_projection(mechanism)
+        planned = Rounds(population=peers, sampling_rate=rate, rounds=settings.rounds, projection=projection)
+        if settings.sigma is not None:  # with more peers, the same epsilon needs less noise
+            sigma = settings.sigma * parameters.population / peers
+        elif all(getattr(settings, key) == getattr(self._chosen, key) for key in _DECIDE_THE_NOISE):
             sigma = planned.sigma(parameters.sigma * rate * parameters.population / parameters.projection)
         else:  # the tighter accountant takes seconds for each epsilon
             sigma = planned.sigma_for(epsilon=settings.central_epsilon, delta=settings.delta, accountant="rdp")
-        return math.sqrt(sigma**2 + mechanism.second_moment(parameters.max_radius) / self._dimension / (rate * peers))
+        # A peer reports only while its earlier reports have left enough of its budget.
+        most = PeerLedger(epsilon=mechanism.epsilon, budget=settings.budget).affordable
+        earlier = np.arange(settings.rounds)
+        able = np.ones(len(earlier)) if most is None else binom.cdf(min(most, len(earlier)) - 1, earlier, rate)
+        shrunk = min(1.0, projection / safe_projection(mechanism))
+        variance = shrunk**2 * mechanism.second_moment(settings.max_radius) / self._dimension / (rate * peers)
+        return [(shrunk * share, math.sqrt(sigma**2 + share * variance)) for share in np.asarray(able).tolist()]
 
-    def _cross_validated(self, noise: float, rate: float) -> Floats:
+    def _cross_validated(self, rounds: list[tuple[float, float]], settings: Updates) -> Floats:
         """Returns the scores of each row, from a model that was trained on the other folds."""
         folds, scores = self._rng.permutation(len(self._rows)) % _FOLDS, np.zeros_like(self._targets)
         for fold in range(_FOLDS):
             rows, targets = self._rows[folds != fold], self._targets[folds != fold]
             weights, lengths = np.zeros((rows.shape[1], targets.shape[1])), np.linalg.norm(rows, axis=1)
-            for _ in range(self._parameters.rounds):
+            for factor, noise in rounds:
                 logits = rows @ weights
                 residuals = (expit(logits) if targets.shape[1] == 1 else softmax(logits, axis=1)) - targets
-                excess = np.maximum(1.0, np.linalg.norm(residuals, axis=1) * lengths / self._parameters.max_radius)
+                excess = np.maximum(1.0, np.linalg.norm(residuals, axis=1) * lengths / settings.max_radius)
                 gradient = rows.T @ (residuals / excess[:, None]) / max(1, len(rows))
-                weights -= rate * (gradient + noise * self._rng.standard_normal(weights.shape))
+                weights -= settings.learning_rate * (
+                    factor * gradient + noise * self._rng.standard_normal(weights.shape)
+                )
             if targets.shape[1] == 1:
                 weights[-1] = 0.0  # the intercept changes no rank within a fold, but would between folds
             scores[folds == fold] = self._rows[folds == fold] @ weights

@@ -121,6 +121,14 @@ class Prepared:
                 f"sigma {self.noise.sigma:.4g} is below the {self.noise.honest_sigma:.4g} that a central epsilon of"
                 f" {self.config.updates.central_epsilon:g} requires; the result states the actual guarantee"
             )
+        chosen, reached = self.config.updates, self.noise.stated.epsilon
+        if chosen.sigma is None and reached < 0.99 * chosen.central_epsilon:
+            found.append(
+                f"a central epsilon of {chosen.central_epsilon:g} needs less noise than the accountant can calibrate,"
+                f" so the run has {reached:.5g}; for less noise, set updates.sigma below {self.noise.sigma:.4g}"
+            )
+        if (too_large := guarantees.large_delta(chosen.delta, self.planned.population)) is not None:
+            found.append(f"{too_large}; lower updates.delta")
         return found
 
 
@@ -264,7 +272,7 @@ def _plan(
                 f"the other settings result in {value:g}; the maximum is {LARGEST_PARAMETER:g}",
                 field=f"updates.{name}",
             )
-    round_seconds, poll_seconds = _times(chosen, peers=peers, engine=engine)
+    round_seconds, poll_seconds = times_of(chosen, peers=peers, engine=engine)
     parameters = FederationTerms(
         model=chosen.model,
         classes=classes,
@@ -291,7 +299,7 @@ def _plan(
     return _Plan(parameters, model, mechanism, planned, noise)
 
 
-def _times(chosen: Updates, *, peers: int, engine: str) -> tuple[float, float]:
+def times_of(chosen: Updates, *, peers: int, engine: str) -> tuple[float, float]:
     """Returns the longest time of a round, and the average pause between two polls of a peer, in seconds."""
     busy = table.named(engine).has_processes
     poll = chosen.poll_seconds or (max(0.25, peers / POLLS_A_SECOND) if busy else VIRTUAL_POLL_SECONDS)

@@ -21,6 +21,26 @@ def central(planned: Rounds, noise: SideBySide, *, chosen: Updates) -> Central:
         target_epsilon=chosen.central_epsilon,
         honest_sigma=noise.honest_sigma,
         reduced=noise.reduced,
+        epsilon_changed_row=planned.epsilon_changed_row(sigma=noise.sigma, delta=chosen.delta),
+    )
+
+
+def compared_rows(epsilon_changed_row: float | None) -> str:
+    """Says what a central epsilon compares, and gives the figure for a changed row, rounded up, if it is known."""
+    if epsilon_changed_row is None or math.isinf(epsilon_changed_row):
+        changed = "larger"
+    else:
+        changed = f"{math.ceil(round(epsilon_changed_row * 1000, 9)) / 1000:.3f}"
+    return f"this is for a missing row, and for a changed row epsilon is {changed}"
+
+
+def large_delta(delta: float, peers: int) -> str | None:
+    """Returns a warning if delta is at least 1/n. Publishing one random row in full would then meet the guarantee."""
+    if delta * peers < 1:
+        return None
+    return (
+        f"a delta of {delta:g} is {delta * peers:,.3g} times 1/n for n = {peers:,} peers, so the central guarantee"
+        " would allow whole rows to be revealed"
     )
 
 

@@ -76,7 +76,7 @@ def guarantees(central: Central, average: MaskedAverage, chosen: Updates) -> tup
     masks = Masks(
         colluders=group.colluders, minimum=group.minimum, share_variance=average.share_variance, epsilon_with_all=alone
     )
-    return msgspec.structs.replace(central, epsilon=epsilon), masks
+    return msgspec.structs.replace(central, epsilon=epsilon, epsilon_changed_row=None), masks
 
 
 def _slack(chosen: Updates, dimension: int) -> float:

@@ -22,8 +22,8 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Central(msgspec.Struct, frozen=True, kw_only=True):
-    """Guarantee against an adversary that sees the models but not who took part. Neighbouring runs differ in one
-    peer."""
+    """Guarantee against an adversary that sees the models but not who took part. ``epsilon`` compares a run with one
+    in which a peer sends no report."""
 
     epsilon: float
     """Upper bound on epsilon at ``delta``; infinite without noise."""
@@ -41,6 +41,8 @@ class Central(msgspec.Struct, frozen=True, kw_only=True):
     """Standard deviation that the target requires."""
     reduced: bool
     """Whether less noise was added than the target requires. If so, ``epsilon`` holds but misses the target."""
+    epsilon_changed_row: float | None = None
+    """Upper bound on epsilon at ``delta`` if a peer's row is changed instead; null with masks or before 0.4.0."""
 
 
 class Local(msgspec.Struct, frozen=True, kw_only=True):

@@ -3,14 +3,20 @@
 Every file may be shared. There are no reports and no events, because only the learner may know who took part.
 """
 
+import json
 from pathlib import Path
+from typing import Any
 
-from p2p_labeldp.config import canonical_json
+import msgspec
+
+from p2p_labeldp.config import Config, canonical_json, from_mapping
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.results import saved_model
+from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.results import pipelines, saved_model
 from p2p_labeldp.results.run_directory import RunDirectory
-from p2p_labeldp.updates import shared_result, statement
+from p2p_labeldp.results.statement import Engine, content
+from p2p_labeldp.updates import experiment, shared_result, statement
+from p2p_labeldp.updates.engines.interface import FederationTerms
 from p2p_labeldp.updates.shared_result import Finished
 
 
@@ -23,6 +29,58 @@ def save(done: Finished, directory: RunDirectory, *, keys: Keys | None = None, m
     contents[statement.RESULT] = shared_result.to_json(done.result, indent=2) + "\n"
     covered = {name: data.encode() if isinstance(data, str) else data for name, data in contents.items()}
     directory.write_files({**statement.files(done, covered, keys=keys, manifest=manifest), **covered})
+
+
+def load(directory: str | Path) -> tuple[Finished, dict[str, bytes]]:
+    """Reads a saved run that passes ``verify``. Also returns its files by name, in the order in which to write them.
+
+    Raises:
+        ConfigurationError: The directory holds no such run.
+    """
+    folder = Path(directory)
+    if not (folder.is_dir() and pipelines.is_of_updates(folder)):
+        raise ConfigurationError(
+            f"{str(directory)!r} holds no run of private updates; give the directory that `save` or"
+            " `federate --out` wrote",
+            field="DIR",
+        )
+    if (fault := statement.fault_of(folder)) is not None:
+        raise ConfigurationError(
+            f"{str(directory)!r} does not pass `verify` ({fault}); use an unchanged copy", field="DIR"
+        )
+    stated, model = statement.verify(folder / content.NAME).statement, saved_model.load(folder)
+    names = [content.NAME, *[statement.EVIDENCE] * (stated.learner is not None), *statement.COVERED]
+    with refusing_path(folder, "read", field="DIR"):
+        files = {name: (folder / name).read_bytes() for name in names}
+    config = from_mapping(json.loads(files["config.json"]), deployed=stated.engine is Engine.DEPLOYMENT)
+    parameters = _parameters(config, stated, model)
+    return Finished(result=statement.result_in(folder), model=model, config=config, parameters=parameters), files
+
+
+def _parameters(config: Config, stated: statement.UpdateStatement, model: saved_model.SavedModel) -> FederationTerms:
+    """Puts the public parameters of a run together from its files."""
+    deployed = stated.engine is Engine.DEPLOYMENT
+    # A run of an earlier version can have a round that is too short for its polls, which a new run would be refused.
+    unlimited = msgspec.structs.replace(config.updates, round_seconds=None)
+    longest, poll = experiment.times_of(
+        unlimited, peers=stated.population, engine="processes" if deployed else stated.engine.value
+    )
+    key = config.policy.enrolment_key if deployed else None
+    values: dict[str, Any] = {
+        **msgspec.structs.asdict(config.updates),
+        "sigma": stated.sigma,
+        "projection": stated.projection,
+        "classes": model.reading.classes,
+        "shift": tuple(model.arrays["mean"].tolist()),
+        "scale": tuple(model.arrays["scale"].tolist()),
+        "population": stated.population,
+        "round_seconds": config.updates.round_seconds or longest,
+        "poll_seconds": poll,
+        "study": not deployed,
+        "budget": stated.budget if deployed else None,
+        "enrolment_key": None if key is None else bytes.fromhex(key),
+    }
+    return FederationTerms(**{name: values[name] for name in FederationTerms.__struct_fields__ if name in values})
 
 
 def is_signed_by(directory: str | Path, learner: bytes) -> bool:

@@ -15,23 +15,26 @@ from pathlib import Path
 from typing import Annotated, Any, Literal
 
 import msgspec
-from msgspec import Meta
+from msgspec import UNSET, Meta, UnsetType
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause, refusing_path
 from p2p_labeldp.results import json_text, saved_model
-from p2p_labeldp.results.statement import Check, Engine, content, untrusted_files
+from p2p_labeldp.results.statement import Check, Engine, Status, content, untrusted_files
 from p2p_labeldp.results.statement.check_result import failed, passed, unchecked
 from p2p_labeldp.results.statement.creation import UNSIGNED
 from p2p_labeldp.results.statement.verification import Verification, signature_check
 from p2p_labeldp.updates.accounting.epsilon import Rounds
+from p2p_labeldp.updates.guarantees import compared_rows
 from p2p_labeldp.updates.protocol.manifest import MAX_ROUNDS, Positive, open_federation
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, Finished, LocalLimit, SharedResult
 
 EVIDENCE, RESULT = "evidence.json", "result.json"
-_COVERED = ("config.json", saved_model.COLUMNS, saved_model.MODEL, RESULT)
+COVERED = ("config.json", saved_model.COLUMNS, saved_model.MODEL, RESULT)
 _PARAMETERS = ("population", "sampling_rate", "rounds", "projection", "sigma", "epsilon_direction", "epsilon_magnitude")
 _ROUNDING = 1e-6  # relative difference between the accountants of two computers
+_MISSING_ROW = "a run in which a peer takes part, with one in which it sends no report"
+_CHANGED_ROW = "two runs that differ in the features and the label of one peer"
 
 
 class StatedEpsilon(msgspec.Struct, frozen=True, kw_only=True):
@@ -40,6 +43,8 @@ class StatedEpsilon(msgspec.Struct, frozen=True, kw_only=True):
     adversary: str
     epsilon: float
     delta: float
+    compares: str | UnsetType = UNSET
+    """The two runs that a central epsilon compares. Statements before version 0.4.0 do not name them."""
 
 
 class UpdateStatement(msgspec.Struct, frozen=True, kw_only=True):
@@ -67,6 +72,8 @@ class UpdateStatement(msgspec.Struct, frozen=True, kw_only=True):
     """The limit for every peer. The value that a peer reached is for the learner only."""
     files: dict[str, str]
     """SHA-256 of configuration, columns, model and result, in hex, by file name."""
+    changed_row: StatedEpsilon | UnsetType = UNSET
+    """Like ``central``, for a row that is changed instead of missing. Statements before version 0.4.0 lack it."""
 
     @property
     def claims_privacy(self) -> bool:
@@ -77,6 +84,8 @@ class UpdateStatement(msgspec.Struct, frozen=True, kw_only=True):
 def files(done: Finished, covered: Mapping[str, bytes], *, keys: Keys | None, manifest: bytes | None) -> dict[str, str]:
     """Returns the texts of ``guarantee.json`` and, with a signed ``manifest``, of ``evidence.json``, by file name."""
     result = done.result
+    central = partial(StatedEpsilon, adversary=CENTRAL_ADVERSARY, delta=result.central.delta)
+    changed = result.central.epsilon_changed_row
     statement = UpdateStatement(
         format=1,
         pipeline="updates",
@@ -86,9 +95,10 @@ def files(done: Finished, covered: Mapping[str, bytes], *, keys: Keys | None, ma
         run=None if manifest is None else hashlib.sha256(manifest).hexdigest(),
         seed=result.seed,
         budget=result.local.budget,
-        central=StatedEpsilon(adversary=CENTRAL_ADVERSARY, epsilon=result.central.epsilon, delta=result.central.delta),
+        central=central(epsilon=result.central.epsilon, compares=_MISSING_ROW),
+        changed_row=UNSET if changed is None else central(epsilon=changed, compares=_CHANGED_ROW),
         local=StatedEpsilon(adversary=LOCAL_ADVERSARY, epsilon=result.local.epsilon, delta=0.0),
-        files={name: hashlib.sha256(covered[name]).hexdigest() for name in _COVERED},
+        files={name: hashlib.sha256(covered[name]).hexdigest() for name in COVERED},
         **{name: getattr(done.parameters, name) for name in _PARAMETERS},
     )
     # Converted once more, so that 1 becomes 1.0 in float fields, as when the file is read.
@@ -130,30 +140,45 @@ def _central(statement: UpdateStatement) -> Check:
     planned = Rounds(**{name: getattr(statement, name) for name in _PARAMETERS[:4]})
     try:
         epsilon = planned.epsilon(sigma=sigma, delta=stated.delta) if sigma else math.inf
+        changed = planned.epsilon_changed_row(sigma=sigma, delta=stated.delta) if sigma else math.inf
     except (ConfigurationError, ArithmeticError) as exc:
         return failed("central", f"cannot be computed: {exc}")
-    return _compared("central", stated, StatedEpsilon(adversary=CENTRAL_ADVERSARY, epsilon=epsilon, delta=stated.delta))
+    central = partial(StatedEpsilon, adversary=CENTRAL_ADVERSARY, delta=stated.delta)
+    computed = central(epsilon=epsilon, compares=_MISSING_ROW)
+    holds = _same(stated, computed) and (
+        statement.changed_row is UNSET or _same(statement.changed_row, central(epsilon=changed, compares=_CHANGED_ROW))
+    )
+    return _check("central", _described(computed) + (f"; {compared_rows(changed)}" if sigma else ""), holds=holds)
 
 
 def _local(statement: UpdateStatement) -> Check:
     report = statement.epsilon_direction + statement.epsilon_magnitude
     limit = LocalLimit.of(report, rounds=statement.rounds, budget=statement.budget)
-    return _compared(
-        "local", statement.local, StatedEpsilon(adversary=LOCAL_ADVERSARY, epsilon=limit.epsilon, delta=0.0)
+    computed = StatedEpsilon(adversary=LOCAL_ADVERSARY, epsilon=limit.epsilon, delta=0.0)
+    return _check("local", _described(computed), holds=_same(statement.local, computed))
+
+
+def _described(computed: StatedEpsilon) -> str:
+    rounded = math.ceil(round(computed.epsilon * 1000, 9)) / 1000 if computed.epsilon < 1e12 else computed.epsilon
+    return f"epsilon {rounded:.3f} at delta {computed.delta:g}, against {computed.adversary}"
+
+
+def _same(stated: StatedEpsilon, computed: StatedEpsilon) -> bool:
+    return (
+        (stated.adversary, stated.delta) == (computed.adversary, computed.delta)
+        and stated.compares in (UNSET, computed.compares)
+        and math.isclose(stated.epsilon, computed.epsilon, rel_tol=_ROUNDING)
     )
 
 
-def _compared(name: str, stated: StatedEpsilon, computed: StatedEpsilon) -> Check:
-    rounded = math.ceil(round(computed.epsilon * 1000, 9)) / 1000 if computed.epsilon < 1e12 else computed.epsilon
-    text = f"epsilon {rounded:.3f} at delta {computed.delta:g}, against {computed.adversary}"
-    same = (stated.adversary, stated.delta) == (computed.adversary, computed.delta)
-    if same and math.isclose(stated.epsilon, computed.epsilon, rel_tol=_ROUNDING):
-        return passed(name, text)
-    return failed(name, f"the statement says otherwise, but its parameters give {text}")
+def _check(name: str, text: str, *, holds: bool) -> Check:
+    return (
+        passed(name, text) if holds else failed(name, f"the statement says otherwise, but its parameters give {text}")
+    )
 
 
 def _of_directory(statement: UpdateStatement, directory: Path) -> Iterator[Check]:
-    for name in _COVERED:
+    for name in COVERED:
         try:
             same = untrusted_files.digest_of(directory / name, longest=saved_model.MAX_BYTES) == statement.files.get(
                 name
@@ -166,7 +191,7 @@ def _of_directory(statement: UpdateStatement, directory: Path) -> Iterator[Check
             yield failed(name, f"cannot be read: {exc.strerror}")
     if statement.learner is not None:
         yield _manifest(statement, directory / EVIDENCE, bytes.fromhex(statement.learner) if _is_id(statement) else b"")
-    known = {*_COVERED, content.NAME, *([EVIDENCE] if statement.learner is not None else [])}
+    known = {*COVERED, content.NAME, *([EVIDENCE] if statement.learner is not None else [])}
     with refusing_path(directory, "listed", field="DIR"):
         others = sorted({path.name for path in directory.iterdir()} - known)
     if others:
@@ -185,7 +210,18 @@ def _agrees(statement: UpdateStatement, directory: Path) -> bool:
         return False
     claimed = result.central.epsilon, result.central.delta, result.local.epsilon, result.seed, result.peers
     central, local = statement.central, statement.local
-    return claimed == (central.epsilon, central.delta, local.epsilon, statement.seed, statement.population)
+    changed = None if statement.changed_row is UNSET else statement.changed_row.epsilon
+    stated = central.epsilon, central.delta, local.epsilon, statement.seed, statement.population
+    return claimed == stated and result.central.epsilon_changed_row == changed
+
+
+def fault_of(directory: str | Path) -> str | None:
+    """Returns the first reason why a saved run does not pass ``verify``; None if it passes."""
+    try:
+        checks = verify(directory).checks
+    except ConfigurationError as exc:
+        return str(exc).removeprefix("DIR: ")
+    return next((f"{check.name}: {check.text}" for check in checks if check.status is Status.FAILED), None)
 
 
 def result_in(directory: str | Path) -> SharedResult:

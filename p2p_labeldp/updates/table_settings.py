@@ -31,8 +31,15 @@ def chosen(config: Config, *, rows: int, public: PublicRows, given: Collection[s
 
     A key of ``updates`` keeps its value if it is among the ``given`` ones, or differs from its default.
     """
-    classes, values = len(public.reading.classes), config.updates
+    classes = len(public.reading.classes)
     dimension = (len(public.shift) + 1) * (1 if classes == 2 else classes)
+    return msgspec.structs.replace(
+        config, updates=for_size(config.updates, rows=rows, dimension=dimension, given=given)
+    )
+
+
+def for_size(values: Updates, *, rows: int, dimension: int, given: Collection[str] = ()) -> Updates:
+    """Like ``chosen``, for the section ``updates`` and a model with ``dimension`` parameters."""
 
     def unless_given(name: str, value: float) -> Updates:
         is_given = name in given or getattr(values, name) != getattr(Updates(), name)
@@ -43,8 +50,7 @@ def chosen(config: Config, *, rows: int, public: PublicRows, given: Collection[s
     values = unless_given("sampling_rate", min(1.0, _EXPECTED_REPORTS / values.rounds))
     values = unless_given("learning_rate", learning_rate(values, rows=rows, dimension=dimension))
     reports = math.ceil(round(_ALLOWED_REPORTS * values.sampling_rate * values.rounds, 6)) or 1
-    values = unless_given("budget", reports * (values.epsilon_direction + values.epsilon_magnitude))
-    return msgspec.structs.replace(config, updates=values)
+    return unless_given("budget", reports * (values.epsilon_direction + values.epsilon_magnitude))
 
 
 def learning_rate(values: Updates, *, rows: int, dimension: int) -> float:

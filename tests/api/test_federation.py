@@ -1,10 +1,12 @@
 """``federate(X=, y=)`` returns a model that predicts."""
 
+from pathlib import Path
+
 import numpy as np
 import pytest
 from support.inputs import patient_table
 
-from p2p_labeldp import federate
+from p2p_labeldp import FederatedModel, federate, load
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 
@@ -71,3 +73,47 @@ def test_a_frame_is_read_by_name_and_the_commands_read_the_saved_model(tmp_path,
 def test_bad_input(arguments, complaint):
     with pytest.raises(ConfigurationError, match=complaint):
         federate(**arguments)
+
+
+def test_epsilon_is_the_central_one():
+    assert federate(X=X, y=Y, epsilon=np.float64(1), settings=QUICK).result.central.target_epsilon == 1
+    with pytest.raises(ConfigurationError, match=r"^epsilon: -1"):
+        federate(X=X, y=Y, epsilon=-1)
+    with pytest.raises(ConfigurationError, match=r"^epsilon: given together with updates.central_epsilon"):
+        federate(X=X, y=Y, epsilon=1, settings={"updates.central_epsilon": 2})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("y", [Y, Y / 2, Y == 7, np.where(Y == 7, "ill", "well")], ids=["int", "float", "bool", "text"])
+def test_a_saved_model_is_loaded_with_its_guarantees(tmp_path, y):
+    model = federate(X=X, y=y, settings=CLEAR)
+    model.save(tmp_path / "first")
+    loaded = FederatedModel.load(tmp_path / "first")
+    assert loaded.predict(X).tolist() == model.predict(X).tolist()
+    assert np.array_equal(loaded.predict_proba(X), model.predict_proba(X))
+    assert (str(loaded), loaded.run.parameters) == (str(model), model.run.parameters)
+    assert loaded.accountant.parts == model.accountant.parts
+    loaded.save(tmp_path / "second")
+    for file in (tmp_path / "first").iterdir():
+        assert (tmp_path / "second" / file.name).read_bytes() == file.read_bytes()
+
+
+def test_what_is_no_whole_model_is_refused_and_load_names_the_way(tmp_path):
+    with pytest.raises(ConfigurationError, match=r"^directory: .* holds no run of private updates"):
+        FederatedModel.load(tmp_path)
+    federate(X=X, y=Y, settings=QUICK).save(tmp_path / "run")
+    assert FederatedModel.load(tmp_path / "run", classes=["3", "7"]).classes_.tolist() == ["3", "7"]
+    with pytest.raises(ConfigurationError, match=r"^classes: .*3, 7"):
+        FederatedModel.load(tmp_path / "run", classes=[7, 3])
+    with pytest.raises(ConfigurationError, match=r"FederatedModel\.load"):
+        load(tmp_path / "run")
+    (tmp_path / "run" / "result.json").write_text((tmp_path / "run" / "result.json").read_text() + " ")
+    with pytest.raises(ConfigurationError, match=r"^directory: .*result\.json: differs"):
+        FederatedModel.load(tmp_path / "run")
+
+
+@pytest.mark.slow
+def test_a_model_of_the_last_release_is_loaded():
+    model = FederatedModel.load(Path(__file__).parents[1] / "compatibility" / "stored-e2de3da4" / "updates")
+    assert model.result.central.epsilon_changed_row is None
+    assert "for a missing row" in str(model)

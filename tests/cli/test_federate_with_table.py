@@ -262,3 +262,55 @@ def test_options_for_rounds_of_labels_are_refused(capsys):
     for line, complaint in (("verify run --receipt a.state", "have no receipts"), ("report run .", "a page for each")):
         assert main(line.split()) == 2
         assert complaint in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_the_central_epsilon_names_what_it_compares_with_the_figure_for_a_changed_row_beside_it(capsys):
+    assert main(["federate", "t.csv", "--label=outcome", "--engine=population", "--out=run"]) == 0
+    assert main(["verify", "run"]) == main(["report", "run"]) == 0
+    assert main(["deploy", "compose", "t.csv", "--label=outcome", "--set=updates.rounds=20", "--out=deployed"]) == 0
+    said = "".join(capsys.readouterr())
+    for text, count in ((said, 3), (Path("run/report.html").read_text(encoding="utf-8"), 1)):
+        assert len(re.findall(r"1\.998.*missing row.*changed row.* 2\.94\d", text)) == count
+    stated = json.loads(Path("run/guarantee.json").read_text())["statement"]
+    assert "sends no report" in stated["central"]["compares"]
+    assert stated["changed_row"]["epsilon"] == pytest.approx(2.948, abs=0.002)
+    restate(lambda one: one["changed_row"].update(epsilon=2.0))
+    assert checks(capsys, "run")["central"] == "failed"
+
+
+def test_without_sampling_a_changed_row_costs_as_much_as_a_missing_one_with_half_the_noise(capsys):
+    central = result(capsys)["central"]
+    halved = result(capsys, f"--set=updates.sigma={central['sigma'] / 2!r}")["central"]
+    assert central["epsilon_changed_row"] == pytest.approx(halved["epsilon"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("damage", ["epsilon", "epsilon_changed_row", "no statement"])
+def test_report_warns_of_a_result_that_verify_rejects(capsys, damage):
+    federate(capsys, "--out=run")
+    assert main(["report", "run"]) == 0
+    assert "verify" not in capsys.readouterr().out
+    saved = json.loads(Path("run/result.json").read_text())
+    if damage == "no statement":
+        Path("run/guarantee.json").unlink()
+    else:
+        Path("run/result.json").write_text(json.dumps(saved | {"central": saved["central"] | {damage: 0.1}}))
+    assert main(["report", "run"]) == 0
+    assert "run: warning: do not rely on the stated epsilons" in capsys.readouterr().out
+    page = Path("run/report.html").read_text(encoding="utf-8")
+    assert "Do not rely on the stated epsilons" in page
+    assert "0.100" not in page
+
+
+def test_a_delta_of_one_over_the_number_of_peers_or_more_gets_a_warning(capsys):
+    assert "delta" not in federate(capsys).err
+    out, err = federate(capsys, "--set=updates.delta=0.01")
+    assert "warning: a delta of 0.01 is 2.4 times 1/n for n = 240 peers" in err
+    assert "warning: a delta of 0.01" in out
+
+
+@pytest.mark.slow
+def test_a_run_says_why_its_epsilon_stays_below_a_huge_target(capsys):
+    assert "less noise than the accountant" in federate(capsys, "--epsilon=1000").err
+    assert "less noise than the accountant" not in federate(capsys, "--epsilon=20").err

@@ -31,6 +31,7 @@ _BINDING = {
 _PLAIN_NAMES = {
     "num_classes": "classes",
     "projection_safe": "projection that shrinks none",
+    "central epsilon_changed_row": "central epsilon for a changed row",
     "central honest_sigma": "central sigma for the target",
     "central reduced": "central sigma is too small",
 }

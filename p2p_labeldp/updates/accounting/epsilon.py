@@ -7,7 +7,8 @@ Poisson sample, T times (``subsampled_gaussian``). It protects a peer against an
 who took part. Neighbouring runs contain all reports of a peer or none. Membership among the N peers counts as public:
 if all N places are taken, another peer would replace an absent peer. A peer that stops because its budget is spent
 still takes part with probability at most q, given any history. Two accountants give upper bounds, so the smaller one
-holds.
+holds. If a peer's row is *changed* instead, its report can point the other way, so epsilon is larger. Both figures are
+stated, because readers often take the first for the second.
 
 *Local.* The learner sees which report is whose, so the central guarantee does not apply to it. One report has epsilon
 eps1 + eps2, for its direction and its length (``separated``), and t reports have exactly t (eps1 + eps2).
@@ -109,6 +110,11 @@ class Rounds:
         z = self.noise_multiplier(sigma)
         return dict(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), "tighter"))
 
+    def epsilon_changed_row(self, *, sigma: float, delta: float) -> float:
+        """Like ``epsilon``, for a changed row instead of a missing one. Infinite if there is hardly any noise."""
+        z = self.noise_multiplier(sigma) if sigma else 0.0
+        return _changed_row(self.sampling_rate, self.rounds, z, check_supported_delta(delta))
+
     def guarantee(self, *, sigma: float, delta: float) -> Guarantee:
         """Returns the central guarantee with the smallest epsilon, including the name of its accountant."""
         return guarantee_of(self.epsilons(sigma=sigma, delta=delta), delta=delta)
@@ -160,6 +166,16 @@ def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accou
         if wanted == "tighter" and epsilons["pld"] == math.inf:
             del epsilons["pld"]  # too many rounds for this accountant at this delta
     return epsilons
+
+
+@lru_cache(maxsize=64)
+def _changed_row(rate: float, rounds: int, z: float, delta: float) -> float:
+    if rate == 1.0 and z > 0:  # two reports are up to twice the clipping norm apart
+        return gaussian.epsilon(2 * math.sqrt(rounds) / z, delta)
+    if z < LEAST_PLD_NOISE:
+        return math.inf
+    sampled = SubsampledGaussian(noise_multiplier=z, sampling_probability=rate, steps=rounds)
+    return sampled.pld_epsilon(delta, relation="replace")
 
 
 _NO_GUARANTEE = Guarantee(view="models", epsilon=math.inf, delta=0.0, method="no noise, no central guarantee")
