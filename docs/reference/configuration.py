@@ -3,6 +3,7 @@
     python docs/reference/configuration.py docs/configuration.md
 
 The default and the allowed values of a key are those of its field, and the meaning is the docstring below the field.
+Where the key applies comes from ``config/scopes.py``.
 """
 
 from __future__ import annotations
@@ -18,8 +19,9 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp.config import Config, Section
+from p2p_labeldp.config import Config, Section, uses
 from p2p_labeldp.config.fields import OneOf, Real, Rule, Whole, fields
+from p2p_labeldp.config.scopes import SCOPES, Scope
 
 INTRODUCTION = """\
 <!-- `make configuration` writes this page. Edit the docstrings in p2p_labeldp/config/ instead. -->
@@ -40,6 +42,13 @@ choose them with the options `--seed` and `--engine`.
 To change one key on the command line, add `--set SECTION.KEY=VALUE`, for example `--set clusters.count=10`. The value
 `none` restores the key's default. The one exception is `mechanism.kind`, where `none` is the name of a mechanism.
 
+The column "applies to" says in which commands a key has an effect, with the engines in brackets if it needs certain
+ones. "Both pipelines" means all commands that take a configuration, for rounds of labels and for private updates.
+`manifest create` and Python's `open_round` count as `learner`, and `simulate` counts as `run`. If you give a key that
+has no effect, in a file, with `--set` or from Python, a warning or an error names it and says what to use instead. The
+same holds for two settings that contradict each other. The built-in configurations serve several commands, so their
+own keys get no warning.
+
 A dash in the column "default" means that the key has no fixed default. The last column says what happens if you leave
 such a key unset. Some keys show a default that holds only in the usual case, and the text then names the exceptions.
 """
@@ -55,7 +64,7 @@ def _sections(parent: type[Section]) -> Iterator[str]:
     for field in fields(parent).values():
         if section := field.section:
             yield f"## `[{section.PATH}]`\n\n{_markdown(inspect.getdoc(section))}\n"
-            yield "\n".join(["| key | default | meaning |", "|---|---|---|", *_rows(section), ""])
+            yield "\n".join(["| key | default | applies to | meaning |", "|---|---|---|---|", *_rows(section), ""])
             yield from _sections(section)
 
 
@@ -69,7 +78,24 @@ def _rows(section: type[Section]) -> Iterator[str]:
         if allowed := _allowed(rule, meaning):
             meaning += f"\n\nAllowed: {allowed}."
         default = "—" if field.default is None else f"`{json.dumps(field.default)}`"
-        yield f"| `{section.PATH}.{field.name}` | {default} | {_cell(meaning)} |"
+        key = f"{section.PATH}.{field.name}"
+        yield f"| `{key}` | {default} | {_applies_to(SCOPES[key])} | {_cell(meaning)} |"
+
+
+def _applies_to(scope: Scope) -> str:
+    """Returns the commands in which a key has an effect, and what else it needs there."""
+    everywhere = scope.uses == frozenset(uses.ALL) - uses.of("audit")
+    lines = ["both pipelines"] if everywhere else uses.described(scope.uses).split("; ")
+    for need in scope.needs:
+        among, others = scope.uses & need.among, scope.uses - need.among
+        if others == uses.of("compare"):
+            lines.append(f"only with {need.text}, except in `compare`")
+        else:
+            names = uses.commands_of(among)
+            if {use.command for use in among if use.engine is None} & {use.command for use in others}:
+                names += " of labels"
+            lines.append(f"in {names}: " * bool(others) + f"only with {need.text}")
+    return "<br>".join(lines)
 
 
 def _allowed(rule: Rule, meaning: str) -> str:

@@ -12,7 +12,10 @@ from numbers import Integral, Real
 from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
-from p2p_labeldp.errors import ConfigurationError, check_integer
+from p2p_labeldp.config import unused_keys
+from p2p_labeldp.config.given import Given
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -60,6 +63,11 @@ class DefaultText(str):
 def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
     """Converts values of a configuration, by their keys, to the texts that ``--set`` takes."""
     return [f"{key}={'none' if value is None else json.dumps(value)}" for key, value in (settings or {}).items()]
+
+
+def check_keys(chosen: config.Config, use: Use, given: Given) -> None:
+    """Warns the caller of the given keys that have no effect, or refuses them."""
+    warn_caller(map(in_python, unused_keys.check(chosen, use, given)), UserWarning)
 
 
 def check_audited_rounds(cluster_size: int, trials: int) -> None:

@@ -18,6 +18,8 @@ from p2p_labeldp.auditing import contract, pools
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
+from p2p_labeldp.config import unused_keys
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import peer_source, population_source, table
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError, check_integer
@@ -176,25 +178,14 @@ def audit(
         on_rounds=on_rounds,
     )
     simulated = conditions_of(conditions or {})
-    for name in ("leaving", "outage_share"):
-        if value := getattr(simulated, name):
-            raise ConfigurationError(
-                f"{value:g} given, but an audit needs the same members in every round; remove the key, and set their"
-                " number with --pool",
-                field=f"conditions.{name}",
-            )
-    if not table.named(engine).has_virtual_network:
-        simulated.refuse()
+    exchange, data = config.Exchange(adversary=adversary), config.Data(name="any")  # an audit reads no data
+    unused_keys.refuse(config.Config(data=data, conditions=simulated, exchange=exchange), Use("audit", engine=engine))
     if cluster.pool is not None and 0 in (flip_probability, delta):
         raise ConfigurationError(
             "0 given; with a pool, it must be above 0", field="delta" if delta == 0 else "flip_probability"
         )
     if cluster.pool is not None and simulated.affect_messages:
         raise ConfigurationError(f"{pool} given, but a pool needs a perfect network; remove [conditions]", field="pool")
-    if config.Exchange(adversary=adversary).adversary is not None and not has_peers:
-        raise ConfigurationError(
-            f"{adversary!r} given, but only real peers follow a rule; add --engine virtual", field="exchange.adversary"
-        )
     if honest is not None and kind != masked_counts.KIND:
         raise ConfigurationError(f"{honest} given; only the mechanism masked_counts takes it", field="honest")
     if kind is not None and kind != resampling.KIND:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 import msgspec
@@ -10,11 +11,18 @@ import numpy.typing as npt
 
 from p2p_labeldp import config as configs
 from p2p_labeldp import experiment
+from p2p_labeldp.api.arguments import ARGUMENTS
 from p2p_labeldp.config import Config
+from p2p_labeldp.config.given import Given, value_of
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import suggested_clusters
+
+_ALWAYS_REPLACED = (
+    *("data.test_share", "clusters.minimum_size", "learner.model"),
+    *("mechanism.target_epsilon", "mechanism.tolerated_loss"),
+)
 
 
 def chosen_data(
@@ -28,6 +36,23 @@ def chosen_data(
     assert y is not None
     table = user_tables.from_arrays(X, y, classes=None if classes is None else tuple(str(name) for name in classes))
     return configs.from_mapping({"data": {"name": user_tables.NAME}}, overrides), table
+
+
+def given_with_arguments(config: Config, data: str | None, overrides: Sequence[str] = ()) -> Given:
+    """Returns the keys that a caller of ``simulate`` or ``compare`` gave, for a result of ``with_settings``.
+
+    These functions replace values of the file also by arguments that the caller has left out, which can be a surprise.
+    """
+    given, usual = Given.of(config, data, overrides), configs.Config(data=configs.Data(name="any"))
+    replaced = [
+        f"{key} of the file has no effect, because the argument {ARGUMENTS[key]} replaces it, also by its default; pass"
+        f" {ARGUMENTS[key]}={given.in_file[key]!r}"
+        for key in _ALWAYS_REPLACED
+        if key in given.in_file and given.in_file[key] != value_of(config, key) == value_of(usual, key)
+    ]
+    if "mechanism.flip_probability" in given.in_file:
+        replaced.append("mechanism.flip_probability of the file has no effect, because epsilon= replaces it")
+    return replace(given, contradictions=(*given.contradictions, *replaced))
 
 
 def with_settings(

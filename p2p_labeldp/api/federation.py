@@ -7,14 +7,17 @@ from typing import Any
 from p2p_labeldp import config as configs
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, in_python, overrides_of, own_errors
+from p2p_labeldp.api.arguments import Default, check_keys, in_python, overrides_of, own_errors
 from p2p_labeldp.api.federated_model import FederatedModel
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.seeds import seed_of
+from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import given_updates
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.updates import experiment, given_rows, table_settings, table_split
+from p2p_labeldp.updates import experiment, given_rows, table_split
 from p2p_labeldp.updates.guarantees import compared_rows
 from p2p_labeldp.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.updates.result import FederatedResult
@@ -119,8 +122,9 @@ def federate(
         config = configs.load(data, overrides)
     else:
         config = _config_for_rows(data, overrides, y=y, public=public)
+    engines.named(engine)
+    check_keys(config, Use("federate", "updates", engine), Given.of(config, data if X is None else None, overrides))
     if config.data.csv is not None:
-        table_settings.refuse_unused(overrides)
         seed = None if seed is _SEED else seed
     seed = seed_of(seed)
     if X is not None:

@@ -17,12 +17,14 @@ from typing import Any, TypeAlias
 import numpy as np
 
 from p2p_labeldp import config as configs
-from p2p_labeldp.api.arguments import overrides_of
+from p2p_labeldp.api.arguments import check_keys, overrides_of
 from p2p_labeldp.api.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, numbers, place_of, running, secret_in
 from p2p_labeldp.api.simulation import Simulated, account_of
+from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import asks_for_updates, given_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import deployed_learner, public_round, training
@@ -43,6 +45,12 @@ from p2p_labeldp.updates.public_run import PublicRun
 _log = logging.getLogger("p2p_labeldp.api.take_part")  # the name under which programs have configured it
 
 _Lead: TypeAlias = Coroutine[Any, Any, Simulated | FederatedModel]
+_ARGUMENTS = {
+    "clusters.count": "clusters",
+    "exchange.adversary": "adversary",
+    **dict.fromkeys(("mechanism.target_epsilon", "updates.central_epsilon"), "epsilon"),
+    **dict.fromkeys(("exchange.quorum", "data.peers"), "peers"),
+}
 _DATA = {"data": {"name": "public features"}}
 _LINGER_SECONDS = 1.0  # for peers that lost their receipt; shorter than for the command, because a caller waits
 
@@ -157,10 +165,12 @@ async def open_round(
         values = {name: np.asarray(value).tolist() for name, value in given.items() if value is not None}
         overrides = overrides_of(values | dict(settings or {}))
         config = configs.from_mapping(_DATA, overrides, deployed=True)
+        arguments = {key: (_ARGUMENTS[key], value) for key, value in values.items()}
+        use = Use("learner", "updates" if updates else "labels", source="features")
+        check_keys(config, use, Given.of(config, None, overrides_of(settings), earlier=arguments))
         if not updates:
             suggest = "clusters.count" not in {*values, *(settings or {})}
             return public_round.of_features(config, rows, reading, suggest=suggest)
-        public_run.refuse_unused(overrides)
         public = PublicRows.of(reading, rows, (), "public rows")
         return public_run.of_public_rows(config, public, given=given_updates(overrides))
 

@@ -21,8 +21,8 @@ from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_r
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, overrides_of, own_errors
-from p2p_labeldp.api.chosen_data import chosen_data, with_settings
+from p2p_labeldp.api.arguments import Default, check_keys, overrides_of, own_errors
+from p2p_labeldp.api.chosen_data import chosen_data, given_with_arguments, with_settings
 from p2p_labeldp.api.comparing import Comparison
 from p2p_labeldp.api.measuring import MeasureSettings, printed_tables, result_files, saved_rows
 from p2p_labeldp.api.notebook_results import AccountResult as AccountResult
@@ -33,7 +33,9 @@ from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
+from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.sections import LearnerMethod
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import PEERS
 from p2p_labeldp.errors import ConfigurationError
@@ -260,6 +262,13 @@ def measure(
         peers=PEERS if peers is None else peers,
         mechanism=mechanism,
     )
+    arguments = {
+        "mechanism.flip_probability": ("flip_probability", flip_probability),
+        "mechanism.target_epsilon": ("epsilon", epsilon),
+        "mechanism.kind": ("mechanism", None if mechanism is None else question.config.mechanism.kind),
+    }
+    given = Given.of(config, named, overrides_of(settings), arguments)
+    check_keys(question.config, Use("measure", engine=engine), given)
     measuring.check(question, sizes=list(sizes), jobs=jobs, dask=dask)
     array_warnings.warn(array_warnings.about_table(table or own_table(config)))
     with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
@@ -337,6 +346,7 @@ def compare(
         method=method,
         seed=number,
     )
+    check_keys(config, Use("compare"), given_with_arguments(config, data))
     array_warnings.warn(array_warnings.about_table(table or own_table(config)))
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     found = comparing.compare(config, seed=number, trials=trials, table=table, kind=kind, dask=dask)

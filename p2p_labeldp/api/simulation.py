@@ -19,16 +19,18 @@ from p2p_labeldp.api.arguments import (
     ARGUMENTS,
     DefaultShare,
     DefaultText,
+    check_keys,
     conditions_of,
     in_python,
     overrides_of,
     own_errors,
 )
-from p2p_labeldp.api.chosen_data import chosen_data, with_settings
+from p2p_labeldp.api.chosen_data import chosen_data, given_with_arguments, with_settings
 from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config import tolerated_loss as default_loss
 from p2p_labeldp.config.sections import LearnerMethod
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.spellings import folded
@@ -294,8 +296,11 @@ def simulate(
         method=method,
         seed=number,
     )
+    faults = {f"conditions.{name}": getattr(config.conditions, name) for name in conditions or {}}
+    given = given_with_arguments(config, data, overrides_of({**(settings or {}), **faults}))
+    check_keys(config, Use("run", engine=engine), given)
     array_warnings.warn(array_warnings.about_table(table or experiment.own_table(config)))
-    done = experiment.run(config, engine=engine, seed=number, table=table, kind=kind)
+    done = experiment.run(config, engine=engine, seed=number, table=table, kind=kind, warn=False)
     label_space = experiment.split_of(config, seed=number, table=table).label_space
     result = msgspec.structs.replace(done.result, notes=[in_python(note) for note in done.result.notes])
     return Simulated(

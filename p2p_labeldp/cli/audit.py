@@ -9,11 +9,12 @@ import typer
 
 from p2p_labeldp import config
 from p2p_labeldp.cli.options import measuring
-from p2p_labeldp.cli.options.data_source import Mechanism
+from p2p_labeldp.cli.options.data_source import Mechanism, warn_of_keys
 from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
 from p2p_labeldp.cli.output.answers import Json, Quiet, answer, refusing
+from p2p_labeldp.config.given import Given
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table
-from p2p_labeldp.errors import ConfigurationError
 
 HELP = """\
 The audit runs many plain rounds of one cluster. In half of them no member has label 1, and in the other half one member
@@ -83,7 +84,8 @@ def command(
     ] = False,
     pool: Annotated[int | None, typer.Option(metavar="M", help="Members that stay in the pool. Default: all.")] = None,
 ) -> None:
-    clock, conditions, adversary = _settings(overrides or [])
+    with refusing():
+        clock, conditions, adversary = _settings(overrides or [], engine)
 
     from p2p_labeldp.api.arguments import check_audited_rounds
     from p2p_labeldp.engines.processes import check_engine
@@ -128,13 +130,11 @@ def command(
         raise typer.Exit(1)
 
 
-def _settings(overrides: list[str]) -> tuple[str, dict[str, float], Literal["curious", "malicious"] | None]:
+def _settings(
+    overrides: list[str], engine: str
+) -> tuple[str, dict[str, float], Literal["curious", "malicious"] | None]:
     """Returns the clock, the conditions and the adversary that ``--set`` names. An audit reads no other key."""
-    for override in overrides:
-        if not override.strip().startswith(("network.clock", "conditions.", "exchange.adversary")):
-            raise ConfigurationError(
-                f"{override!r} given; an audit takes only network.clock, conditions and exchange.adversary",
-                field="--set",
-            )
+    table.named(engine)
     chosen = config.load("breast-cancer", overrides)
+    warn_of_keys(chosen, Use("audit", engine=engine), Given.of(chosen, None, overrides))
     return chosen.network.clock, config.written(chosen.conditions), chosen.exchange.adversary

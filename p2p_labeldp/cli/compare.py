@@ -9,6 +9,7 @@ import typer
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config.uses import Use
 
 HELP = """\
 All mechanisms of `run` are compared with DP-SGD and with no privacy, at the same epsilon. --mechanism FILE.py:NAME adds
@@ -51,6 +52,7 @@ def command(
     table: _Options,
 ) -> None:
     source = table.subject(configuration, seed=seed, overrides=overrides)
+    source.check_keys(Use("compare"))
 
     from p2p_labeldp.api import comparing, own_mechanism
     from p2p_labeldp.cli.output import progress, table_notes

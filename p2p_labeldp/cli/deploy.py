@@ -18,6 +18,7 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.deployment import needs
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.engines.processes import machine_limits
@@ -213,18 +214,22 @@ def _plan(
     from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.deployment import plan as planning
 
-    overrides = [*(overrides or []), *([] if peers is None else [f"data.peers={peers}"])]
+    shortcuts = {"data.peers": ("--peers", peers)}
     fields = {} if peers is None else {"data.peers": "--peers"}
     if peers is not None and shards is None:
         shards, fields["--shards"] = peers, "--shards (not given, so --peers)"
     with renaming_field(fields):
-        source = table.subject(configuration, seed=None, overrides=overrides, deployed=True)
+        source = table.subject(configuration, seed=None, overrides=overrides, deployed=True, shortcuts=shortcuts)
     if update_source.is_asked_for(source):
-        source = update_source.for_updates(source, table, overrides)
+        source = update_source.for_updates(source, table, overrides or (), shortcuts)
+        source.check_keys(Use("deploy", "updates"))
         with renaming_field(fields):
             return _plan_updates(
                 replace(source, options={**source.options, **fields}), shards, examples, hosts, learner
             )
+    source.check_keys(Use("deploy"))
+    if "topology.kind" in source.given:  # its effect would be easy to miss, because it is only in the secret files
+        _note(f"topology.kind {source.config.topology.kind!r} chooses the contacts in the files of the shards")
     with renaming_field({**source.options, **fields}):
         chosen = source.config
         if source.own:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -18,6 +17,7 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.config.public_features import given_updates
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
 from p2p_labeldp.errors import renaming_field
@@ -65,7 +65,6 @@ DEFAULT = "updates"
 STUDY = "seeded run: no privacy for these examples"
 _MASKED = ("federate", "masked-updates", "--engine", "population")
 _TABLE_OPTIONS = "csv label classes leave_out keep separator decimal encoding read sheet epsilon"
-_SHORTCUTS = {"updates.central_epsilon": "--epsilon", "updates.public_table": "--public-table"}
 _NO_SEED = Default(0)
 
 
@@ -125,28 +124,27 @@ def command(
     *,
     table: _TableOptions,
 ) -> None:
-    shortcuts = {
-        key: value for key, value in zip(_SHORTCUTS, (table.epsilon, public_table), strict=True) if value is not None
-    }
-    changes = [*(overrides or []), *(f"{key}={_literal(value)}" for key, value in shortcuts.items())]
-    options = {key: _SHORTCUTS[key] for key in shortcuts}
-    with renaming_field(options):  # first, so that errors of the configuration appear at once
-        source = replace(table, epsilon=None).subject(
-            configuration or (None if table.csv else DEFAULT),
-            seed=None if seed is _NO_SEED else seed,
-            overrides=changes,
-        )
+    source = replace(table, epsilon=None).subject(  # first, so that errors of the configuration appear at once
+        configuration or (None if table.csv else DEFAULT),
+        seed=None if seed is _NO_SEED else seed,
+        overrides=overrides,
+        shortcuts={
+            "updates.central_epsilon": ("--epsilon", table.epsilon),
+            "updates.public_table": ("--public-table", public_table),
+        },
+    )
+    with renaming_field(source.options):
+        engines.named(engine)
+    source.check_keys(Use("federate", "updates", engine))
 
     from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.data.user_tables import UnsettledTable
     from p2p_labeldp.results import run_directory
-    from p2p_labeldp.updates import experiment, saved_run, table_settings
+    from p2p_labeldp.updates import experiment, saved_run
 
-    chosen, given = source.config, given_updates(changes, source=source.file)
+    chosen, given = source.config, given_updates(source.changes, source=source.file)
     with run_directory.claimed(out) if out is not None else nullcontext() as directory:
-        with renaming_field({**source.options, **options}):
-            if chosen.data.csv is not None:
-                table_settings.refuse_unused(changes)
+        with renaming_field(source.options):
             if out is not None:
                 experiment.refuse_masks(chosen)
             try:
@@ -173,11 +171,6 @@ def command(
         typer.echo(next_commands.for_saved_run(out, table=chosen.data.csv), err=as_json)
     elif prepared.own is not None and not as_json:
         typer.echo("nothing was saved; to keep the model and the guarantee of a run, add --out DIR")
-
-
-def _literal(value: float | str) -> str:
-    """Returns a value as ``--set`` takes it. A path is quoted, so that it is never read as a number."""
-    return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else str(value)
 
 
 def _played(prepared: Prepared, *, quiet: bool) -> Trained:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -13,6 +14,8 @@ from p2p_labeldp.cli.options import data_source, measuring
 from p2p_labeldp.cli.options.data_source import Mechanism, Overrides
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.config.given import Given
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
@@ -63,7 +66,7 @@ Examples:
 
 SIZES = "8,16,32,64,128,256,512,1024"
 _TARGET = """\
-each size has the flips that epsilon {:g} needs; to see epsilon fall with the size, fix the flip probability:
+each size has the flips that epsilon {:g} needs; to see epsilon fall with the size, fix the flip probability{}:
     p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes"""
 _TARGET_OF_TABLE = _TARGET.partition("\n")[0] + "\n    --set mechanism.flip_probability=0.1"
 # Those of `run` without --clusters, because the sizes decide the number of clusters.
@@ -122,6 +125,12 @@ def command(
             mechanism=mechanism,
             steps=steps,
         )
+        if mechanism is not None:  # the kind decides which other keys have an effect
+            kind = {"mechanism.kind": ("--mechanism", settings.config.mechanism.kind)}
+            shortcuts = {"mechanism.target_epsilon": ("--epsilon", source.epsilon), **kind}
+            given = Given.of(chosen, subject.file, overrides or (), shortcuts)
+            subject = replace(subject, config=settings.config, given=given)
+        subject.check_keys(Use("measure", engine=engine))
         check(settings, sizes=wanted, jobs=jobs, dask=dask)
     directory = Path(out)
     with saved_rows.opened(directory) as rows, answers.refusing(**subject.options):
@@ -158,7 +167,8 @@ def command(
         about = f"{subject.title}, {runs}, {_trials_text(settings, wanted)}, confidence {confidence:g}, seed {seed}"
         typer.echo(f"{about}\n\n{printed_tables.text(found, resamples=settings.resamples)}")
         if chosen.mechanism.flip_probability is None and not found[0].mechanism:
-            typer.echo((_TARGET_OF_TABLE if subject.own else _TARGET).format(chosen.mechanism.target_epsilon))
+            instead = " in place of the epsilon" * ("mechanism.target_epsilon" in subject.given.typed)
+            typer.echo((_TARGET_OF_TABLE if subject.own else _TARGET).format(chosen.mechanism.target_epsilon, instead))
 
 
 def _trials_text(settings: MeasureSettings, sizes: Sequence[int]) -> str:

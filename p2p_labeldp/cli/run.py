@@ -13,6 +13,8 @@ from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, d
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.config.public_features import asks_for_updates
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
@@ -88,11 +90,14 @@ def command(
         from p2p_labeldp.api import own_mechanism
 
         kind = own_mechanism.kind_of(mechanism)
-        overrides = [*(overrides or []), f"mechanism.kind={kind.key}"]
-    source = table.subject(configuration, seed=seed, overrides=overrides)
+    shortcuts = {"mechanism.kind": ("--mechanism", kind and kind.key)}
+    source = table.subject(configuration, seed=seed, overrides=overrides, shortcuts=shortcuts)
     if suggest and not source.own:
         raise ConfigurationError("given without --csv; add --csv FILE", field="--suggest")
     chosen, seed = source.config, source.seed
+    with renaming_field(source.options):
+        engines.named(engine)
+    source.check_keys(Use("run", engine=engine))
     if asks_for_updates(chosen, source.changes, source=source.file):
         typer.echo(_NO_UPDATES, err=True)
 
@@ -103,8 +108,7 @@ def command(
     from p2p_labeldp.results import run_directory
 
     clustered = None
-    options = {**source.options, **({"mechanism.kind": "--mechanism"} if mechanism else {})}
-    with renaming_field(options), ExitStack() as serving:
+    with renaming_field(source.options), ExitStack() as serving:
         experiment.check_engine(engine)
         check_watchable(dashboard, engine)
         if source.own:
@@ -133,6 +137,7 @@ def command(
                     data_directory=data_dir,
                     clustered=clustered,
                     kind=kind,
+                    warn=False,
                 )
                 if page is not None:
                     page.finished(done.result)

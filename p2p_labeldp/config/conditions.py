@@ -7,15 +7,10 @@ import msgspec
 from p2p_labeldp.config.fields import Real, Section, Whole
 from p2p_labeldp.errors import ConfigurationError
 
-_TAKERS = {
-    "leaving": "measure takes it, and run and simulate",
-    **dict.fromkeys(("outage_share", "outage_seconds"), "run and simulate take it,"),
-}
-
 
 class Conditions(Section, frozen=True, kw_only=True):
-    """Faults of the simulated network on the engine ``virtual``. By default there are none. On other engines and in a
-    deployment, these keys are an error. The command ``measure`` is an exception: it accepts ``conditions.leaving``."""
+    """Faults of the simulated network on the engine ``virtual``. By default there are none. Where they would have no
+    effect, these keys are an error."""
 
     message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a message is lost. The probability applies to each request and to each reply."""
@@ -62,11 +57,9 @@ class Conditions(Section, frozen=True, kw_only=True):
         return self.affect_messages or bool(self.leaving)
 
     def refuse(self) -> None:
-        """Raises an error that names the first key which is set. Called wherever the keys would have no effect."""
+        """Raises an error that names the first key which is set. It remains for programs of earlier releases."""
         for field in msgspec.structs.fields(self):
             if (value := getattr(self, field.name)) != field.default:
-                takers = _TAKERS.get(field.name, "run, simulate and audit take it,")
                 raise ConfigurationError(
-                    f"{value:g} given, but only {takers} with --engine virtual; remove the key",
-                    field=f"conditions.{field.name}",
+                    f"{value:g} given, but it needs --engine virtual; remove the key", field=f"conditions.{field.name}"
                 )

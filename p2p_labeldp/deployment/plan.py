@@ -17,8 +17,9 @@ from msgspec.structs import replace
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting.planning import holding_minimum
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
@@ -209,10 +210,7 @@ def make(
     Raises:
         ConfigurationError: The deployment is impossible.
     """
-    if chosen.policy.enrolment_key is not None:
-        raise ConfigurationError(
-            "given, but `deploy` creates no enrolments for its peers; remove this setting", field="policy.enrolment_key"
-        )
+    unused_keys.refuse(chosen, Use("deploy"))
     config_checks.check_deployable(chosen)
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))

@@ -12,6 +12,8 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from p2p_labeldp.config import unused_keys
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.plan import LEARNER_PORT, Plan, check_examples, id_of
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
@@ -36,11 +38,7 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
         ConfigurationError: The deployment is impossible.
     """
     run, local_run, policy = public_run.of(prepared), prepared.study, prepared.config.policy
-    if policy.enrolment_key is not None:
-        raise ConfigurationError(
-            "given, but `deploy` enrols its peers with a key of its own; remove this setting",
-            field="policy.enrolment_key",
-        )
+    unused_keys.refuse(prepared.config, Use("deploy", "updates"))
     classes = list(local_run.terms.classes)
     if examples is None:
         rows = zip(local_run.features.tolist(), local_run.labels.tolist(), strict=True)

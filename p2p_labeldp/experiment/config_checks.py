@@ -5,8 +5,9 @@ import math
 import msgspec
 
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.public_features import refuse_updates
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
@@ -35,10 +36,9 @@ def with_kind(config: Config, kind: Kind | None) -> Config:
 def check_supported(config: Config, engine: str) -> None:
     """Refuses settings that the engine cannot run."""
     kind, has_peers = config.mechanism.kind, table.named(engine).has_peers
-    if not table.named(engine).has_virtual_network:
-        config.conditions.refuse()
-    if not has_peers:
-        config.network.refuse_gossip("on the population engine, whose peers send no messages")
+    # A deployed learner prepares its round as a run of processes, and it does take an enrolment key.
+    policy = msgspec.structs.replace(config.policy, enrolment_key=None)
+    unused_keys.refuse(msgspec.structs.replace(config, policy=policy), Use("run", engine=engine))
     check_discovery(config, quorum=config.exchange.quorum != 0)
     if has_peers and kind not in central_mechanisms.RUN_BY_PEERS:
         keys = " and ".join(map(repr, central_mechanisms.RUN_BY_PEERS))
@@ -55,20 +55,6 @@ def check_supported(config: Config, engine: str) -> None:
             f"{PERMUTE!r} given; peers can only 'resample'; a trusted shuffler needs the population engine",
             field="exchange.kind",
         )
-    if config.exchange.adversary is not None and not config.resamples:
-        other = f"exchange.kind {PERMUTE!r}" if kind == kinds.RESAMPLING else f"mechanism.kind {kind!r}"
-        raise ConfigurationError(
-            f"{config.exchange.adversary!r} given, but it has no effect with {other}; leave it out",
-            field="exchange.adversary",
-        )
-    for name in ("epsilon", "local_epsilon", "colluders", "colluder_epsilon"):
-        # This engine does not enforce peer limits. Refuse the run instead of ignoring the limit.
-        if not has_peers and getattr(config.policy, name) is not None:
-            raise ConfigurationError(
-                f"{getattr(config.policy, name)} given, but this engine has no peers that enforce limits; remove the "
-                "limit or change --engine",
-                field=f"policy.{name}",
-            )
 
 
 def check_discovery(config: Config, *, quorum: bool) -> None:

@@ -10,12 +10,13 @@ from typing import Any
 
 import msgspec
 
-from p2p_labeldp.config import Config, config_hash
+from p2p_labeldp.config import Config, config_hash, unused_keys
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.failed_rounds import missed_deadlines
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
 from p2p_labeldp.experiment import config_checks, preparation, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
@@ -77,6 +78,7 @@ def run(
     data_directory: str | None = None,
     clustered: Clustered | None = None,
     kind: Kind | None = None,
+    warn: bool = True,
 ) -> Run:
     """Runs the round that a configuration describes, trains a model on its reports, and tests the model.
 
@@ -94,6 +96,7 @@ def run(
         data_directory: Directory of the image data sets, as in ``prepare``.
         clustered: The clusters, if they are known already, as in ``prepare``.
         kind: The mechanism in place of the configured one, as in ``prepare``.
+        warn: Whether to warn of settings that have no effect. Turn it off to run one configuration on every engine.
 
     Raises:
         ConfigurationError: The configuration is invalid; nothing was started.
@@ -108,11 +111,8 @@ def run(
     progress = NoProgress() if progress is None else progress
     began = time.monotonic()
     config_checks.check_engine(engine)
-    if config.policy.enrolment_key is not None:
-        raise ConfigurationError(
-            "given, but the peers of a local run have no enrolments; remove the key, or use the learner command",
-            field="policy.enrolment_key",
-        )
+    unused = unused_keys.check(config_checks.with_kind(config, kind), Use("run", engine=engine))
+    warn_caller(unused if warn else (), UserWarning)
     with run_round.starting(engine), convergence.watched() as in_round:  # masked feature sums fit a model there
         prepared = preparation.prepare(
             config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered, kind=kind

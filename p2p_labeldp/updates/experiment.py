@@ -14,7 +14,8 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp import randomness
-from p2p_labeldp.config import Config, Updates, config_hash
+from p2p_labeldp.config import Config, Updates, config_hash, unused_keys
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.split import majority, require_held_out
@@ -157,15 +158,9 @@ def prepare(
     check_engine(engine)
     if seed is not None:
         randomness.check_seed(seed)
-    config.conditions.refuse()
-    config.network.refuse_gossip("on private updates")
-    if config.exchange.adversary is not None:
-        raise ConfigurationError("has no effect on private updates; leave it out", field="exchange.adversary")
-    config.learner.refuse_method()
+    unused_keys.refuse(config, Use("federate", "updates", engine))
     data = config.data
     if own is None and data.name is not None:
-        if config.updates.public_table is not None:
-            raise ConfigurationError("given without a table of your own; leave it out", field=table_split.PUBLIC_TABLE)
         split = datasets.load(
             data.name,
             seed=PUBLIC_SEED if seed is None else seed,  # the rows of these data sets are public

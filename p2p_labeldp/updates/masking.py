@@ -34,12 +34,6 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
             f"{chosen.model} has {dimension} parameters; updates.masked allows at most {MAX_DIMENSION}",
             field="updates.model",
         )
-    for name in ("budget", "projection"):
-        if getattr(chosen, name) is not None:
-            raise ConfigurationError(
-                f"applies only to updates without masks; add --set updates.{name}=none",
-                field=f"updates.{name}",
-            )
     slack = _slack(chosen, dimension)
     if (delta := chosen.delta * math.exp(-slack)) < LEAST_DELTA:
         raise ConfigurationError(f"{chosen.delta:g} given; updates.masked needs a larger delta", field="updates.delta")

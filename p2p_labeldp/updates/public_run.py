@@ -6,15 +6,15 @@ protected rows it has only their number.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal
 
 import msgspec
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 
 from p2p_labeldp import config as configs
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates import experiment, table_settings
 from p2p_labeldp.updates.engines.interface import FederationTerms
@@ -22,8 +22,6 @@ from p2p_labeldp.updates.protocol.manifest import PATIENCE_SECONDS
 from p2p_labeldp.updates.protocol.policy import MOST_LOCAL_STEPS, exceeds
 from p2p_labeldp.updates.public_rows import PublicRows
 
-_ALSO_USED = ("policy.epsilon", "policy.local_epsilon", "policy.enrolment_key", "exchange.deadlines.join")
-"""Keys outside the sections of `federate` that a deployment of private updates uses."""
 _JOIN_SECONDS = 300.0  # containers and people can take minutes to start their peers
 _ENGINE = "processes"  # whose limits and default times also suit real parties
 
@@ -71,7 +69,7 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
 
 def check_deployable(config: Config) -> None:
     """Refuses settings of private updates that deployed peers would refuse, or cannot run."""
-    config.learner.refuse_method()
+    unused_keys.refuse(config, Use("learner", "updates"))
     chosen = config.updates
     if chosen.masked:
         raise ConfigurationError(
@@ -89,27 +87,6 @@ def check_deployable(config: Config) -> None:
             f"{chosen.budget:g} given, so no peer could report; at least {report:g} is needed, for one report",
             field="updates.budget",
         )
-
-
-def refuse_unused(overrides: Sequence[str]) -> None:
-    """Raises ``ConfigurationError`` for an override that only a round of labels uses."""
-    table_settings.refuse_unused([one for one in overrides if one.partition("=")[0].strip() not in _ALSO_USED])
-
-
-def unused_settings(config: Config) -> list[str]:
-    """Returns a warning if a configuration file has settings that only a round of labels uses."""
-    usual = configs.from_mapping({"data": {"name": "any"}, "clusters": {"count": 1}}, deployed=True)
-    deadlines = replace(config.exchange.deadlines, join=None)
-    limits = replace(config.policy, epsilon=None, local_epsilon=None, enrolment_key=None)
-    rest = replace(config, exchange=replace(config.exchange, deadlines=deadlines), policy=limits)
-    plain = configs.from_mapping({"data": {"name": "any"}})
-    keys = [
-        f"{section}.{key}"
-        for section in ("clusters", "mechanism", "exchange", "topology", "policy", "learner")
-        for key, value in asdict(getattr(rest, section)).items()
-        if all(value != getattr(getattr(one, section), key) for one in (usual, plain))
-    ]
-    return [f"private updates do not use {', '.join(keys)}; these settings belong to rounds of labels"] * bool(keys)
 
 
 def prepared_for(config: Config, *, given: frozenset[str]) -> experiment.Prepared:

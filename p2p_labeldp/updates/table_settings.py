@@ -9,12 +9,11 @@ descent oscillates, so large tables get more rounds. Each peer expects to report
 """
 
 import math
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 
 import msgspec
 
 from p2p_labeldp.config import Config, Updates
-from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates.public_rows import PublicRows
 
 _PEERS_FOR_UNIT_STEP = 300
@@ -23,7 +22,6 @@ _LONGEST_STEP = 2.0
 _ROUNDS = (20, 50, 100, 200)
 _EXPECTED_REPORTS = 2.0
 _ALLOWED_REPORTS = 1.5  # times the expected number; the budget then stops about a tenth of the reports
-_USED_SECTIONS = ("data", "updates", "network")
 
 
 def chosen(config: Config, *, rows: int, public: PublicRows, given: Collection[str] = ()) -> Config:
@@ -61,11 +59,3 @@ def learning_rate(values: Updates, *, rows: int, dimension: int) -> float:
 
 def _total_step(rows: int, dimension: int) -> float:
     return rows / _PEERS_FOR_UNIT_STEP / math.sqrt(max(1.0, dimension / _NARROW))
-
-
-def refuse_unused(overrides: Sequence[str]) -> None:
-    """Raises ``ConfigurationError`` for a setting of the label pipeline, which a user could take for a guarantee."""
-    for key in (override.partition("=")[0].strip() for override in overrides):
-        if key.partition(".")[0] not in _USED_SECTIONS:
-            remedy = "set updates.central_epsilon instead" if key.endswith("epsilon") else "leave it out"
-            raise ConfigurationError(f"has no effect on private updates; {remedy}", field=key)

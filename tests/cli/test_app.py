@@ -9,7 +9,6 @@ import pytest
 from support.commands.printed_output import complaint
 
 import p2p_labeldp
-from p2p_labeldp import experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.app import COMMANDS
 from p2p_labeldp.errors import PeerUnreachable
@@ -93,7 +92,7 @@ def test_directory_that_is_not_empty_is_one_line_and_status_2(capsys, tmp_path):
 
 
 @pytest.mark.usefixtures("nothing_starts")
-@pytest.mark.parametrize("engine", experiment.ENGINES)
+@pytest.mark.parametrize("engine", ["virtual", "processes"])
 def test_disconnected_graph_is_one_line_and_leaves_no_directory(capsys, tmp_path, engine):
     edges = tmp_path / "edges"
     edges.write_text("0 1\n2 3\n")

@@ -90,5 +90,5 @@ def test_manifest_names_the_enrolment_key_and_a_peer_checks_it(made, capsys):
 
 def test_run_refuses_an_enrolment_key_because_its_peers_have_no_enrolments(capsys):
     said = complaint(capsys, ["run", "--engine", "virtual", "--set", f"policy.enrolment_key={'ab' * 32}"])
-    assert "policy.enrolment_key: given, but the peers of a local run have no enrolments" in said
+    assert "has no effect on `run`; the peers of a local run have no enrolments" in said
     assert "policy.enrolment_key: 'AB" in complaint(capsys, ["run", "--set", f"policy.enrolment_key={'AB' * 32}"])

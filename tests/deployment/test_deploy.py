@@ -218,7 +218,7 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
         ("compose", TOO_FEW, "a cluster would have 10 members, and 12 are needed"),
         ("compose", ["--peers", "120000", "--shards", "2"], "one container would have 60000 peers; it has ports for"),
         ("compose", ["--peers", "40", "--examples", "nowhere"], "--examples: 'nowhere/0.json' can't be read"),
-        ("compose", ["--peers", "40", "--set", f"policy.enrolment_key={'ab' * 32}"], "policy.enrolment_key: given"),
+        ("compose", ["--peers", "40", "--set", f"policy.enrolment_key={'ab' * 32}"], "policy.enrolment_key: 'abab"),
         (
             "compose",
             ["--peers", "60", "--set", "data.name=iris", "--set", "data.test_share=0.7"],

@@ -118,7 +118,7 @@ def test_any_setting_of_updates_chooses_them_even_with_its_default_value(source)
     ("more", "said"),
     [
         ("--set policy.epsilon=1", "policy.epsilon: 1 given, but one report has an epsilon of 6"),
-        (f"--set policy.enrolment_key={'ab' * 32}", "policy.enrolment_key: given"),
+        (f"--set policy.enrolment_key={'ab' * 32}", "policy.enrolment_key: 'abab"),
         ("--clusters 2", "--clusters: given"),
         ("--peers 500", "--peers: 500 given"),
         ("--epsilon -1", "--epsilon: "),

@@ -322,13 +322,13 @@ def test_an_impossible_experiment_is_refused_before_anything_starts(monkeypatch,
     monkeypatch.setattr(launcher, "play", lambda *_, **__: pytest.fail("processes were started"))
     monkeypatch.setattr(virtual, "play", lambda _run: pytest.fail("a round was played"))
     with pytest.raises(ConfigurationError) as caught:
-        run(small(*overrides), engine=engine, seed=0)
+        run(small(*overrides), engine=engine, seed=0, warn=False)
     assert str(caught.value).startswith(line)
 
 
 @pytest.mark.parametrize("overrides", [["policy.epsilon=1"], ["policy.colluders=2", "policy.colluder_epsilon=1"]])
 def test_limits_of_peers_are_refused_on_an_engine_without_peers(overrides):
-    with pytest.raises(ConfigurationError, match="this engine has no peers"):
+    with pytest.raises(ConfigurationError, match="no effect on the population engine"):
         run_small(*overrides, engine="population", seed=0)
 
 

@@ -31,7 +31,7 @@ def images(kind, *overrides, name="mnist"):
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_central_mechanism_releases_every_label_and_states_its_guarantee(kind):
-    done = run(small(kind, "mechanism.target_epsilon=2"), engine="population", seed=1)
+    done = run(small(kind, "mechanism.target_epsilon=2"), engine="population", seed=1, warn=kind != "none")
     result = done.result
     assert result.outcomes == {"reported": 80}
     assert sum(cluster.size for cluster in result.clusters) == 80

@@ -12,7 +12,7 @@ from p2p_labeldp.results.statement.verification import verify
 
 def saved(path, *settings, engine="virtual", seed=0):
     small = ["mechanism.kind=masked_counts", "data.peers=24", "clusters.count=3", "clusters.minimum_size=3"]
-    done = experiment.run(config.load("iris", [*small, *settings]), engine=engine, seed=seed)
+    done = experiment.run(config.load("iris", [*small, *settings]), engine=engine, seed=seed, warn=False)
     with run_directory.claimed(path) as directory:
         experiment.save_run(done, directory)
     return done.result

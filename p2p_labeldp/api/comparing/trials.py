@@ -16,7 +16,8 @@ from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.api.comparing import methods
 from p2p_labeldp.api.comparing.confidence_interval import interval
 from p2p_labeldp.api.comparing.row import Compared, Comparison
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.datasets.split import Split, majority, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import tasks
@@ -137,14 +138,8 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
     if seed is not None:
         randomness.check_seed(seed)
         randomness.check_seed(seed + trials - 1)
-    if config.mechanism.kind != kinds.RESAMPLING or config.exchange.kind != "resample":
-        given = "mechanism.kind" if config.mechanism.kind != kinds.RESAMPLING else "exchange.kind"
-        raise ConfigurationError("given, but a comparison runs all mechanisms; leave it out", field=given)
-    if config.mechanism.target_epsilon is None:
-        raise ConfigurationError(
-            "given, but mechanisms are compared at the same epsilon; set mechanism.target_epsilon instead",
-            field="mechanism.flip_probability",
-        )
+    unused_keys.refuse(config, Use("compare"))
+    assert config.mechanism.target_epsilon is not None  # a flip probability has been refused
     return config.mechanism.target_epsilon
 
 

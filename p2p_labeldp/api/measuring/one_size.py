@@ -36,7 +36,18 @@ from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
 from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
 from p2p_labeldp.auditing.observations import Array
-from p2p_labeldp.config import Clusters, Conditions, Config, Mechanism, config_hash
+from p2p_labeldp.config import (
+    Clusters,
+    Conditions,
+    Config,
+    Mechanism,
+    Network,
+    Policy,
+    Topology,
+    config_hash,
+    unused_keys,
+)
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table as engine_table
@@ -98,7 +109,6 @@ class MeasureSettings:
     """Identifies the features and labels of a user's table, so that saved rows of another table are not reused."""
 
     def __post_init__(self) -> None:
-        msgspec.structs.replace(self.config.conditions, leaving=0.0).refuse()
         kind, code = own_mechanism.audited(self.config.mechanism.kind if self.mechanism is None else self.mechanism)
         object.__setattr__(self, "config", experiment.with_kind(self.config, kind))
         object.__setattr__(self, "kind", None if kind == resampling.KIND else kind)
@@ -109,6 +119,7 @@ class MeasureSettings:
                 field="exchange.kind",
             )
         config_checks.check_engine(self.engine)
+        unused_keys.refuse(self.config, Use("measure", engine=self.engine))
         classes = self._read_data()
         self._check_built_in(classes)
         config_checks.check_flip(self.config, classes)
@@ -160,10 +171,9 @@ class MeasureSettings:
                 " needs exactly 2",
                 field="data.name" if self.table is None else "data.label",
             )
-        if leaving and (other or engine.has_processes):
+        if leaving and other:
             raise ConfigurationError(
-                f"{leaving:g} given, but only built-in resampling on the population or virtual engine is measured with"
-                " it; remove the key",
+                f"{leaving:g} given, but only built-in resampling is measured with it; remove the key",
                 field="conditions.leaving",
             )
         if leaving and self.config.mechanism.flip_probability == 0:
@@ -355,6 +365,9 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[
         config,
         clusters=Clusters(count=peers // size, minimum_size=size),
         conditions=Conditions(),
+        network=Network(),
+        topology=Topology(),
+        policy=Policy(minimum_size=config.policy.minimum_size),
         mechanism=config.mechanism if flip is None else Mechanism(flip_probability=flip),
     )
     return model_quality.measured(

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+import json
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import options_of, refuse_given
-from p2p_labeldp.config import Config, from_mapping, load
+from p2p_labeldp.cli.output.answers import options_of, printable, refuse_given
+from p2p_labeldp.config import Config, from_mapping, load, unused_keys
+from p2p_labeldp.config.given import Given
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
@@ -100,6 +103,7 @@ class Subject:
         seed: Seed of all random choices. None takes them from the operating system.
         options: Option that sets each configuration key, for error messages.
         changes: The values of ``--set``, followed by ``--clusters`` and ``--epsilon`` in the same form.
+        given: The keys that the user gave, in the file or on the command line.
     """
 
     title: str
@@ -109,11 +113,26 @@ class Subject:
     seed: int | None
     options: Mapping[str, str]
     changes: Sequence[str] = ()
+    given: Given = field(default_factory=Given)
 
     @property
     def file(self) -> str | None:
         """Name or path of the configuration; None for a table."""
         return None if self.own else self.title
+
+    def check_keys(self, use: Use, say: Callable[[str], None] | None = None) -> None:
+        """Refuses the given keys that have no effect, or warns of them through ``say``, by default on stderr."""
+        with renaming_field(self.options):
+            warn_of_keys(self.config, use, self.given, say)
+
+
+def warn_of_keys(config: Config, use: Use, given: Given, say: Callable[[str], None] | None = None) -> None:
+    """Like ``Subject.check_keys``, for a configuration from another source."""
+    for warning in unused_keys.check(config, use, given):
+        if say is None:
+            typer.echo(f"warning: {printable(warning)}", err=True)
+        else:
+            say(f"warning: {warning}")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -142,17 +161,27 @@ class TableOptions:
         return Choices(**given | lists)
 
     def subject(
-        self, configuration: str | None, *, seed: int | None, overrides: list[str] | None, deployed: bool = False
+        self,
+        configuration: str | None,
+        *,
+        seed: int | None,
+        overrides: list[str] | None,
+        deployed: bool = False,
+        shortcuts: Mapping[str, tuple[str, Any]] | None = None,
     ) -> Subject:
-        """Checks the options and returns the configuration that they select, as ``config.load``. Reads no data."""
+        """Checks the options and returns the configuration that they select, as ``config.load``. Reads no data.
+
+        ``shortcuts`` has the name and value of the command's further options that set a key, by this key.
+        """
         csv, data = self.csv, {"label": self.label, **self._given()}
         if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
             csv, configuration = configuration, None
         changes = list(overrides or [])
-        shortcuts = {"clusters.count": self.clusters, "mechanism.target_epsilon": self.epsilon}
-        typed = {key: value for key, value in shortcuts.items() if value is not None}
+        both = zip(OF_BOTH.items(), (self.clusters, self.epsilon), strict=True)
+        shortcuts = {**(shortcuts or {}), **{key: (option, value) for (key, option), value in both}}
+        typed = {key: pair for key, pair in shortcuts.items() if pair[1] is not None}
         options = _options(own=csv is not None, typed=typed, overrides=changes)
-        changes += [f"{key}={value}" for key, value in typed.items()]
+        changes += [f"{key}={_literal(value)}" for key, (_, value) in typed.items()]
         if csv is None:
             refuse_given(data, "given without --csv; add --csv FILE")
         elif configuration is not None:
@@ -170,7 +199,13 @@ class TableOptions:
                 chosen = load(title, changes, deployed=deployed)
         seed = 0 if seed is None and not own and chosen.data.csv is None else seed
         fixed = not own or any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
-        return Subject(title=title, config=chosen, own=own, fixed=fixed, seed=seed, options=options, changes=changes)
+        # The label of a deployed learner's table can be a placeholder, which the user has not typed.
+        reading = {"csv": csv, **(self._given() if deployed else data)}
+        earlier = {f"data.{name}": (OF_A_TABLE[f"data.{name}"], value) for name, value in reading.items()}
+        given = Given.of(chosen, None if own else title, overrides or (), typed, earlier=earlier)
+        return Subject(
+            title=title, config=chosen, own=own, fixed=fixed, seed=seed, options=options, changes=changes, given=given
+        )
 
     def _given(self) -> dict[str, Any]:
         """Returns the given options that say how the table is read, as the section ``data`` has them."""
@@ -196,7 +231,12 @@ def _columns_of(csv: str) -> str:
     return f"; the table (FILE or --csv) has {', '.join(names[:20])}{', ...' if len(names) > 20 else ''}"
 
 
-def _options(*, own: bool, typed: Mapping[str, Any], overrides: Sequence[str]) -> dict[str, str]:
+def _literal(value: object) -> str:
+    """Returns a value as ``--set`` takes it. A text is quoted, so that it is never read as a number."""
+    return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else str(value)
+
+
+def _options(*, own: bool, typed: Mapping[str, tuple[str, Any]], overrides: Sequence[str]) -> dict[str, str]:
     """Maps configuration keys to the command-line options that set them, so that errors can name the option.
 
     A key that was given with ``--set`` keeps its own name.
@@ -206,7 +246,7 @@ def _options(*, own: bool, typed: Mapping[str, Any], overrides: Sequence[str]) -
     return {
         **OF_ROUNDS,
         **{key: option for key, option in known.items() if key not in overridden},
-        **{key: OF_BOTH[key] for key in typed},  # they are applied last
+        **{key: option for key, (option, _) in typed.items()},  # they are applied last
     }
 
 

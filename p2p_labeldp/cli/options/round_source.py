@@ -11,8 +11,10 @@ import typer
 
 from p2p_labeldp.cli.options import data_source, update_source
 from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX, not_for_labels, refuse_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
@@ -68,7 +70,7 @@ def round_or_run(
     source: str, overrides: list[str] | None, options: RoundOptions, say: Callable[[str], None]
 ) -> Config | PublicRound | PublicRun:
     """Like ``chosen``, but returns a run of private updates if the settings ask for one."""
-    if (run := update_source.in_file(source, overrides or (), options)) is not None:
+    if (run := update_source.in_file(source, overrides or (), options, say)) is not None:
         return run
     asked = _subject(source, overrides, options)
     if asked is None or not update_source.is_asked_for(asked):
@@ -97,8 +99,10 @@ def _of_labels(
     options: RoundOptions,
     say: Callable[[str], None],
 ) -> Config | PublicRound:
-    if asked is not None and not asked.own:
-        return asked.config
+    if asked is not None:
+        asked.check_keys(Use("learner", source="features" if asked.own else "data"), say)
+        if not asked.own:
+            return asked.config
 
     from p2p_labeldp.experiment import public_round
 
@@ -107,6 +111,9 @@ def _of_labels(
         with renaming_field(data_source.OF_BOTH if target else {}):
             found = public_round.read(source, [*(overrides or []), *target])
         refuse_updates(found.config, overrides or ())
+        epsilon = {"mechanism.target_epsilon": ("--epsilon", options.epsilon)}
+        given = Given.of(found.config, None, overrides or (), epsilon)
+        data_source.warn_of_keys(found.config, Use("learner", source="plan"), given, say)
         return found
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
         found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say)

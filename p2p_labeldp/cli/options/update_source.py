@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from p2p_labeldp.cli.options.data_source import Subject, TableOptions
+from p2p_labeldp.cli.options.data_source import Subject, TableOptions, warn_of_keys
 from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX, asks_for_updates, given_updates
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import renaming_field
 
 if TYPE_CHECKING:
@@ -23,23 +25,23 @@ def is_asked_for(source: Subject) -> bool:
     return asks_for_updates(source.config, source.changes, source=source.file)
 
 
-def for_updates(source: Subject, options: TableOptions, overrides: Sequence[str]) -> Subject:
+def for_updates(
+    source: Subject,
+    options: TableOptions,
+    overrides: Sequence[str],
+    shortcuts: Mapping[str, tuple[str, Any]] | None = None,
+) -> Subject:
     """Reads the options again as `federate` does: ``--epsilon`` is the central epsilon, and there are no clusters."""
-    from p2p_labeldp.updates import public_run
-
     refuse_given({"clusters": options.clusters}, "given, but private updates have no clusters; leave it out")
-    public_run.refuse_unused(overrides)
     if options.epsilon is None:
         return source
-    with renaming_field(_EPSILON):
-        changes = _with_epsilon(overrides, options)
-        plain = replace(options, epsilon=None, csv=source.title if source.own else None)
-        again = plain.subject(source.file, seed=None, overrides=changes, deployed=True)
-    return replace(again, options={**again.options, **_EPSILON})
+    plain = replace(options, epsilon=None, csv=source.title if source.own else None)
+    shortcuts = {**(shortcuts or {}), **_epsilon(options)}
+    return plain.subject(source.file, seed=None, overrides=list(overrides), deployed=True, shortcuts=shortcuts)
 
 
-def _with_epsilon(overrides: Sequence[str], options: TableOptions) -> list[str]:
-    return [*overrides, *[f"updates.central_epsilon={options.epsilon}"] * (options.epsilon is not None)]
+def _epsilon(options: TableOptions) -> dict[str, tuple[str, Any]]:
+    return {"updates.central_epsilon": ("--epsilon", options.epsilon)}
 
 
 def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
@@ -55,7 +57,7 @@ def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
         raise table_notes.unsettled(exc) from exc
     for note in found.notes:
         say(f"note: {note}")
-    for warning in (*found.warnings, *public_run.unused_settings(source.config)):
+    for warning in found.warnings:
         say(f"warning: {warning}")
     return found
 
@@ -66,6 +68,7 @@ def of_learner(source: Subject, say: Callable[[str], None]) -> PublicRun:
     from p2p_labeldp.updates import public_run
     from p2p_labeldp.updates.public_rows import PublicRows
 
+    source.check_keys(Use("learner", "updates", source="features" if source.own else "data"), say)
     if not source.own:
         return public_run.of(prepared(source, say))
     config, data = source.config, source.config.data
@@ -81,13 +84,16 @@ def of_learner(source: Subject, say: Callable[[str], None]) -> PublicRun:
     return run
 
 
-def in_file(file: str, overrides: Sequence[str], options: TableOptions) -> PublicRun | None:
+def in_file(file: str, overrides: Sequence[str], options: TableOptions, say: Callable[[str], None]) -> PublicRun | None:
     """Returns the run in a file that `deploy` wrote for private updates; None if ``file`` has another suffix."""
     if not file.endswith(UPDATES_SUFFIX):
         return None
     from p2p_labeldp.updates import public_run
 
     refuse_given(asdict(replace(options, epsilon=None)), f"given, but {file!r} is not a table; leave it out")
-    public_run.refuse_unused(overrides)
-    with renaming_field({} if options.epsilon is None else _EPSILON):
-        return public_run.read(file, _with_epsilon(overrides, options))
+    target = [] if options.epsilon is None else [f"updates.central_epsilon={options.epsilon}"]
+    with renaming_field(_EPSILON if target else {}):
+        run = public_run.read(file, [*overrides, *target])
+    given = Given.of(run.config, None, overrides, _epsilon(options))
+    warn_of_keys(run.config, Use("learner", "updates", source="plan"), given, say)
+    return run

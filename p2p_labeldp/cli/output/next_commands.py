@@ -30,11 +30,28 @@ def for_saved_run(directory: str, *, claimed: bool = False, table: str | None = 
 
 def for_configuration(configuration: str, settings: Sequence[str], *, peers: int) -> str:
     """Returns lines that say how to measure and deploy resampling. ``settings`` are values for ``--set``."""
-    chosen = [_argument(configuration), *(word for setting in settings for word in ("--set", setting))]
-    commands = {"measure the privacy": ["measure", *chosen, "--sizes", "8,32,128", "--out", _unused("measured")]}
+    from p2p_labeldp.config.reading import parsed
+    from p2p_labeldp.config.scopes import SCOPES
+    from p2p_labeldp.config.uses import Use
+
+    def chosen(use: Use) -> list[str]:
+        """Returns the configuration, with those settings that the next command does not ignore."""
+        scopes = {setting: SCOPES.get(parsed(setting)[0]) for setting in settings}
+        used = [setting for setting, scope in scopes.items() if scope is None or use in scope.uses]
+        return [_argument(configuration), *(word for setting in used for word in ("--set", setting))]
+
+    measure = ["measure", *chosen(Use("measure", engine="population"))]
+    commands = {"measure the privacy": [*measure, "--sizes", "8,32,128", "--out", _unused("measured")]}
     if peers <= _MOST_PEERS:
         sizes = ["--peers", str(peers), "--shards", str(-(-peers // _SHARD_PEERS))]
-        commands["deploy in containers"] = ["deploy", "compose", *chosen, *sizes, "--out", _unused("round")]
+        commands["deploy in containers"] = [
+            "deploy",
+            "compose",
+            *chosen(Use("deploy")),
+            *sizes,
+            "--out",
+            _unused("round"),
+        ]
     return formatted(commands)
 
 

@@ -30,7 +30,7 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
         """Computes the guarantee of each plan. Forked processes inherit the results."""
         for plan in self.plans:
             roster.fits(
-                plan.size, plan.holding_minimum, plan.flip_probability, self.target_epsilon, plan.num_classes, plan.pool
+                plan.size, plan.holding_minimum, plan.flip_probability, self.target_epsilon, plan.num_classes, plan.rule
             )
 
 

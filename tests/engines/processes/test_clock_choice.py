@@ -65,7 +65,7 @@ def test_commands_take_the_simulated_clock_unless_told_otherwise(monkeypatch, tm
 
 def test_an_audit_takes_no_other_setting(capsys):
     assert main([*COMMANDS["audit"], "--set", "data.peers=3"]) == 2
-    assert "an audit takes only network.clock" in capsys.readouterr().err
+    assert "data.peers: 3 given, but it has no effect on `audit`" in capsys.readouterr().err
 
 
 def test_the_default_clock_is_not_part_of_the_hash():

@@ -244,7 +244,7 @@ PEER = f"peer own.json --key own.key --classes no,yes --learner {'0' * 64}@127.0
         ("learner t.csv --classes a,b --set updates.rounds=3", "data.peers: missing"),
         ("learner updates --clusters 2", "--clusters: given"),
         ("learner updates --dashboard", "--dashboard: given"),
-        ("learner updates --set mechanism.target_epsilon=1", "mechanism.target_epsilon: has no effect"),
+        ("learner updates --set mechanism.target_epsilon=1", "mechanism.target_epsilon: 1.0 given, but it has no"),
         ("learner updates --set updates.local_steps=101", "updates.local_steps: 101 given"),
         ("learner updates --set updates.round_seconds=3", "updates.round_seconds: 3 given, but a peer asks"),
         ("learner updates --set updates.budget=5", "updates.budget: 5 given"),

@@ -1,0 +1,240 @@
+"""Declares for each key where it has an effect. This is its *scope*.
+
+``unused_keys`` checks every configuration against this table, and the column "applies to" of the manual is generated
+from it. A new key needs an entry here.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from p2p_labeldp.config import uses
+from p2p_labeldp.config.sections import Config
+from p2p_labeldp.config.uses import Use, Uses
+
+
+class Need(NamedTuple):
+    """Something that other settings must provide, so that a key has an effect in the uses ``among``.
+
+    ``switch`` is a key whose value 0 leaves the need unmet. Whoever gives that 0, as the first point of a sweep, does
+    so on purpose and gets no warning.
+    """
+
+    text: str
+    holds: Callable[[Config, Use], bool]
+    among: Uses = frozenset(uses.ALL)
+    switch: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Scope:
+    """Where a key has an effect, and what happens elsewhere.
+
+    Args:
+        uses: The uses that read the key.
+        needs: What else the key needs there.
+        refused: Uses in which a value without effect is an error. In the others it gets a warning, because earlier
+            releases ran such configurations.
+        instead: Keys with a similar effect. A message recommends the first one that has an effect in its place.
+        advice: What to do instead in some commands, where no key does the job.
+    """
+
+    uses: Uses
+    needs: tuple[Need, ...] = ()
+    refused: Uses = frozenset()
+    instead: tuple[str, ...] = ()
+    advice: Mapping[str, str] = field(default_factory=dict)
+
+    def lacks(self, config: Config, use: Use) -> Need | None:
+        """Returns the first need that the configuration does not meet in this use."""
+        return next((need for need in self.needs if use in need.among and not need.holds(config, use)), None)
+
+    def includes(self, config: Config, use: Use) -> bool:
+        """Returns whether the key has an effect."""
+        return use in self.uses and self.lacks(config, use) is None
+
+
+_RUN, _COMPARE, _MEASURE, _AUDIT = (uses.of(command) for command in ("run", "compare", "measure", "audit"))
+_LEARNER, _DEPLOY = uses.of("learner"), uses.of("deploy")
+_FEDERATE, _UPDATE_LEARNER, _UPDATE_DEPLOY = (
+    uses.of(command, pipeline="updates") for command in ("federate", "learner", "deploy")
+)
+_POPULATION, _VIRTUAL, _PROCESSES = (uses.on(engine) for engine in ("population", "virtual", "processes"))
+
+_LABELS = _RUN | _COMPARE | _MEASURE | _LEARNER | _DEPLOY  # an audit makes up its own labels
+_UPDATES = _FEDERATE | _UPDATE_LEARNER | _UPDATE_DEPLOY
+_WITH_DATA = _LABELS | _UPDATES
+_EVERYWHERE = _WITH_DATA | _AUDIT
+_LEARNERS = _LEARNER | _UPDATE_LEARNER
+_PEERS = (_RUN - _POPULATION) | _DEPLOY  # these start peers of labels, and so configure them
+_NETWORK = _PEERS | _LEARNER
+_FAULTS = (_RUN | _AUDIT) & _VIRTUAL
+
+
+def _kinds(*kinds: str) -> Need:
+    """Needs one of these mechanisms. A comparison runs all of them."""
+    text = f"`mechanism.kind` {' or '.join(f'`{kind}`' for kind in kinds)}"
+    return Need(text, lambda config, _: config.mechanism.kind in kinds, _LABELS - _COMPARE)
+
+
+def _above_zero(condition: str) -> Need:
+    key = f"conditions.{condition}"
+    return Need(f"`{key}`", lambda config, _: getattr(config.conditions, condition) > 0, switch=key)
+
+
+def _has_images(config: Config) -> bool:
+    from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS  # imports NumPy
+
+    return config.data.name in IMAGE_SETS
+
+
+_SUMS = ("masked_counts", "masked_feature_sums")
+_TABLE = Need("a table in a file", lambda config, _: config.data.csv is not None)
+_OWN_ROWS = Need(
+    "labelled data, not public rows or a file that `deploy` wrote", lambda _, use: use.source == "data", _LEARNERS
+)
+_UNPLANNED = Need(
+    "a configuration or table, not a file that `deploy` wrote", lambda _, use: use.source != "plan", _LEARNERS
+)
+_MASKS = Need("`updates.masked`", lambda config, _: config.updates.masked, _FEDERATE)
+_NO_MASKS = Need("updates without masks", lambda config, _: not config.updates.masked, _FEDERATE)
+_RESAMPLES = Need("resampling without `permute`", lambda config, _: config.resamples, _LABELS - _COMPARE)
+_OWN_LIMITS = {"learner": "a deployed peer gets its limits from its owner, as options of `peer`"}
+_SIZES = {"measure": "--sizes decides the clusters"}
+_ALL_MECHANISMS = {"compare": "a comparison runs all mechanisms; leave it out"}
+_POOL = {"audit": "an audit needs the same members in every round; remove the key, and set their number with --pool"}
+_ONE_REPORT = "the epsilon of one report is the sum of updates.epsilon_direction and updates.epsilon_magnitude"
+
+
+def _each(section: str, names: str, scope: Scope) -> dict[str, Scope]:
+    return {f"{section}.{name}": scope for name in names.split()}
+
+
+SCOPES: dict[str, Scope] = {
+    **_each("data", "name csv", Scope(_WITH_DATA, (_UNPLANNED,))),
+    "data.label": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER), _TABLE)),
+    **_each("data", "classes leave_out keep separator decimal encoding read sheet", Scope(_WITH_DATA, (_TABLE,))),
+    "data.peers": Scope(_WITH_DATA, (_OWN_ROWS._replace(among=_LEARNER),), instead=("exchange.quorum",)),
+    "data.test_share": Scope(
+        _WITH_DATA, (_OWN_ROWS, Need("data other than the image sets", lambda config, _: not _has_images(config)))
+    ),
+    "data.verify": Scope(_WITH_DATA, (Need("an image set", lambda config, _: _has_images(config)), _UNPLANNED)),
+    "clusters.count": Scope(_LABELS - _MEASURE, (_UNPLANNED,), advice=_SIZES),
+    "clusters.minimum_size": Scope(_LABELS - _MEASURE, advice=_SIZES),
+    **_each("topology", "kind path", Scope(_PEERS)),
+    "topology.degree": Scope(
+        _PEERS,
+        (
+            Need(
+                "`topology.kind` `random_regular`, `small_world` or `seeds`",
+                lambda config, _: config.topology.kind in ("random_regular", "small_world", "seeds"),
+            ),
+        ),
+    ),
+    "mechanism.kind": Scope(_LABELS - _COMPARE, refused=_COMPARE, advice=_ALL_MECHANISMS),
+    "mechanism.flip_probability": Scope(
+        _LABELS - _COMPARE,
+        refused=_COMPARE,
+        instead=("mechanism.target_epsilon", "updates.central_epsilon"),
+        advice={"audit": "use --flip"},
+    ),
+    "mechanism.target_epsilon": Scope(
+        _LABELS,
+        (Need("a mechanism other than `none`", lambda config, _: config.mechanism.kind != "none", _LABELS - _COMPARE),),
+        instead=("updates.central_epsilon",),
+    ),
+    "mechanism.tolerated_loss": Scope(
+        _LABELS | _FEDERATE,
+        (
+            Need(
+                "resampling without `permute`, or a masked mechanism",
+                lambda config, _: config.resamples or config.mechanism.kind in _SUMS,
+                _RUN | _LEARNER | _DEPLOY,
+            ),
+            _kinds("masked_counts")._replace(among=_MEASURE),
+            _MASKS,
+        ),
+        instead=("conditions.leaving",),
+    ),
+    "mechanism.colluding_share": Scope(_LABELS | _FEDERATE, (_kinds(*_SUMS), _MASKS)),
+    "mechanism.one_group": Scope(_LABELS, (_kinds("masked_counts"),)),
+    "mechanism.colluders": Scope(_LABELS - _COMPARE, (_kinds("masked_counts"),)),
+    **_each(
+        "mechanism", "floor noise_share", Scope(((_RUN | _MEASURE) & _POPULATION) | _COMPARE, (_kinds("cluster_rr"),))
+    ),
+    "mechanism.delta": Scope(_RUN & _POPULATION, (_kinds("masked_feature_sums"),), instead=("updates.delta",)),
+    "exchange.kind": Scope(_LABELS - _COMPARE, refused=_COMPARE, advice=_ALL_MECHANISMS),
+    "exchange.quorum": Scope(_NETWORK, instead=("data.peers",)),
+    "exchange.adversary": Scope(
+        _LABELS | (_AUDIT - _POPULATION),
+        (
+            _RESAMPLES,
+            Need("`conditions.leaving`", lambda config, _: config.conditions.leaving > 0, _MEASURE & _POPULATION),
+        ),
+        refused=_EVERYWHERE - _MEASURE,
+    ),
+    "exchange.deadlines.join": Scope(_NETWORK | _UPDATE_LEARNER | _UPDATE_DEPLOY, instead=("updates.round_seconds",)),
+    **_each("exchange.deadlines", "exchange closing report", Scope(_NETWORK, instead=("updates.round_seconds",))),
+    "network.peers_per_process": Scope((_RUN | _FEDERATE) & _PROCESSES, advice={"deploy": "use --shards"}),
+    "network.gossip_period": Scope(_NETWORK, instead=("updates.poll_seconds",)),
+    "network.clock": Scope(_PROCESSES),
+    **_each("network", "discovery fan_out", Scope(_NETWORK, refused=_RUN | _COMPARE | _FEDERATE | _UPDATE_DEPLOY)),
+    **_each("conditions", "message_loss delay region_delay", Scope(_FAULTS, refused=_EVERYWHERE)),
+    "conditions.leaving": Scope(
+        (_RUN & _VIRTUAL) | (_MEASURE - _PROCESSES),
+        refused=_EVERYWHERE,
+        advice=_POOL,
+    ),
+    "conditions.outage_share": Scope(_RUN & _VIRTUAL, refused=_EVERYWHERE, advice=_POOL),
+    "conditions.outage_seconds": Scope(
+        _RUN & _VIRTUAL,
+        (_above_zero("outage_share"),),
+        refused=_EVERYWHERE - _FAULTS,
+    ),
+    "conditions.regions": Scope(
+        _FAULTS,
+        (_above_zero("region_delay"),),
+        refused=_EVERYWHERE - _FAULTS,
+    ),
+    "policy.epsilon": Scope(
+        _PEERS | _UPDATE_DEPLOY, refused=_RUN | _COMPARE, advice={**_OWN_LIMITS, "federate": _ONE_REPORT}
+    ),
+    "policy.local_epsilon": Scope(
+        _PEERS | _UPDATE_DEPLOY, refused=_RUN | _COMPARE, instead=("updates.budget",), advice=_OWN_LIMITS
+    ),
+    **_each("policy", "colluders colluder_epsilon", Scope(_PEERS, refused=_RUN | _COMPARE, advice=_OWN_LIMITS)),
+    "policy.minimum_size": Scope(_LABELS),
+    "policy.enrolment_key": Scope(
+        _LEARNERS,
+        refused=_RUN | _DEPLOY | _UPDATE_DEPLOY,
+        advice={
+            "run": "the peers of a local run have no enrolments; remove the key, or use the learner command",
+            "deploy": "only `learner` takes your own enrolments; remove the key",
+        },
+    ),
+    "learner.model": Scope(_LABELS),
+    "learner.method": Scope(_LABELS, refused=_UPDATES),
+    **_each("updates", "model sampling_rate rounds max_radius local_steps learning_rate sigma", Scope(_UPDATES)),
+    **_each("updates", "epsilon_direction epsilon_magnitude magnitude", Scope(_UPDATES, (_NO_MASKS,))),
+    "updates.local_rate": Scope(
+        _UPDATES, (Need("`updates.local_steps` above 1", lambda config, _: config.updates.local_steps > 1),)
+    ),
+    "updates.projection": Scope(_UPDATES, (_NO_MASKS,), refused=_FEDERATE),
+    "updates.central_epsilon": Scope(_UPDATES, instead=("mechanism.target_epsilon",)),
+    "updates.delta": Scope(_UPDATES, instead=("mechanism.delta",)),
+    "updates.budget": Scope(
+        _UPDATES,
+        (_NO_MASKS,),
+        refused=_FEDERATE,
+        instead=("policy.local_epsilon",),
+        advice={"federate": "add --set updates.budget=none"},
+    ),
+    "updates.breach_distance": Scope(
+        _FEDERATE, (_NO_MASKS, Need("a built-in data set", lambda config, _: config.data.csv is None))
+    ),
+    **_each("updates", "round_seconds poll_seconds", Scope(_UPDATES - _POPULATION)),
+    "updates.masked": Scope(_UPDATES),
+    "updates.public_table": Scope(_UPDATES, (_TABLE,), refused=_FEDERATE | _UPDATE_DEPLOY),
+    "output.reports": Scope(_RUN),
+}
+"""The scope of every key, by its dotted name."""

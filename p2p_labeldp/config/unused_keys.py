@@ -1,0 +1,92 @@
+"""The one check that no setting is dropped in silence. It compares the given keys with their ``scopes``.
+
+Every command and Python function that takes a configuration calls ``check`` before it reads any data, and shows the
+warnings in its own way. Code that only gets a finished ``Config`` calls ``refuse``.
+"""
+
+import reprlib
+
+from p2p_labeldp.config import uses
+from p2p_labeldp.config.given import KEYS, Given, changed, value_of
+from p2p_labeldp.config.scopes import SCOPES
+from p2p_labeldp.config.sections import Config
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.errors import ConfigurationError
+
+_SHARED_SECTIONS = ("data.", "network.", "updates.")
+
+
+def check(config: Config, use: Use, given: Given | None = None) -> list[str]:
+    """Returns warnings that name each given key without an effect, and say what to do instead.
+
+    Without ``given``, the given keys are taken to be those that differ from their defaults.
+
+    Raises:
+        ConfigurationError: A key without an effect is an error in this use.
+    """
+    given = Given.guessed(config) if given is None else given
+    refuse(config, use)
+    by_reason: dict[str, list[str]] = {}
+    for key in KEYS:
+        if key in given and not SCOPES[key].includes(config, use):
+            if key in given.typed and _must_not_be_typed(key, config, use):
+                raise _error(key, config, use)
+            if (need := SCOPES[key].lacks(config, use)) is None or need.switch not in given:
+                by_reason.setdefault(_reason(key, config, use), []).append(key)
+    unused = [
+        f"{keys[0]} has no effect {reason}"
+        if len(keys) == 1
+        else f"{', '.join(keys[:-1])} and {keys[-1]} have no effect {_plural(reason)}"
+        for reason, keys in by_reason.items()
+    ]
+    return [*given.contradictions, *unused]
+
+
+def refuse(config: Config, use: Use) -> None:
+    """Raises ``ConfigurationError`` for the first key without an effect that its scope refuses in this use."""
+    for key in changed(config):
+        if use in SCOPES[key].refused and not SCOPES[key].includes(config, use):
+            raise _error(key, config, use)
+
+
+def _must_not_be_typed(key: str, config: Config, use: Use) -> bool:
+    """Returns whether a key without an effect is an error if it was typed for this very command.
+
+    An audit has no configuration file that other commands could share. In private updates on real rows, a user could
+    take a setting of the other pipeline for a guarantee, and the privacy would be spent before a warning is read.
+    """
+    if use.command == "audit":
+        return not SCOPES[key].uses & uses.of("audit")
+    if use.pipeline == "labels" or key.startswith(_SHARED_SECTIONS):
+        return False
+    if use.command == "federate":
+        return config.data.csv is not None
+    return not SCOPES[key].uses & uses.of("learner", "deploy", pipeline="updates")
+
+
+def _plural(reason: str) -> str:
+    return reason.replace("it needs", "they need").replace("it applies", "they apply").replace(" it out", " them out")
+
+
+def _error(key: str, config: Config, use: Use) -> ConfigurationError:
+    value, reason = reprlib.repr(value_of(config, key)), _reason(key, config, use)
+    return ConfigurationError(f"{value} given, but it has no effect {reason}", field=key)
+
+
+def _reason(key: str, config: Config, use: Use) -> str:
+    """Returns the end of a sentence that begins with "has no effect": where, and the remedy."""
+    scope, engines = SCOPES[key], uses.engines_of(SCOPES[key].uses, use.command)
+    need = scope.lacks(config, use)
+    needed = "" if need is None else need.text.replace("`", "")
+    if use in scope.uses and need is not None:
+        where, remedy = f"here, because it needs {needed}", "leave it out"
+    elif engines:
+        other = " or ".join(f"--engine {engine}" for engine in engines) + ("" if need is None else f" with {needed}")
+        return f"on the {use.engine} engine; use {other}, or leave it out"
+    elif all(other.pipeline != use.pipeline for other in scope.uses):
+        where, remedy = "on private updates" if use.pipeline == "updates" else "on a round of labels", "leave it out"
+    else:
+        where, remedy = f"on `{use.command}`", f"leave it out (it applies to {uses.described(scope.uses)})"
+    if similar := [other for other in scope.instead if SCOPES[other].includes(config, use)]:
+        return f"{where}; set {similar[0]} instead"
+    return f"{where}; {scope.advice.get(use.command, remedy)}"
