@@ -28,7 +28,8 @@ A local run without a seed takes all random choices from the operating system an
 
 Deployed peers use HMAC-SHA256 with a secret from the operating system. The same purpose gives the same value, so a
 second instance of a peer, or a peer that lost its state, repeats its random choices instead of making new ones. The
-masks and the noise of a masked sum also need a secret of that round, which the peer erases afterwards.
+masks and the noise of a masked sum also need a secret of that round, which the peer erases afterwards. Against a
+malicious learner, a peer's selection is drawn afresh and stored (``unforeseeable``).
 """
 
 from __future__ import annotations
@@ -282,6 +283,14 @@ def curator(seed: int | None) -> random.Random:
 def secure() -> Secret:
     """Returns a new source of randomness for a deployed peer, keyed by a secret from the operating system."""
     return Secret(os.urandom(32))
+
+
+def unforeseeable(choices: Randomness) -> Randomness:
+    """Returns random choices that not even their owner can compute in advance. The caller must store what it draws.
+
+    Those of a seeded run, and a program's own implementation of ``Randomness``, stay as they are.
+    """
+    return secure() if type(choices) is Secret else choices
 
 
 def bulk_label_words(seed: int | None, start: int, count: int, round_number: int = 0) -> npt.NDArray[np.uint64]:

@@ -51,11 +51,13 @@ def test_each_violation_is_detected(outcomes, found, learnt, complaint):
 
 @pytest.mark.slow
 @pytest.mark.processes
-def test_a_real_round_passes_with_the_calculated_selections_although_its_logs_are_erased(tmp_path):
-    """Each of 24 labels is flipped with probability 0.4, so wrong selections would pass with a probability of about
-    one in a million."""
+@pytest.mark.parametrize("adversary", ["curious", "malicious"])
+def test_a_real_round_passes_with_the_calculated_selections_although_its_logs_are_erased(tmp_path, adversary):
+    """Each of 24 labels is flipped with probability 0.4, so wrong selections in a curious roster would pass with a
+    probability of about one in a million."""
     at, *ports = free_ports(25)
     settings = ["clusters.count=1", "exchange.quorum=24", "mechanism.flip_probability=0.4"]
+    settings.append(f"exchange.adversary={adversary}")
     given = [*unhurried.SETTINGS, *(f"--set={one}" for one in settings), "--out", str(tmp_path / "out")]
     with Command("learner", "breast-cancer", f"--listen=127.0.0.1:{at}", *given, logs=tmp_path / "learner") as learner:
         example = {"features": [1.0] * 30, "label": "benign"}

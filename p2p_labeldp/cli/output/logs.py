@@ -2,8 +2,7 @@
 
 The log never contains a true or flipped label, who requested whose label, or the number of requests that a peer got.
 Events are written without such fields. So two peers that differ only in their labels write the same lines, except for
-times and network errors. Nor does a line depend on the selected member before the peer is cleared to report: ``Asked``
-is written when the peer selects, whomever it selects, and ``Held`` and ``Ready`` occur only under the rule of 0.2.0.
+times and network errors. A real peer's events do not show its selection either (``protocol.peer.public_events``).
 """
 
 from __future__ import annotations
@@ -35,8 +34,6 @@ LOGGED: dict[str, tuple[str, ...]] = {
     "Gathered": ("cluster", "records"),
     "Committed": ("cluster", "size"),
     "Asked": (),
-    "Held": (),
-    "Ready": ("holding",),
     "Took": (),
     "Reported": (),
     "Contributed": ("round",),

@@ -32,7 +32,7 @@ from p2p_labeldp.mechanisms import randomized_response, resampling
 from p2p_labeldp.protocol.messages import Refusal
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
-from p2p_labeldp.randomness import Randomness
+from p2p_labeldp.randomness import Randomness, unforeseeable
 
 
 class Exchange(LabelRequests):  # legacy: the base class adds the messages of the rule of 0.2.0
@@ -112,11 +112,16 @@ class Exchange(LabelRequests):  # legacy: the base class adds the messages of th
         return self._keys.seal(self._round_key, bytes([self.flip() * wanted]), info=info)
 
     def draw(self) -> bytes:
-        """Selects a member uniformly from the roster, possibly the peer itself."""
-        members = self._roster.members
-        word = self._randomness.mate_word(
-            label_id=self._example.label_id, round_id=self._roster.roster.round_id, roster=self._roster.digest
-        )
+        """Selects a member uniformly from the roster, possibly the peer itself.
+
+        If the selection followed from the peer's key, a member could tell a malicious learner whom it *would* select in
+        a draft of the roster, and the learner could change the draft until that is the victim. So it is drawn afresh if
+        the roster names the peer's state file. A peer that has lost that file refuses such a roster, and cannot select
+        twice. It cannot recognise any other roster, so there its key decides, and it repeats its selection.
+        """
+        members, signed = self._roster.members, self._roster.roster
+        choices = unforeseeable(self._randomness) if signed.states else self._randomness
+        word = choices.mate_word(label_id=self._example.label_id, round_id=signed.round_id, roster=self._roster.digest)
         selected = members[resampling.mate_index(word, len(members))]
         self._select(selected)
         return selected

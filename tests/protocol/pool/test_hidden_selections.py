@@ -1,7 +1,10 @@
 """Until a peer is cleared, nothing that it does shows its selection or a label. The proof assumes this."""
 
+import dataclasses
+
 import pytest
-from support.rounds.one_cluster import ENDS, IDS, NEXT, ROUND, SELF, SIZE, Cluster, crash_once, leaving
+from msgspec.structs import replace
+from support.rounds.one_cluster import ENDS, IDS, NEXT, ROUND, SELF, SIZE, Cluster, crash_once, leaving, published
 
 from p2p_labeldp.crypto import pair_masks
 from p2p_labeldp.engines.faults import Loss, Partition, Stop
@@ -9,11 +12,12 @@ from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Exchanged, Held, Reason, Rejected
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Ask, Call, CallReply, Probe, Refusal
-from p2p_labeldp.protocol.peer import calls, state
+from p2p_labeldp.protocol.peer import calls, public_events, state
 from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.stored_events import AskedFor
+from p2p_labeldp.randomness import Secret
 
 ALL_LAST = [SIZE - 1] * SIZE
 CUT = Partition(start=ENDS.join, seconds=100.0, sources=(0,), targets=(1, SIZE - 1), one_way=False)
@@ -44,6 +48,10 @@ def test_other_selections_and_labels_change_nothing_before_a_peer_is_cleared(tro
 
 def logs_its_answer(patch):
     patch.setattr(state.Participant, "seeded", True)
+
+
+def publishes_its_selection(patch):
+    patch.setattr(public_events, "of_real_peer", lambda event: event)
 
 
 def stores_only_a_real_box(patch):
@@ -78,6 +86,7 @@ def gives_up_on_a_pool_without_its_member(patch):
     ("leak", "trouble"),
     [
         (logs_its_answer, "none"),
+        (publishes_its_selection, "none"),
         (stores_only_a_real_box, "a member leaves"),
         (calls_the_selected_member_first, "none"),
         (seals_nothing_for_the_others, "none"),
@@ -189,3 +198,44 @@ def test_a_suspended_peer_is_not_ready_and_so_not_in_the_pool():
     cluster.network.at(stop.start, cluster.network.stop, IDS[stop.party], stop.seconds)
     assert set(cluster.play().reports) == set(range(SIZE)) - {2, 3}
     assert cluster.reason(2) is cluster.reason(3) is Reason.NOT_IN_POOL
+
+
+def published_under_the_earlier_rule(selections, leavers):
+    """Returns the kinds and contents of each peer's events, without the gossip and the times."""
+    cluster = Cluster(None, selections=selections, crash=leaving(*leavers)).play()
+    events = [[one for one in map(published, cluster.events[peer]) if one is not None] for peer in range(SIZE)]
+    gossip = {"Digest", "Push"}
+    return [[replace(one, at=0.0) for one in own if getattr(one, "about", "") not in gossip] for own in events]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("leavers", [(), (1, 2, SIZE - 1)])
+def test_under_the_earlier_rule_the_events_of_a_real_peer_do_not_show_selections_either(leavers, monkeypatch):
+    """With three leavers no peer reports, and the reason must not say whether its selected member was one of them."""
+    first, *others = (published_under_the_earlier_rule(world, leavers) for world in (NEXT, SELF, ALL_LAST))
+    assert others == [first, first]
+    publishes_its_selection(monkeypatch)
+    assert published_under_the_earlier_rule(NEXT, leavers) != published_under_the_earlier_rule(SELF, leavers)
+
+
+def selections_of_one_key(adversary):
+    """Lets peer 0 select in 20 rounds that are the same in every byte, as a learner's draft and its roster are."""
+
+    class WithItsKey(Cluster):
+        def setup(self, party):
+            usual = super().setup(party)
+            return dataclasses.replace(usual, coins=Secret(bytes(32))) if party == 0 else usual
+
+    rounds = (WithItsKey(adversary, quorum=SIZE).play(until=ENDS.exchange) for _ in range(20))
+    return {cluster.of(0, AskedFor)[0].mate_id for cluster in rounds}
+
+
+@pytest.mark.slow
+def test_a_member_cannot_foresee_whom_it_will_select_in_a_roster_against_a_malicious_learner():
+    """Fails by chance with probability 8^-19."""
+    assert len(selections_of_one_key("malicious")) > 1
+
+
+@pytest.mark.slow
+def test_a_peer_that_has_lost_its_state_repeats_its_selection_in_a_curious_roster_because_it_cannot_refuse_that():
+    assert len(selections_of_one_key("curious")) == 1

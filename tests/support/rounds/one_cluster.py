@@ -6,7 +6,6 @@ from functools import partial
 
 import msgspec
 
-from p2p_labeldp.cli.output.logs import fields_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
@@ -22,6 +21,7 @@ from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import GetManifest, Report
+from p2p_labeldp.protocol.peer import public_events
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 SIZE, MINIMUM = 8, 6
@@ -63,6 +63,12 @@ class Chosen:
 
     def report_delay(self):
         return 0.5
+
+
+def published(event):
+    """Returns what a real peer's program gets of one of its events, or None."""
+    public = stored_events.exported(event)
+    return public and public_events.of_real_peer(public)
 
 
 class Cluster:
@@ -179,7 +185,7 @@ class Cluster:
         else:
             self._cleared |= isinstance(effect.fact, stored_events.ReportedAs)
             length = len(stored_events.encode(effect.fact))
-            self._see(number, type(effect.fact), isinstance(effect, Persist), length, fields_of(effect.fact))
+            self._see(number, type(effect.fact), isinstance(effect, Persist), length, published(effect.fact))
         return self.crash(number, effect)
 
     def died(self, party):

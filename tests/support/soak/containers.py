@@ -40,7 +40,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.compose import LEARNER, shard_host
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import draw_secrets, peer_specs
-from p2p_labeldp.events import Accepted, Asked, Ended, Event, Flipped, Listed, Listening, Outcome, Reason
+from p2p_labeldp.events import Accepted, Asked, Ended, Event, Flipped, Listed, Listening, Outcome, Reason, Signed
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.address import Address, parse_address
@@ -286,17 +286,27 @@ def on_disk(file: Path) -> list[Event]:
 
 
 def selections(shards: Iterable[bytes], found: Sequence[Event], learnt: Sequence[Event]) -> list[Event]:
-    """Calculates from its key which member each peer has to select, for each release of its label in ``found``.
+    """Returns a selection for each release of a label in ``found``, to complete those that were read from the logs.
 
     A peer reports as soon as it is cleared, and then erases its log. So its stored selection often cannot be read in
-    time. Where it was read, ``check`` finds any difference as a second selection.
+    time. In a curious roster it follows from the peer's key, and ``check`` finds any difference from one that was read.
+    Against a malicious learner nobody can calculate it. A peer whose selection was not read then gets a member whose
+    flipped label it has reported, or itself if there is none, which ``check`` finds.
     """
     secrets = [randomness.Secret(bytes.fromhex(one["key"])) for shard in shards for one in json.loads(shard)["peers"]]
     secret_of = {Keys(secret.identity()).peer_id.hex(): secret for secret in secrets}
     cluster_of = {event.peer: event.cluster for event in learnt if isinstance(event, Listed)}
+    afresh = {event.cluster for event in learnt if isinstance(event, Signed) and event.adversary == "malicious"}
+    read = {event.peer for event in found if isinstance(event, Asked)}
+    flipped = {event.peer: event.flipped_label for event in found if isinstance(event, Flipped)}
+    reported = {event.peer: event.label for event in learnt if isinstance(event, Accepted)}
     selected: list[Event] = []
     for release in (event for event in found if isinstance(event, Flipped)):
         members = sorted(peer for peer, cluster in cluster_of.items() if cluster == cluster_of[release.peer])
+        if cluster_of[release.peer] in afresh:
+            fitting = (one for one in members if one in flipped and flipped[one] == reported.get(release.peer))
+            selected += [Asked(peer=release.peer, mate=next(fitting, release.peer))] * (release.peer not in read)
+            continue
         word = secret_of[str(release.peer)].mate_word(
             label_id=release.label_id, round_id=bytes.fromhex(release.round_id), roster=bytes.fromhex(release.roster)
         )
