@@ -152,7 +152,7 @@ def show(
 
 
 @app.command("check", help=CHECK_HELP)
-@grouped("limits", Limits, after={"classes": NUMBERS, "as_json": "trust_learner"})
+@grouped("limits", Limits, after={"classes": NUMBERS, "as_json": "trust_learner max_delta mechanism"})
 def check(
     file: File,
     learner: Annotated[str, typer.Option(metavar="ID", help="The learner this peer expects.")],

@@ -39,9 +39,10 @@ So give a limit, such as --max-epsilon 1. The peer computes the guarantee of the
 limit is exceeded. Without a limit it warns, and accepts even a round that reveals its true label. When it accepts a
 roster, it prints each epsilon and whom it holds against.
 
-The learner chooses the rule of each roster. Only a roster against a malicious learner has its epsilon whatever the
-learner does. For a curious roster, or a learner of version 0.2.0, the limits therefore apply to the local epsilon,
-unless you give --trust-learner.
+The learner chooses the rule of each roster. Only a roster against a malicious learner has its epsilon if the learner
+breaks the protocol. For a curious roster, or a learner of version 0.2.0, the limits therefore apply to the local
+epsilon, unless you give --trust-learner. Without --enrolment, anyone may join the peer's round, also members that the
+learner makes up. Only --max-local-epsilon holds against them.
 
 The state file records that the label was released: each label is released only once, to whatever learner. The state
 file belongs to the key, and this command does not start with a key whose state file is missing. It also holds the
@@ -65,7 +66,7 @@ Example:
 """
 
 
-@grouped("limits", Limits, after={"contact": NUMBERS, "exit_status": "trust_learner"})
+@grouped("limits", Limits, after={"contact": NUMBERS, "exit_status": "trust_learner", "updates": "max_delta mechanism"})
 @grouped("serving", Serving, after="as_json")
 def command(
     example: Annotated[str, typer.Argument(metavar="EXAMPLE", help="JSON file with features and label.")],
@@ -276,10 +277,6 @@ def _say(event: events.Event) -> None:
             text = f"accepted the roster: {event.size} members"
         case events.Asked():
             text = "requested a member's flipped label"
-        case events.Held():
-            text = "received the encrypted answer"
-        case events.Ready():
-            text = "ready, with an answer" if event.holding else "ready, without an answer"
         case events.Took():
             text = f"received the pool: {int.from_bytes(event.pool).bit_count()} members"
         case events.Reported():

@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 
 HELP = """\
 FILE is a JSON file written by `deploy`. It has learner (ID@HOST:PORT), classes, host, limits (the options of `peer`)
-and peers, each with key, port, example and contacts. It contains secrets, so only its owner should be able to read it.
-Each peer has its own state file in --state. Without a limit on epsilon the learner chooses how much is revealed, and
-this command warns.
+and peers, each with key, port, example, contacts and enrolment. It contains secrets, so only its owner should be able
+to read it. Each peer has its own state file in --state. Without a limit on epsilon the learner chooses how much is
+revealed, and this command warns.
 
 With "updates": true in FILE, the peers take part in private updates and in nothing else, as with `peer --updates`.
 
@@ -104,8 +104,6 @@ def _for_labels(shard: Shard, policy: Policy, bind: str | None) -> _OpenPeer:
     from p2p_labeldp.protocol.address import parse_place
 
     def open_peer(member: Member, **common: Any) -> AbstractContextManager[PeerSetup]:
-        if member.enrolment:
-            raise ConfigurationError("a peer has an enrolment, which only private updates use here", field="FILE")
         place = parse_place(f"{shard.host}:{member.port}", field="FILE")
         contacts = [address_of(text, "FILE") for text in member.contacts]
         return deployed_peers.opened(**common, place=place, contacts=contacts, policy=policy, bind=bind)
@@ -124,12 +122,8 @@ def _for_updates(shard: Shard, policy: Policy, serving: Serving) -> _OpenPeer:
     if limits.budget is None:
         warn(peer.NO_TOTAL_LIMIT.format("limits.max_local_epsilon in FILE"), serving.log_json)
 
-    def open_peer(member: Member, **common: Any) -> AbstractContextManager[UpdatePeer]:
-        try:
-            enrolment = bytes.fromhex(member.enrolment or "")
-        except ValueError:
-            raise ConfigurationError("the enrolment of a peer is not hexadecimal", field="FILE") from None
-        return peer.opened(**common, policy=limits, enrolment=enrolment, on_run=announce)
+    def open_peer(_member: Member, **common: Any) -> AbstractContextManager[UpdatePeer]:
+        return peer.opened(**common, policy=limits, on_run=announce)
 
     return open_peer
 
@@ -146,6 +140,10 @@ def _party(
     secret = bytes_of(member.key)
     if secret is None:
         raise ConfigurationError("the key of a peer is invalid; 64 hexadecimal digits are needed", field="FILE")
+    try:
+        enrolment = bytes.fromhex(member.enrolment) if member.enrolment else None
+    except ValueError:
+        raise ConfigurationError("the enrolment of a peer is not hexadecimal", field="FILE") from None
     with refusing_path(state, "written to", field="--state"):
         state.mkdir(parents=True, exist_ok=True)
     return open_peer(
@@ -153,6 +151,7 @@ def _party(
         example=example,
         label_space=label_space,
         secret=secret,
+        enrolment=enrolment,
         key=state / Keys(Secret(secret).identity()).peer_id.hex(),
         learner=address_of(shard.learner, "FILE"),
     )

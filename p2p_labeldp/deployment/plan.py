@@ -23,17 +23,17 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
-from p2p_labeldp.deployment import needs
+from p2p_labeldp.deployment import needs, peer_limits
 from p2p_labeldp.deployment.needs import LEARNER_MIB as LEARNER_MIB
 from p2p_labeldp.deployment.needs import PEER_FILES as PEER_FILES
 from p2p_labeldp.deployment.needs import PEER_MIB as PEER_MIB
 from p2p_labeldp.deployment.needs import SHARD_MIB as SHARD_MIB
 from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
-from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
+from p2p_labeldp.deployment.shard import Member, Shard, ShardContent
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks, public_round, tolerated_colluders
-from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
+from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
 
@@ -198,6 +198,9 @@ def make(
 ) -> Plan:
     """Creates all keys and assigns the peers to containers.
 
+    The peers are enrolled with a key that is forgotten at once. Otherwise the learner could add members of its own to a
+    cluster, and request every flipped label through them.
+
     Args:
         chosen: The learner's configuration, with ``settings`` applied.
         peers: Number of all peers.
@@ -244,11 +247,13 @@ def make(
         for turn, i in enumerate(dealt)
     }
     colluders = tolerated_colluders.for_known_peers(prepared)
-    limits = _limits(chosen, len(parameters.classes), colluders)
+    sizes = tuple(sorted(Counter(clusters).values()))
+    limits, office = peer_limits.of_round(prepared, sizes, colluders), Keys(secure().identity())
 
     def member(i: int) -> Member:
         contacts = [str(addresses[j]) for j in local.neighbours[i]]
-        return Member(key=keys[i], port=addresses[i].port, example=examples[i], contacts=contacts)
+        enrolment = admission.enrol(addresses[i].peer_id, office).hex()
+        return Member(key=keys[i], port=addresses[i].port, example=examples[i], contacts=contacts, enrolment=enrolment)
 
     shards = tuple(
         Shard(
@@ -261,15 +266,16 @@ def make(
         for shard, host in enumerate(hosts)
     )
     timing = _timing(prepared, start_seconds=START_SECONDS * len(hosts) / max(cores, 1.0))
-    fixed = (*timing, *[f"mechanism.colluders={colluders}"] * (colluders > 0))
+    closed = f'policy.enrolment_key="{office.peer_id.hex()}"'  # in quotes, because an id could be read as a number
+    fixed = (*timing, *[f"mechanism.colluders={colluders}"] * (colluders > 0), closed)
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None
     return Plan(
-        settings=(*settings, f"data.peers={peers}", *fixed) if in_image else fixed,
+        settings=_last_of_each((*settings, f"data.peers={peers}", *fixed)) if in_image else fixed,
         learner_key=learner_key,
         shards=shards,
         public_round=None if in_image else public_round.of(prepared).to_json(),
         smallest_cluster=least,
-        cluster_sizes=tuple(sorted(Counter(clusters).values())),
+        cluster_sizes=sizes,
         tolerated_loss=prepared.deployed_terms.tolerated_loss,
     )
 
@@ -297,29 +303,10 @@ def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Co
     return config.load(configuration, [*settings, f"data.peers={peers}"], deployed=True)
 
 
-def _limits(chosen: Config, num_classes: int, colluders: int) -> ShardLimits:
-    """Returns the peers' limits: those of the policy, and otherwise the round's own epsilon.
-
-    A round with a fixed flip probability has no target, so its local epsilon is the limit. Masked counts tolerate a
-    number of ``colluders``, and the peers insist on it, so that a learner gains nothing by serving only a few of them.
-    """
-    policy, flip = chosen.policy, chosen.mechanism.flip_probability
-    # A curious roster has its epsilon only for peers that trust the learner; the others would refuse it.
-    limited = (chosen.mechanism.target_epsilon, policy.epsilon, policy.colluder_epsilon) != (None, None, None)
-    local = policy.local_epsilon
-    if local is None and flip:
-        local = math.ceil(local_epsilon(flip, num_classes) * 1e6) / 1e6  # another computer may round differently
-    epsilon = chosen.mechanism.target_epsilon if policy.epsilon is None else policy.epsilon
-    if colluders and policy.colluders is None:
-        policy = replace(policy, colluders=colluders, colluder_epsilon=epsilon)
-    return ShardLimits(
-        max_epsilon=epsilon,
-        max_local_epsilon=local,
-        colluders=policy.colluders,
-        max_colluder_epsilon=policy.colluder_epsilon,
-        minimum_size=policy.minimum_size,
-        trust_learner=chosen.exchange.adversary == "curious" and limited,
-    )
+def _last_of_each(settings: Sequence[str]) -> tuple[str, ...]:
+    """Returns the settings without those that a later one for the same key replaces."""
+    last = {setting.partition("=")[0].strip(): place for place, setting in enumerate(settings)}
+    return tuple(settings[place] for place in sorted(last.values()))
 
 
 def id_of(key: str) -> bytes:

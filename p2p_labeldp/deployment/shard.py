@@ -17,6 +17,8 @@ class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     max_colluder_epsilon: float | None = None
     minimum_size: int = 3
     trust_learner: bool = False
+    max_delta: float | None = None
+    mechanism: str | None = None
 
 
 class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -29,7 +31,8 @@ class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
 class Member(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Settings of one peer in a container. ``key`` is its secret, in hex.
 
-    A peer of private updates has the port 0 and no contacts, and it can have an ``enrolment``, in hex.
+    With an ``enrolment``, in hex, the peer takes part only in rounds that need enrolments by the same key. A peer of
+    private updates has the port 0 and no contacts.
     """
 
     key: str

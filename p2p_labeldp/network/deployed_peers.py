@@ -38,7 +38,7 @@ def opened(
     contacts: Sequence[Address],
     policy: Policy,
     bind: str | None = None,
-    enrolment: str | None = None,
+    enrolment: str | bytes | None = None,
     state: str | Path | None = None,
     new_state: bool = False,
     another_roster: bool = False,
@@ -48,7 +48,8 @@ def opened(
     """Gives the setup of a peer, and keeps its state file open meanwhile.
 
     ``secret`` is the content of the file ``key``, and ``place`` has host and port. ``columns`` are the names of the
-    features, if they have any. The other arguments are the options of the command ``peer``.
+    features, if they have any. ``enrolment`` is the name of its file, or its content in the file of a shard. The other
+    arguments are the options of the command ``peer``.
 
     Raises:
         ConfigurationError: The enrolment or the state file does not belong to the key, or the state file is in use.
@@ -56,7 +57,14 @@ def opened(
     randomness = Secret(secret)
     keys, signed = Keys(randomness.identity()), b""
     if enrolment is not None:
-        signed, signer = options.read_enrolment(enrolment, expected_peer=keys.peer_id)
+        if isinstance(enrolment, bytes):
+            name = "the enrolment of a peer"
+            signed, signer = (
+                enrolment,
+                options.enrolling_key(enrolment, expected_peer=keys.peer_id, name=name, field="FILE"),
+            )
+        else:
+            signed, signer = options.read_enrolment(enrolment, expected_peer=keys.peer_id)
         policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
     kept = key_state.open_beside(
         key,

@@ -22,6 +22,8 @@ _FLAGS = {
     "colluders": "--colluders",
     "colluder_epsilon": "--max-colluder-epsilon",
     "minimum_size": "--minimum-size",
+    "delta": "--max-delta",
+    "mechanism": "--mechanism",
 }
 
 
@@ -48,23 +50,30 @@ def keys_of(file: str) -> tuple[bytes, str]:
 
 def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
     """Returns the enrolment of ``expected_peer`` in a file, and the id of the key that signed it."""
-    from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.protocol import admission
 
     with refusing_path(file, "read", field="--enrolment"), Path(file).open("rb") as opened:
         enrolment = opened.read(admission.MAX_ENROLMENT_BYTES + 1)
+    return enrolment, enrolling_key(enrolment, expected_peer=expected_peer, name=repr(file), field="--enrolment")
+
+
+def enrolling_key(enrolment: bytes, *, expected_peer: bytes, name: str, field: str) -> bytes:
+    """Returns the id of the key that signed the enrolment of ``expected_peer``. Errors call the enrolment ``name``."""
+    from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.protocol import admission
+
     try:
         signer, enrolled = admission.signer_of(enrolment, Keys(bytes(32)))  # any key can verify
     except ProtocolError as exc:
         raise ConfigurationError(
-            f"{file!r} is not an enrolment; create one with `p2p-labeldp enrol`", field="--enrolment"
+            f"{name} is not an enrolment; create one with `p2p-labeldp enrol`", field=field
         ) from exc
     if enrolled != expected_peer:
         raise ConfigurationError(
-            f"{file!r} is the enrolment of peer {enrolled.hex()[:16]}; this peer is {expected_peer.hex()[:16]}",
-            field="--enrolment",
+            f"{name} is the enrolment of peer {enrolled.hex()[:16]}; this peer is {expected_peer.hex()[:16]}",
+            field=field,
         )
-    return enrolment, signer
+    return signer
 
 
 def policy_of(
@@ -76,6 +85,8 @@ def policy_of(
     minimum_size: int,
     enrolment_key: str | None = None,
     trust_learner: bool = False,
+    max_delta: float | None = None,
+    mechanism: str | None = None,
 ) -> Policy:
     """Builds a peer's policy from its command-line options: the limits that a round must meet for it to take part."""
     from p2p_labeldp.protocol.peer.policy import Policy
@@ -90,6 +101,8 @@ def policy_of(
             minimum_size=minimum_size,
             enrolment_key=pinned,
             trust_learner=trust_learner,
+            delta=max_delta,
+            mechanism=mechanism,
         )
 
 

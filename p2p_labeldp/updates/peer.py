@@ -128,6 +128,7 @@ def policy_of(limits: Policy, **unused: object) -> UpdatePolicy:
         ConfigurationError: A limit that only labels have is set, or one of the options in ``unused``.
     """
     unused |= {"colluders": limits.colluders is not None, "trust_learner": limits.trust_learner}
+    unused["mechanism"] = limits.mechanism
     unused["minimum_size"] = limits.minimum_size != Policy().minimum_size
     for name, given in unused.items():
         if given:

@@ -5,6 +5,7 @@ import os
 import re
 import shlex
 import stat
+from itertools import pairwise
 from pathlib import Path
 
 import kubernetes_validate
@@ -14,8 +15,11 @@ from support.soak.kubernetes import write_table
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.deployment.plan import id_of
 from p2p_labeldp.deployment.shard import read
 from p2p_labeldp.experiment import public_round
+from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import parse_address
 
 SMALL = ("breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=2", "--set", "policy.epsilon=2")
@@ -280,6 +284,52 @@ def test_the_learner_waits_for_all_peers_and_has_long_phases_unless_they_are_giv
     assert all(float(last[name]) == float(value) for name, value in expected.items())
 
 
+@pytest.mark.parametrize("platform", ["compose", "k8s"])
+def test_the_learner_gets_each_setting_once(deployed, platform):
+    arguments, _ = learner_of(deployed(platform, *SMALL, "--set=exchange.deadlines.join=70"))
+    keys = [setting.partition("=")[0] for option, setting in pairwise(arguments) if option == "--set"]
+    assert {"data.peers", "exchange.deadlines.join"} <= set(keys)
+    assert len(keys) == len(set(keys))
+
+
+def test_the_round_is_closed_by_a_key_that_is_in_no_file(deployed):
+    out = deployed("compose")
+    [named] = re.findall(r'policy.enrolment_key="(\w+)"', " ".join(learner_of(out)[0]))
+    peers = [peer for file in out.glob("secrets/shard-*.json") for peer in read(str(file)).peers]
+    for peer in peers:
+        assert admission.signer_of(bytes.fromhex(peer.enrolment), Keys(bytes(32))) == (
+            bytes.fromhex(named),
+            id_of(peer.key),
+        )
+    written = {word for file in out.rglob("*.*") for word in re.findall(r"\b[0-9a-f]{64}\b", file.read_text())}
+    assert len(written) > len(peers)
+    assert named not in {id_of(word).hex() for word in written}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("weaker", "size", "why"),
+    [
+        ([], 40, None),
+        ([], 37, None),  # three peers never start
+        ([], 200, "local epsilon"),
+        (["mechanism.tolerated_loss=0"], 40, "local epsilon"),
+        (["clusters.minimum_size=3"], 40, "minimum size 3 below 20"),
+        (["mechanism.kind=masked_counts"], 40, "mechanism masked_counts instead of resampling"),
+    ],
+)
+def test_the_peers_accept_only_the_planned_cluster_sizes_flips_and_mechanism(deployed, capsys, weaker, size, why):
+    out = deployed("compose", "breast-cancer", "--peers", "40", "--shards", "4", "--set=clusters.count=1")
+    limits = json.loads((out / "secrets/shard-0.json").read_text())["limits"]
+    key, file = str(out / "secrets/learner.key"), str(out / "round.manifest")
+    settings = [f"--set={one}" for one in ("data.peers=40", "clusters.count=1", *weaker)]
+    assert main(["manifest", "create", "breast-cancer", *settings, "--key", key, "--out", file]) == 0
+    options = [f"--{name.replace('_', '-')}={value}" for name, value in limits.items() if value]
+    status = main(["manifest", "check", file, "--learner", keys_of(key)[1], "--size", str(size), *options])
+    assert status == (why is not None)
+    assert (why or "") in capsys.readouterr().out
+
+
 @pytest.fixture
 def table(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -296,7 +346,8 @@ def test_the_learner_of_a_table_gets_the_same_whatever_the_labels_are(deployed, 
     rows = [f"{row.rpartition(',')[0]},{'well' if i % 3 else 'ill'}" for i, row in enumerate(rows)]
     Path(table[0]).write_text("\n".join([header, *rows, ""]))
     arguments, files = learner_of(deployed(platform, *table))
-    assert (arguments, files) == first
+    new_key = re.compile("[0-9a-f]{64}")  # each deployment has its own enrolment key
+    assert (new_key.sub("", " ".join(arguments)), files) == (new_key.sub("", " ".join(first[0])), first[1])
     Path("given.public.json").write_text(files[arguments[1]])
     parameters = public_round.read("given.public.json").prepared().deployed_terms
     assert (parameters.classes, parameters.target_epsilon) == (("ill", "well"), 2.0)

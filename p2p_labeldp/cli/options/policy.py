@@ -63,8 +63,25 @@ TrustLearner: TypeAlias = Annotated[
     ),
 ]
 
+MaxDelta: TypeAlias = Annotated[
+    float | None,
+    typer.Option(
+        "--max-delta",
+        metavar="D",
+        help="Largest delta of a round. It is 1/S^2 in a cluster of S members, so 0.0025 needs 20. Default: no limit.",
+    ),
+]
+Mechanism: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        "--mechanism",
+        metavar="resampling|masked_counts",
+        help="Take part only in rounds of this mechanism. Default: the learner chooses.",
+    ),
+]
+
 NUMBERS = "max_epsilon max_local_epsilon colluders max_colluder_epsilon minimum_size"
-"""The ``Limits`` but for ``trust_learner``, which comes last in a command so that its other arguments do not move."""
+"""The first ``Limits``. The others come last in a command, so that its older arguments keep their positions."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,6 +94,8 @@ class Limits:
     max_colluder_epsilon: MaxColluderEpsilon = None
     minimum_size: MinimumSize = 3
     trust_learner: TrustLearner = False
+    max_delta: MaxDelta = None
+    mechanism: Mechanism = None
 
     def policy(self, enrolment_key: str | None) -> Policy:
         """Checks the limits, and returns them as the peer's policy."""

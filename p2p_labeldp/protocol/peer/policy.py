@@ -3,7 +3,7 @@
 The learner chooses the parameters of a round, but the peer's label is at stake. So the peer's user can set limits in a
 ``Policy``, and the peer refuses a round that exceeds them. It checks twice, both times before it releases its label:
 
-1. Before it joins, it checks the manifest: the learner, the classes and the minimum size of a cluster.
+1. Before it joins, it checks the manifest: the learner, the classes, the mechanism and the minimum size of a cluster.
 2. When it gets the roster of its cluster, it checks the privacy. It trusts no epsilon that the learner states, but
    computes its own from the roster's size, smallest pool and flip probability.
 
@@ -42,6 +42,7 @@ from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_
 
 LEAST_SIZE = 2
 DEFAULT_MINIMUM_SIZE = 3  # with two members, each one knows whose flipped label the other one reports
+MECHANISMS = "resampling", "masked_counts"  # those that a learner can announce to its peers
 MAX_NAME = 40  # characters of a class name in messages; the learner could choose very long ones
 
 
@@ -63,6 +64,8 @@ class Policy:
         least_exchange_seconds: Shortest accepted exchange phase of a deployed round of resampling; see ``timeouts``.
         trust_learner: Whether the learner is trusted to follow the protocol and not to watch the network. The peers of
             a local run always trust their learner.
+        delta: Largest delta of a roster. It is 1/s^2 for s members, and 0 in a masked sum.
+        mechanism: The only one of ``MECHANISMS`` in which the peer takes part. None: the learner chooses.
     """
 
     epsilon: float | None = None
@@ -75,6 +78,8 @@ class Policy:
     enrolment_key: bytes | None = None
     least_exchange_seconds: float = LEAST_EXCHANGE_SECONDS
     trust_learner: bool = False
+    delta: float | None = None
+    mechanism: str | None = None
 
     def __post_init__(self) -> None:
         for name in ("epsilon", "local_epsilon", "colluder_epsilon"):
@@ -92,6 +97,11 @@ class Policy:
             raise ConfigurationError("has no effect without colluder_epsilon; set both", field="colluders")
         if isinstance(self.minimum_size, bool) or self.minimum_size < LEAST_SIZE:
             raise ConfigurationError(f"{self.minimum_size} given; {LEAST_SIZE} or more is needed", field="minimum_size")
+        check_delta(self.delta, field="delta")
+        if self.mechanism not in (None, *MECHANISMS):
+            raise ConfigurationError(
+                f"{self.mechanism!r} given; it must be {' or '.join(MECHANISMS)}", field="mechanism"
+            )
 
     @property
     def insists(self) -> bool:
@@ -122,6 +132,8 @@ class Policy:
             return f"policy: minimum size {opened.manifest.minimum_size} below {self.minimum_size}"
         if opened.manifest.enrolment_key != self.enrolment_key:
             return f"policy: {described(opened.manifest.enrolment_key)} instead of {described(self.enrolment_key)}"
+        if self.mechanism not in (None, announced := MECHANISMS[opened.manifest.masking is not None]):
+            return f"policy: mechanism {announced} instead of {self.mechanism}"
         ends, least = opened.manifest.deadlines, self.least_exchange_seconds
         if not opened.manifest.study and opened.manifest.masking is None and exchange_is_shorter(ends, least):
             return f"policy: exchange.deadlines.exchange {ends.exchange - ends.join:g} s, below {least:g} s"
@@ -175,6 +187,12 @@ class Policy:
         return None
 
 
+def check_delta(limit: float | None, *, field: str) -> None:
+    """Raises ``ConfigurationError`` unless a limit on delta is None or a probability."""
+    if limit is not None and (isinstance(limit, bool) or not 0 <= limit <= 1):  # NaN compares false
+        raise ConfigurationError(f"{limit} given; a number from 0 to 1 is needed, such as 0.0025", field=field)
+
+
 def disagreement(opened: OpenedManifest, *, policy: Policy, dimension: int, study: bool) -> str | None:
     """Returns why a peer does not join a round with this manifest, or None if it can. Does not use the label."""
     if (about := policy.against_manifest(opened)) is not None:
@@ -206,6 +224,8 @@ def _against_roster(
 ) -> str | None:
     if size < policy.minimum_size:
         return f"policy: {size} members, below {policy.minimum_size}"
+    if policy.delta is not None and (delta := planning.roster_delta(size)) > policy.delta:
+        return f"policy: delta {delta:.6g} above {policy.delta:g}, because the roster has only {size} members"
     local = randomized_response.local_epsilon(flip_probability, num_classes)
     if policy.local_epsilon is not None and local > policy.local_epsilon:
         return f"policy: local epsilon {local:.6g} above {policy.local_epsilon:g}"
