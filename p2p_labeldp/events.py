@@ -9,7 +9,8 @@ learner's ``Accepted``. No event contains a true label. ``at`` is in seconds sin
 
 Under the rule of the agreed pool, a peer must record nothing that depends on its selection before it reports. So
 ``Answered``, ``Held``, ``Ready`` and ``Tallied``, and ``Exchanged`` for the calls of the curious mode, are recorded
-only in a seeded run, whose seed shows all selections anyway. Rounds under the rule of 0.2.0 always have them.
+only in a seeded run, whose seed shows all selections anyway. Local runs under the rule of 0.2.0 always have them. A
+real peer never publishes them, and its ``Asked`` names no member (``protocol.peer.public_events``).
 
 A *bitmap* has one bit for each member, in the roster's order, starting with the lowest bit of the first byte.
 """
@@ -163,7 +164,8 @@ class Guaranteed(Event, frozen=True, tag=True):
     ``epsilon`` is None if the manifest fixes the flip probability instead, or if a roster of version 0.1.0 misses its
     target. ``flip_probability`` is None in a masked sum. ``colluders`` is the number of malicious members for which
     ``epsilon`` still holds. ``releases`` and the totals cover all releases of the label, this one included.
-    ``adversary`` names the roster's rule.
+    ``adversary`` names the roster's rule. ``open_to_all`` says that the round needs no enrolments, or those of the
+    learner's own key.
     """
 
     size: int
@@ -197,7 +199,10 @@ class Flipped(Event, frozen=True, tag=True):
 
 
 class Asked(Event, frozen=True, tag=True):
-    """The peer selected a member, possibly itself, and requested its flipped label."""
+    """The peer selected a member, possibly itself, and requested its flipped label.
+
+    ``mate`` names this member in a local run. It is empty in the event that a real peer publishes.
+    """
 
     mate: Name
 

@@ -17,6 +17,7 @@ from typing import Any, TypeAlias
 import numpy as np
 
 from p2p_labeldp import config as configs
+from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.arguments import check_keys, overrides_of
 from p2p_labeldp.api.federated_model import FederatedModel
 from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, numbers, place_of, running, secret_in
@@ -108,6 +109,9 @@ async def open_round(
 
     The learner listens as long as the block runs. Give its ``address`` to the peers, and await its ``result()``. If you
     leave the block earlier, the round ends with the reports that have arrived.
+
+    By default anyone can join a round of labels, also members that the learner makes up, so the peers can rely only on
+    the local epsilon. The function warns of this, unless ``settings`` has another party's ``policy.enrolment_key``.
 
     If ``settings`` has a key of ``updates``, the learner runs private updates. ``features`` then give the centres and
     scales, which every peer sees, so they must not be protected rows. ``epsilon`` is then the central epsilon, and
@@ -206,6 +210,8 @@ async def open_round(
                     loss_is_given=gives_tolerated_loss(None, overrides_of(settings)),
                     say=_log.warning,
                 )
+                if warning := deployed_learner.open_round_warning(prepared, keys):
+                    array_warnings.warn([warning], UserWarning)
                 lead = _lead_labels(prepared, setup, stopped, out=directory, classes=classes)
         async with running(lead, stopped) as task:
             either: list[asyncio.Future[Any]] = [address, task]

@@ -28,12 +28,16 @@ from p2p_labeldp.api.parties import (
 )
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError, check_number
-from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason, Rejected
+from p2p_labeldp.events import Adversary, Ended, Event, Guaranteed, Outcome, Reason, Rejected
 from p2p_labeldp.network import deployed_peers, options
 from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.protocol.address import parse_place
+from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.reports import epsilon_scale
+from p2p_labeldp.results import peer_guarantee
+from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 
 if TYPE_CHECKING:
     from p2p_labeldp.updates.protocol.manifest import OpenedFederation
@@ -53,6 +57,9 @@ _USUAL_REPORT_EPSILON = 6.0  # of one report of private updates, with the learne
 class PeerOutcome:
     """How a round ended for a peer. The guarantees are None if it accepted no roster.
 
+    If ``open_to_all`` is true, the learner could have added members of its own, and against them only ``local_epsilon``
+    holds.
+
     For private updates, ``epsilon`` is that of one report, and ``local_epsilon`` the total of all the peer's reports in
     all runs. Both hold against the learner and everyone else.
 
@@ -60,10 +67,15 @@ class PeerOutcome:
         outcome: Equals a text such as ``reported``, ``abstained`` or ``refused``.
         reason: Why there is no report, such as ``policy`` or ``label_spent``.
         spent: Whether the label has been released, in this round or an earlier one.
-        epsilon: Epsilon against the learner alone.
-        delta: Delta of that guarantee.
+        epsilon: Epsilon against the learner alone. If labels were exchanged under another rule than ``malicious``, a
+            learner could exceed the roster's epsilon. This is then the local epsilon, unless ``trust_learner`` was set.
+        delta: Delta of that guarantee; 0 for the local epsilon.
         local_epsilon: Epsilon against the learner with all other members.
         cause: Why there is no report, in words, such as the limit or the feature that did not fit; otherwise empty.
+        adversary: The rule of the roster: ``malicious`` or ``curious``. None for the rule of version 0.2.0, and where
+            no labels are exchanged.
+        open_to_all: Whether the learner could let anyone join the round of labels.
+        mechanism: ``resampling`` or ``masked_counts``, as the learner has chosen; None for private updates.
 
     Example:
         >>> import asyncio
@@ -85,6 +97,9 @@ class PeerOutcome:
     delta: float | None = None
     local_epsilon: float | None = None
     cause: str = field(default="", compare=False)
+    adversary: Adversary | None = None
+    open_to_all: bool | None = None
+    mechanism: str | None = None
 
 
 async def take_part(
@@ -116,6 +131,8 @@ async def take_part(
     tls_authority: str | None = None,
     on_event: Callable[[Event], object] | None = None,
     updates: bool = False,
+    max_delta: float | None = None,
+    mechanism: str | None = None,
 ) -> PeerOutcome:
     """Runs one peer, which holds one example, in a round of a real learner.
 
@@ -151,9 +168,12 @@ async def take_part(
         tls_certificate: Use TLS with this certificate file, together with the next two files.
         tls_key: The certificate's private key.
         tls_authority: Certificate authority of the other parties.
-        on_event: Gets the peer's events. It can be a coroutine function.
+        on_event: Gets the peer's events, which do not show the member that it selected. It can be a coroutine function.
         updates: Take part in a run of private updates, and never in a round of labels. The peer then listens on no
             port. ``max_epsilon`` then limits one report and is 6 by default; ``max_local_epsilon`` limits all reports.
+        max_delta: Largest delta of the round. A delta above 1/400, which is that of 20 members, causes a warning.
+        mechanism: Take part only in ``resampling``, or only in ``masked_counts``. By default the learner chooses, and
+            a masked sum causes a warning, because its protocol is only partly proved.
 
     Raises:
         ConfigurationError: An argument is wrong, or the key is in use. Nothing was sent.
@@ -213,6 +233,8 @@ async def take_part(
             minimum_size=minimum_size,
             enrolment_key=enrolment_key,
             trust_learner=trust_learner,
+            max_delta=max_delta,
+            mechanism=mechanism,
         )
         example = Example(features=tuple(row.tolist()), label=index, label_id=label_id)
         if updates:
@@ -268,9 +290,32 @@ async def take_part(
                 )
             await run(peer)
             spent = peer.spent
-    stated = {name: getattr(one, name) for one in accepted for name in ("delta", "local_epsilon")}
-    epsilon = await asyncio.to_thread(deployed_peers.epsilon_of, accepted[-1]) if accepted else None
-    return _outcome(ends[0], refusals, spent=spent, epsilon=epsilon, **stated)
+    if not accepted:
+        return _outcome(ends[0], refusals, spent=spent)
+    held = peer_guarantee.of_event(accepted[-1], await asyncio.to_thread(deployed_peers.epsilon_of, accepted[-1]))
+    return _outcome_of_labels(ends[0], refusals, held, policy, spent=spent)
+
+
+def _outcome_of_labels(
+    ended: Ended, refusals: list[str], held: PeerGuarantee, policy: Policy, *, spent: bool
+) -> PeerOutcome:
+    epsilon, delta = held.relied_on(trust_learner=policy.trust_learner)
+    if warning := epsilon_scale.delta_warning(delta, "max_delta="):
+        array_warnings.warn([warning], UserWarning)
+    if not held.exchange and policy.mechanism is None:
+        advice = 'Pass mechanism="resampling" to refuse such a round, or mechanism="masked_counts" to expect it.'
+        array_warnings.warn([f"{peer_guarantee.MASKED_SUM} {advice}"], UserWarning)
+    return _outcome(
+        ended,
+        refusals,
+        spent=spent,
+        epsilon=epsilon,
+        delta=delta,
+        local_epsilon=held.local_epsilon,
+        adversary=held.adversary,
+        open_to_all=held.open_to_all,
+        mechanism="resampling" if held.exchange else "masked_counts",
+    )
 
 
 def _outcome_of_updates(

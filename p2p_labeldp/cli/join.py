@@ -12,7 +12,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import MaxEpsilon, MaxLocalEpsilon, TrustLearner
+from p2p_labeldp.cli.options.policy import MaxDelta, MaxEpsilon, MaxLocalEpsilon, TrustLearner
 from p2p_labeldp.cli.options.serving import Bind, bind_of
 from p2p_labeldp.cli.options.study import InvitationFile, Lines
 from p2p_labeldp.errors import ConfigurationError, PrivacyError, renaming_field
@@ -75,6 +75,7 @@ def command(
     ] = None,
     keep: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Take part with these rows too.")] = None,
     trust_learner: TrustLearner = False,
+    max_delta: MaxDelta = None,
     *,
     reading: data_source.TableOptions,
 ) -> int:
@@ -83,11 +84,14 @@ def command(
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.protocol.messages import Place
+    from p2p_labeldp.protocol.peer.policy import check_delta
+    from p2p_labeldp.reports.epsilon_scale import delta_warning
     from p2p_labeldp.sites import guarantee, invitation, site_state
     from p2p_labeldp.sites.endings import Ending, Exit, counted
     from p2p_labeldp.sites.site import take_part
     from p2p_labeldp.sites.table import read_examples
 
+    check_delta(max_delta, field="--max-delta")
     invited, lines = invitation.read(file), Lines(as_json=as_json)
     study, directory = invited.study, Path(state or f"{table}.site")
     if site not in study.sites:
@@ -115,6 +119,9 @@ def command(
     lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
     for sentence in (*guarantee.sentences(invited), *notes):
         lines.say(sentence)
+    delta = 1 / study.minimum_size**2
+    if warning := delta_warning(delta, "--max-delta "):
+        lines.say(f"warning: {warning}")
     if trust_learner and (invited.adversary or max_epsilon is None):
         lines.say("warning: --trust-learner has an effect only with --max-epsilon and an earlier version's invitation")
 
@@ -135,6 +142,8 @@ def command(
             _check_limit("--max-epsilon", max_epsilon, invited.local_epsilon, _UNTRUSTED)
         _check_limit("--max-local-epsilon", max_local_epsilon, invited.local_epsilon)
         _check_limit("--max-colluder-epsilon", max_colluder_epsilon, invited.local_epsilon)
+        if max_delta is not None and delta > max_delta:
+            raise PrivacyError(f"the study has delta {delta:.4g}, above --max-delta {max_delta:g}")
         with Stopping() as stopping:
             return lines.end(asyncio.run(run()))
     except PrivacyError as exc:

@@ -20,7 +20,8 @@ The command computes every number again, checks the signature, and compares the 
 configuration, result, events, reports, receipts and model. It prints one line for each check, also for those that are
 not possible. The exit status is 1 if a check fails. A seeded run can pass every check, but it protects no label: --json
 then says "private": false. The line `rule` says what the learner must not do if epsilon is to hold, and how much is
-proved. The rule is compared with the signed rosters, but no file can show that the learner kept to it.
+proved. The rule is compared with the signed rosters, but no file can show that the learner kept to it. The line
+`manifest` says whether a real round was open to anyone or closed. No file can show who has the enrolment key.
 
 DIR is a directory that `run --out` or `learner --out` wrote, or only the file guarantee.json, which a learner can give
 to its peers. A peer adds --receipt with its state file. The command then also checks that the peer's report is counted,

@@ -31,6 +31,7 @@ from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.legacy import signed_rounds
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
+from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Secret
@@ -127,8 +128,8 @@ async def lead(
         say(f"classes: {','.join(parameters.classes)}")
         if parameters.masking is not None:
             say(tolerated_colluders.announcement(parameters.masking, parameters.target_epsilon))
-        if (quorum := parameters.quorum) and parameters.enrolment_key is None:
-            say(f"joining can end with {quorum} peers, and anyone can be one of them; enrolments prevent that")
+        if warning := open_round_warning(prepared, keys):
+            say(f"warning: {warning}")
         for note in config_checks.majority_notes(prepared.config):
             say(f"note: {note}")
         if setup.announce is not None:
@@ -156,6 +157,20 @@ async def lead(
     elif out is not None:
         await _save_at_last(done, out, stopped)
     return done
+
+
+def open_round_warning(prepared: PreparedRun, keys: Keys) -> str:
+    """Returns the warning for a round that the learner with these keys could let anyone join; empty for any other."""
+    parameters = prepared.deployed_terms
+    if not admission.is_open_to_all(parameters.enrolment_key, learner=keys.peer_id):
+        return ""
+    strangers = ""
+    if parameters.quorum and parameters.enrolment_key is None:
+        strangers = f"; joining can end with {parameters.quorum} peers, and anyone can be one of them"
+    return (
+        f"anyone can join this round, so its peers can rely only on the local epsilon{strangers}; enrolments prevent"
+        " that if another party signs them (policy.enrolment_key)"
+    )
 
 
 async def _save_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) -> None:

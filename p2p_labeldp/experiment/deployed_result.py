@@ -16,6 +16,7 @@ from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.experiment.public_round import reading_of
 from p2p_labeldp.experiment.run_experiment import Run, versions
 from p2p_labeldp.learning import convergence
+from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.results import adversaries, gossip_spread, round_guarantees, turnout
 from p2p_labeldp.results.result import Accuracy, Result
@@ -33,12 +34,14 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     name = prepared.config.learner.model
     if training.is_judged_by_auc(prepared):
         verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {})
+    open_to_all = admission.is_open_to_all(prepared.study.terms.enrolment_key, learner=keys.peer_id)
     traffic = [event for event in events if isinstance(event, Traffic)]
     result = _result(
         prepared.config,
         collected,
         events,
-        **guarantees_of(prepared, collected.rosters, collected.counted),
+        **guarantees_of(prepared, collected.rosters, collected.counted, open_to_all=open_to_all),
+        open_to_all=open_to_all,
         accuracy=training.accuracy_of(prepared, model),
         seconds={"total": time.monotonic() - began},
         messages=sum(event.messages for event in traffic),

@@ -22,8 +22,13 @@ class Guarantees(TypedDict):
     rule: str
 
 
-def guarantees_of(prepared: PreparedRun, rosters: Sequence[CollectedRoster], counted: Sequence[Counted]) -> Guarantees:
-    """Returns the guarantees of a round with these rosters, and its noisy counts if it has any."""
+def guarantees_of(
+    prepared: PreparedRun, rosters: Sequence[CollectedRoster], counted: Sequence[Counted], *, open_to_all: bool = False
+) -> Guarantees:
+    """Returns the guarantees of a round with these rosters, and its noisy counts if it has any.
+
+    ``open_to_all`` says that the learner of a real round could let anyone join.
+    """
     mechanism, config, classes = prepared.mechanism, prepared.config, len(prepared.split.label_space)
     groups: list[ClusterResult] = []
     if mechanism is None:
@@ -34,5 +39,6 @@ def guarantees_of(prepared: PreparedRun, rosters: Sequence[CollectedRoster], cou
         clusters = masked_rounds.of_clusters(groups, counted)
     else:
         clusters, views = central_mechanisms.guarantees(prepared.kind, mechanism, prepared.sizes.tolist())
-    sums, rule = [list(one.counts) for one in counted], adversaries.stated_rule(clusters, config)
+    sums = [list(one.counts) for one in counted]
+    rule = adversaries.stated_rule(clusters, config, open_to_all=open_to_all)
     return Guarantees(clusters=clusters, views=views, groups=groups, sums=sums, rule=rule)

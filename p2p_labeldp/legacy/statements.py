@@ -14,11 +14,29 @@ EARLIER_UNSIGNED = {
 }
 """Why the statements of these engines are unsigned, in the words of earlier versions."""
 _WITHOUT_LATE_MEMBERS = "0.1.0"
+_RULES_OF_0_3: dict[str | None, str] = {
+    "curious": "Rule: agreed pool, for a curious learner. Epsilon holds only if the learner follows the protocol and"
+    " does not watch the network, and the remaining members reach each other. Otherwise the local epsilon holds. This"
+    " is proved, also if members leave.",
+    "malicious": "Rule: agreed pool, for a malicious learner. Epsilon holds against the learner even if it breaks the"
+    " protocol, provided that no member helps it, restores older state or releases its label again. This is proved,"
+    " assuming that timing shows nothing about labels and selections. So rely on the local epsilon if a relay or an"
+    " observer of the network helps the learner.",
+}
 
 
 def leaves_late_members_out(versions: Mapping[str, str]) -> bool:
     """Whether a statement that names these versions of packages has the epsilons of the earlier formula."""
     return versions.get("p2p_labeldp") == _WITHOUT_LATE_MEMBERS
+
+
+def earlier_rule(versions: Mapping[str, str], adversary: str | None) -> str | None:
+    """Returns the sentences on a rule that a statement with these versions has in place of today's, or None.
+
+    Version 0.3.0 claimed too much: for a curious learner if members leave, and for a malicious one in an open round.
+    ``verify`` accepts these sentences, and prints today's.
+    """
+    return _RULES_OF_0_3.get(adversary) if versions.get("p2p_labeldp") == "0.3.0" else None
 
 
 def is_slightly_weaker(stated: float, calculated: float) -> bool:

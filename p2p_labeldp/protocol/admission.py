@@ -87,3 +87,8 @@ def why_not(enrolment: bytes, *, peer_id: bytes, enrolment_key: bytes | None, ke
     except RemoteProtocolError as exc:
         return getattr(exc, "detail", "") or f"not admitted: {exc}"
     return None
+
+
+def is_open_to_all(enrolment_key: bytes | None, *, learner: bytes) -> bool:
+    """Whether a learner can let anyone join: its round needs no enrolments, or it signs them with its own key."""
+    return enrolment_key in (None, learner)

@@ -32,5 +32,19 @@ def rating(epsilon: float, delta: float = 0.0) -> Literal["strong", "moderate", 
     """Returns the word for a guarantee."""
     if is_weak(epsilon):
         return "weak"
-    # The margin keeps a delta of 1/20^2 strong, however it was rounded.
-    return "strong" if epsilon <= STRONG_UP_TO and delta * _STRONG_ONE_IN <= 1 + 1e-9 else "moderate"
+    return "strong" if epsilon <= STRONG_UP_TO and not is_large_delta(delta) else "moderate"
+
+
+def is_large_delta(delta: float) -> bool:
+    """Returns whether a delta is above 1 in 400. The margin keeps 1/20^2 below that, however it was rounded."""
+    return delta * _STRONG_ONE_IN > 1 + 1e-9
+
+
+def delta_warning(delta: float, option: str) -> str:
+    """Returns the warning for a peer or site whose round has a large delta, or else nothing. ``option`` limits it."""
+    if not is_large_delta(delta):
+        return ""
+    return (
+        f"delta is {delta:.3g}, above 1/{_STRONG_ONE_IN}, because the cluster is small, so epsilon says little about"
+        f" rare outcomes; {option}{1 / _STRONG_ONE_IN:g} refuses such a round"
+    )

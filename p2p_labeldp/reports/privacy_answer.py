@@ -51,7 +51,7 @@ def statements(result: Result) -> list[Statement]:
     if local is not None and not trusted and local.epsilon <= learner.epsilon and local.delta <= learner.delta:
         return [*found, Statement(f"{subject} {verb} {_rated(local)}, whatever all others do", _test(local))]
     rule = summary.rule(result)
-    whom = "learner alone" if rule is None else rule.learner
+    whom = summary.learner_alone(result)
     whom += " and no member is missing or late" * (rule == RULES[None])
     found.append(Statement(f"{subject} {verb} {_rated(learner)} against the {whom}", _test(learner)))
     if trusted:
@@ -74,6 +74,8 @@ def _with_help(result: Result, local: ViewResult, verb: str) -> Statement:
             "the learner cheats or watches the network, a malicious participant helps it, or participants cannot"
             " reach each other"
         )
+    if result.open_to_all:
+        case = f"the learner adds members of its own, as it could in this open round, or if {case}"
     if math.isinf(local.epsilon):
         return Statement(f"There {verb} none if {case}", "the learner can then learn the labels")
     reason = f"the same test can then say “yes” up to {_found(local)} times in 100 (local {_numbers(local)})"

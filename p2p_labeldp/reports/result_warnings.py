@@ -84,6 +84,14 @@ def _about_the_guarantee(result: Result, learner: ViewResult | None) -> Iterator
             remedy=f"Choose a smaller epsilon, which costs accuracy.{_AGAIN}",
             option=f"--epsilon {epsilon_scale.STRONG_UP_TO:g}",
         )
+    if result.open_to_all and learner is not None:
+        yield Caution(
+            code="open-round",
+            text="Anyone could join this round, so the learner could have added members of its own. Unless you trust"
+            " the learner not to do that, rely only on the local epsilon.",
+            remedy="In the next round, admit only participants that a party other than the learner has enrolled.",
+            option="--set policy.enrolment_key=ID",
+        )
     if result.conditions is not None and result.conditions.outside_proof:
         yield Caution(
             code="outside-proof",

@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.reports import epsilon_scale, explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.results import gossip_spread
-from p2p_labeldp.results.adversaries import LEARNER, RULES, RuleClaims, ordered, rule_of
+from p2p_labeldp.results import gossip_spread, peer_guarantee
+from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, RuleClaims, ordered
+from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result, ViewResult
 
 _METHODS = {
@@ -50,11 +51,11 @@ def plain_method(stored: str) -> str:
 
 def protections(result: Result) -> list[Protection]:
     """Returns the guarantee of the worst cluster against each adversary."""
-    found, mechanism, followed = [], mechanism_of(result), rule(result)
+    found, mechanism = [], mechanism_of(result)
     for stored, shown in zip(result.views, ordered(result.views), strict=True):
         name, sees = explanations.adversary(stored.view, mechanism)
-        if stored.view == LEARNER and followed is not None:
-            name = followed.learner
+        if stored.view == LEARNER:
+            name = learner_alone(result)
         method = result.claim or plain_method(stored.method)
         if method == "exact" and shown != stored:
             method = _BOUND
@@ -62,18 +63,38 @@ def protections(result: Result) -> list[Protection]:
     return found
 
 
+def guarantee(result: Result) -> PeerGuarantee | None:
+    """Returns what holds for every peer of the round; None if no cluster took part."""
+    exchange = mechanism_of(result) == "resampling"
+    return peer_guarantee.of_clusters(
+        result.groups or result.clusters, open_to_all=result.open_to_all, exchange=exchange
+    )
+
+
 def rule(result: Result) -> RuleClaims | None:
     """Returns the rule that the guarantee of the whole round rests on; None unless peers exchanged their labels."""
-    return (
-        rule_of(*(cluster.adversary for cluster in result.clusters)) if mechanism_of(result) == "resampling" else None
-    )
+    held = guarantee(result)
+    return None if held is None else held.rule
+
+
+def learner_alone(result: Result) -> str:
+    """Names the adversary against which the round's epsilon holds."""
+    held = guarantee(result)
+    return NAMES[LEARNER] if held is None else held.learner
+
+
+def admission(result: Result) -> list[str]:
+    """Says who could join a real round, and what follows from that; empty for a simulation or a study."""
+    held = guarantee(result)
+    return [held.admission] if held is not None and held.admission else []
 
 
 def other_rules(result: Result) -> list[str]:
     """Says what weakens the claim of ``rule``: clusters with an older rule, or simulated calls that can fail."""
     if result.conditions is not None and result.conditions.outside_proof:
         return [OUTSIDE_PROOF]
-    weakest = [cluster.id for cluster in result.clusters if rule_of(cluster.adversary) == rule(result)]
+    held = guarantee(result)
+    weakest = [cluster.id for cluster in result.clusters if held and cluster.adversary == held.adversary]
     if len(weakest) in (0, len(result.clusters)):
         return []
     others, which = len(result.clusters) - len(weakest), f"cluster{'s' * (len(weakest) != 1)} {losses.listed(weakest)}"
@@ -148,8 +169,8 @@ def privacy(result: Result) -> list[str]:
     if math.isinf(learner.epsilon):
         return ["The labels have no privacy: the learner can learn them."]
     the, verb = ("Without a seed, the", "would be") if result.study else ("The", "is")
-    followed = rule(result)
-    whom = "learner alone" if followed is None else f"{followed.learner},"
+    followed, whom = rule(result), learner_alone(result)
+    whom += "," * ("," in whom)
     unproved = result.conditions is not None and result.conditions.outside_proof
     rated = not (result.study or result.claim or unproved or followed == RULES[None])
     alone = f"{the} epsilon against the {whom} {verb} {_at_delta(learner, rated=rated)}."

@@ -3,17 +3,19 @@
 Saved files have the names of their views, such as ``learner+1``.
 
 In resampling, what the learner may do without breaking the guarantee depends on the *rule* by which peers decide to
-report. A roster names its rule in the field ``adversary``. ``rule_of`` returns the words for each rule, so that a peer,
-a result, a study and ``verify`` all make the same claim. Signed guarantees contain these words, and ``verify`` compares
-them. So whoever changes them after a release must let it accept the earlier words too.
+report, and on whether anyone could join. A roster names its rule in the field ``adversary``. ``rule_of`` returns the
+words for each rule. Signed guarantees contain these words, and ``verify`` compares them. So whoever changes them after
+a release must add the earlier words to ``legacy.statements``.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import cast
 
 import msgspec
 
 from p2p_labeldp.config import Config
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
@@ -52,21 +54,21 @@ class RuleClaims:
 
 _TRUSTED_LEARNER = "learner alone, if it follows the protocol"
 _ONLY_IF = (
-    "Epsilon holds only if the learner follows the protocol and does not watch the network, and the remaining members"
+    "Epsilon holds only if the learner follows the protocol and does not watch the network, and all members of the pool"
     " reach each other. Otherwise the local epsilon holds."
 )
 RULES: dict[str | None, RuleClaims] = {
     None: RuleClaims(
         name="that of version 0.2.0 and earlier",
         learner=_TRUSTED_LEARNER,
-        holds=_ONLY_IF,
+        holds=_ONLY_IF.replace("all members of the pool", "the remaining members"),  # this rule has no pool
         proof="This is not proved for rounds in which members are missing or late.",
     ),
     "curious": RuleClaims(
         name="agreed pool, for a curious learner",
         learner=_TRUSTED_LEARNER,
         holds=_ONLY_IF,
-        proof="This is proved, also if members leave.",
+        proof="This is proved under these conditions.",
     ),
     "malicious": RuleClaims(
         name="agreed pool, for a malicious learner",
@@ -80,18 +82,37 @@ RULES: dict[str | None, RuleClaims] = {
 """The rules by a roster's ``adversary``, the weakest first. None is the rule of version 0.2.0 and earlier."""
 
 
-def rule_of(*adversaries: str | None) -> RuleClaims:
-    """Returns the rule whose claim holds for all rosters with these values of ``adversary``, which is the weakest.
+NO_OWN_MEMBERS = "learner alone, if it adds no members of its own"
+_MALICIOUS_BUT_OPEN = replace(
+    RULES["malicious"],
+    learner=NO_OWN_MEMBERS,
+    holds="Because anyone may join, epsilon holds only if the learner adds no members of its own, and no member helps"
+    " it, restores older state or releases its label again. Otherwise the local epsilon holds.",
+)
+
+
+def weakest(*adversaries: str | None) -> Adversary | None:
+    """Returns the ``adversary`` of the rule whose claim holds for all rosters with these values.
 
     One round can have several rules, because a cluster with older peers keeps the older rule.
     """
-    return next((rule for adversary, rule in RULES.items() if adversary in adversaries), RULES[None])
+    return next((cast("Adversary | None", adversary) for adversary in RULES if adversary in adversaries), None)
 
 
-def stated_rule(clusters: Iterable[ClusterResult], config: Config) -> str:
+def rule_of(*adversaries: str | None, open_to_all: bool = False) -> RuleClaims:
+    """Returns what may be claimed for all rosters with these values of ``adversary``.
+
+    If the round is ``open_to_all``, no rule protects against a learner that breaks the protocol.
+    """
+    adversary = weakest(*adversaries)
+    return _MALICIOUS_BUT_OPEN if open_to_all and adversary == "malicious" else RULES[adversary]
+
+
+def stated_rule(clusters: Iterable[ClusterResult], config: Config, *, open_to_all: bool = False) -> str:
     """Returns the sentences on the rule that a result and its signed guarantee contain; empty if there is no rule."""
     adversaries = [cluster.adversary for cluster in clusters]
-    return str(rule_of(*adversaries)) if adversaries and has_rule(config.mechanism.kind, config.exchange.kind) else ""
+    exchanged = adversaries and has_rule(config.mechanism.kind, config.exchange.kind)
+    return str(rule_of(*adversaries, open_to_all=open_to_all)) if exchanged else ""
 
 
 def has_rule(mechanism: str, exchange: str) -> bool:

@@ -227,6 +227,9 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """How many peers knew their whole cluster when the rosters were signed; left out if no peers gossiped."""
     learner: LearnerResult | None = None
     """How the model was trained; left out if none was trained, and in results of earlier versions."""
+    open_to_all: bool | None = None
+    """Whether a real learner could let anyone join, and so add members of its own. It is false if the round needed
+    enrolments by another key. Left out for simulations and studies, and in results of earlier versions."""
 
     @property
     def study(self) -> bool:

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from pathlib import Path, PurePath
 from typing import Any
 
+import msgspec
+
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import (
@@ -28,6 +30,7 @@ from p2p_labeldp.events import (
 )
 from p2p_labeldp.mechanisms.kinds import RESAMPLING as RESAMPLING
 from p2p_labeldp.results import result as results
+from p2p_labeldp.results.adversaries import SITE
 from p2p_labeldp.results.result import Result
 
 
@@ -112,7 +115,15 @@ def read(directory: str | Path) -> SavedRun:
         raise ConfigurationError(f"{str(path)!r} is not a complete run: {exc}", field="DIR") from exc
     if hashlib.sha256(config_bytes).hexdigest() != result.config_hash:
         raise ConfigurationError(f"{str(path)!r} has the config.json of another run", field="DIR")
+    if result.open_to_all is None and _is_of_real_peers(result):  # earlier versions saved only the setting
+        key = config.get("policy", {}).get("enrolment_key")
+        result = msgspec.structs.replace(result, open_to_all=key is None)
     return SavedRun(name=path.resolve().name, result=result, config=config, happened=happened)
+
+
+def _is_of_real_peers(result: Result) -> bool:
+    """Whether a result is that of a real learner outside a study. Only real learners count a turnout."""
+    return result.turnout is not None and all(view.view != SITE for view in result.views)
 
 
 def add_up(facts: Iterable[Event]) -> Happened:

@@ -11,9 +11,13 @@ from support.rounds.deployed_rounds import CLASSES, LEARNER, SUM, Round
 from p2p_labeldp.cli import main, peer
 from p2p_labeldp.events import Guaranteed
 from p2p_labeldp.results.adversaries import RULES
+from p2p_labeldp.results.peer_guarantee import MASKED_SUM
 
 ADDRESS = f"{LEARNER.peer_id.hex()}@127.0.0.1:7800"
-ANYONE = "anyone may join: if the learner runs the other members itself, only the local epsilon holds"
+ANYONE = (
+    "The round is open: anyone may join. If the learner adds members of its own, only the local epsilon holds."
+    " Enrolments by another party prevent this."
+)
 
 
 @pytest.fixture
@@ -99,9 +103,10 @@ def test_the_guarantee_of_resampling_is_printed_once_with_its_adversaries(run, c
 
 def test_the_guarantee_of_a_second_sum_is_printed_with_the_total(run, tmp_path):
     told(tmp_path / "state", **SUM)
-    assert run("peer", "--max-epsilon 1", events=told(tmp_path / "state", label_budget=2.0, **SUM))[1:5] == [
+    assert run("peer", "--max-epsilon 1", events=told(tmp_path / "state", label_budget=2.0, **SUM))[1:6] == [
         "epsilon 1 at delta 0 against the learner and up to 1 of the 3 members, colluding or malicious",
         "local epsilon 1.67514 at delta 0 against the learner and more such members, or all",
+        f"{MASKED_SUM} --mechanism resampling refuses such a round.",
         ANYONE,
         "all 2 releases of this label together, at delta 0: epsilon 2 against the learners alone, local epsilon"
         " 3.35028 against everyone",
@@ -113,5 +118,6 @@ def test_a_json_log_has_the_warning_and_the_guarantee(run, monkeypatch):
     for name in ("handlers", "level", "propagate"):  # so that they are restored
         monkeypatch.setattr(logger, name, copy.copy(getattr(logger, name)))
     lines = [json.loads(line) for line in run("peer", "--log-json --quiet", events=told())]
-    assert [line["level"] for line in lines] == ["warning", "info", "info", "info", "info"]
+    assert [line["level"] for line in lines] == ["warning", "info", "info", "info", "info", "info"]
     assert lines[1]["text"].startswith("epsilon 1 at delta 0.111 against the learner alone")
+    assert lines[-1]["text"].startswith("warning: delta is 0.111, above 1/400")

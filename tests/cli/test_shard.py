@@ -15,8 +15,10 @@ from support.network.free_ports import free_ports
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.cli.options.garbage_collection import YOUNG_OBJECTS
+from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network import peers
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol import admission
 
 KEY = "5e" * 32
 
@@ -29,7 +31,9 @@ def shard_of(**changes):
 
 
 @pytest.mark.processes
-def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
+@pytest.mark.parametrize("closed", [True, False], ids=["closed", "as version 0.3.0 wrote it"])
+def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys, closed):
+    office = Keys(b"o" * 32)
     at, *ports = free_ports(4)
     key = str(tmp_path / "learner.key")
     assert main(["keygen", key]) == 0
@@ -46,6 +50,7 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
             "port": ports[i],
             "example": json.loads((tmp_path / "people" / f"{i}.json").read_text()),
             "contacts": [f"{ids[0]}@127.0.0.1:{ports[0]}"] if i else [],
+            **({"enrolment": admission.enrol(bytes.fromhex(ids[i]), office).hex()} if closed else {}),
         }
         for i in range(3)
     ]
@@ -53,6 +58,7 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
     file = tmp_path / "shard.json"
     file.write_text(json.dumps(shard_of(learner=address) | {"peers": members}))
     serving = ("learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--bind", "0.0.0.0", "--key", key)
+    serving += (f'--set=policy.enrolment_key="{office.peer_id.hex()}"',) * closed
     sharing = ("shard", str(file), "--state", str(tmp_path / "state"), "--bind", "0.0.0.0", "--json")
     with subprocess.Popen([*unhurried.COMMAND, *sharing], stdout=subprocess.PIPE, text=True) as shard:
         try:
@@ -63,7 +69,8 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
     ends = [json.loads(line) for line in said.splitlines()]
     assert sorted(end["peer"] for end in ends) == sorted(ids)
     assert [end["outcome"] for end in ends] == ["reported"] * 3
-    assert json.loads(capsys.readouterr().out)["outcomes"] == {"reported": 3}
+    result = json.loads(capsys.readouterr().out)
+    assert (result["outcomes"], result["open_to_all"]) == ({"reported": 3}, not closed)
     assert len([*(tmp_path / "state").glob("*.state")]) == 3
 
 

@@ -137,6 +137,14 @@ def test_a_site_refuses_a_study_above_its_limit(code, limit):
     assert main([*JOIN, "--code", code, limit]) == 5
 
 
+def test_a_site_is_warned_of_a_large_delta_and_can_refuse_it(code, capsys, refusal):
+    assert main([*JOIN, "--code", code, "--max-delta=0.0025"]) == 5
+    said = "".join(capsys.readouterr())
+    assert "above 1/400" in said
+    assert "above --max-delta 0.0025. Nothing was sent" in said
+    assert "--max-delta: 2.0 given" in refusal(*JOIN, "--code", code, "--max-delta=2")
+
+
 @pytest.mark.parametrize(
     ("change", "why"),
     [

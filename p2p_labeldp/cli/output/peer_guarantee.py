@@ -7,7 +7,8 @@ import msgspec
 
 from p2p_labeldp.events import Event, Guaranteed
 from p2p_labeldp.network.deployed_peers import epsilon_of
-from p2p_labeldp.results.adversaries import rule_of
+from p2p_labeldp.reports.epsilon_scale import delta_warning
+from p2p_labeldp.results.peer_guarantee import MASKED_SUM, of_event
 
 
 class Announcer:
@@ -42,23 +43,19 @@ class Announcer:
 
 
 def _lines(guarantee: Guaranteed) -> Iterator[str]:
-    epsilon, size, colluders = epsilon_of(guarantee), guarantee.size, guarantee.colluders
-    stated = f"epsilon {epsilon:.6g} at delta {guarantee.delta:.3g}"
-    local = f"local epsilon {guarantee.local_epsilon:.6g} at delta 0"
+    held, size, colluders = of_event(guarantee, epsilon_of(guarantee)), guarantee.size, guarantee.colluders
+    stated = f"epsilon {held.epsilon:.6g} at delta {held.delta:.3g}"
+    local = f"local epsilon {held.local_epsilon:.6g} at delta 0"
     if colluders:
         yield f"{stated} against the learner and up to {colluders} of the {size} members, colluding or malicious"
         yield f"{local} against the learner and more such members, or all"
     else:
-        rule = None if guarantee.flip_probability is None else rule_of(guarantee.adversary)  # a sum has no rule
-        whom = "learner alone" if rule is None else rule.learner
-        yield f"{stated} against the {whom}, with 0 of the {size} members colluding"
+        yield f"{stated} against the {held.learner}, with 0 of the {size} members colluding"
         yield f"{local} against the learner and one or more malicious members"
-        if rule is not None:
-            yield str(rule)
-    if guarantee.open_to_all:
-        yield "anyone may join: if the learner runs the other members itself, only the local epsilon holds"
-    else:
-        yield "only enrolled peers may join: the owner of the enrolment key chooses the members"
+    yield str(held.rule) if held.exchange else f"{MASKED_SUM} --mechanism resampling refuses such a round."
+    yield held.admission
+    if warning := delta_warning(held.delta, "--max-delta "):
+        yield f"warning: {warning}"
     if guarantee.releases > 1:
         yield (
             f"all {guarantee.releases} releases of this label together, at delta 0: epsilon"

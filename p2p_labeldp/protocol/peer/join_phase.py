@@ -17,7 +17,7 @@ from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError
 from p2p_labeldp.events import Guaranteed, Met, Outcome, Reason
 from p2p_labeldp.legacy.first_release import met_target
 from p2p_labeldp.mechanisms import randomized_response
-from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.label_ledger import Spent
@@ -227,7 +227,9 @@ class JoinPhase:
                     delta=signed.delta,
                     local_epsilon=local_epsilon,
                     colluders=colluders,
-                    open_to_all=peer.opened.manifest.enrolment_key is None,
+                    open_to_all=admission.is_open_to_all(
+                        peer.opened.manifest.enrolment_key, learner=peer.opened.learner
+                    ),
                     releases=spent.releases,
                     total_epsilon=spent.epsilon,
                     total_local_epsilon=spent.local_epsilon,

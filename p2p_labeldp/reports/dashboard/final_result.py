@@ -30,6 +30,8 @@ def closing_of(result: Result) -> dict[str, Any]:
         warnings += summary.conditions(result)
     if (rule := summary.rule(result)) is not None:
         remarks += [str(rule), *summary.other_rules(result)]
+    remarks += summary.admission(result)
+    warnings += summary.admission(result) if result.open_to_all else []
     remarks += [*summary.gossip(result), *summary.conditions(result), *summary.unconverged(result)]
     if not result.study and result.accuracy.private is not None:
         remarks.append(HELD_OUT)

@@ -82,7 +82,8 @@ def _guarantees(result: Result) -> list[str]:
     seed = " without a seed" if result.study else ""
     worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
     rule = textwrap.wrap(" ".join([str(summary.rule(result) or ""), *summary.other_rules(result)]), _WIDTH)
-    return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><"), *rule]
+    admission = textwrap.wrap(" ".join(summary.admission(result)), _WIDTH)
+    return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><"), *rule, *admission]
 
 
 def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:

@@ -22,9 +22,10 @@ from p2p_labeldp.crypto.identity import PUBLIC_BYTES, SIGNATURE_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
-from p2p_labeldp.results import json_text
-from p2p_labeldp.results.adversaries import RuleClaims, has_rule, rule_of
+from p2p_labeldp.results import json_text, peer_guarantee
+from p2p_labeldp.results.adversaries import SITE, RuleClaims, has_rule
 from p2p_labeldp.results.masked_rounds import group_of
+from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import ViewResult
 
 NAME = "guarantee.json"
@@ -108,11 +109,31 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
         """Whether the run had no seed, and every cluster has a finite epsilon."""
         return self.seed is None and all(math.isfinite(cluster.epsilon) for cluster in self.clusters)
 
+    @property
+    def among_sites(self) -> bool:
+        """Whether the round is that of a study."""
+        return any(view.view == SITE for view in self.views)
+
+    @property
+    def open_to_all(self) -> bool | None:
+        """Whether the learner could let anyone join; None for a simulation or a study.
+
+        It follows from the signed settings, so the statements of earlier versions have it too.
+        """
+        if self.engine is not Engine.DEPLOYMENT or self.among_sites:
+            return None
+        key = self.policy.enrolment_key
+        return key is None or key.lower() == self.learner
+
+    def guarantee_of(self, *clusters: StatedCluster) -> PeerGuarantee | None:
+        """Returns what holds for every peer of these clusters; None if there are none."""
+        exchange = has_rule(self.mechanism.kind, self.exchange)
+        return peer_guarantee.of_clusters(clusters, open_to_all=self.open_to_all, exchange=exchange)
+
     def rule_for(self, *clusters: StatedCluster) -> RuleClaims | None:
         """Returns the rule that the guarantee of these clusters rests on; None unless peers exchanged their labels."""
-        if not clusters or not has_rule(self.mechanism.kind, self.exchange):
-            return None
-        return rule_of(*(cluster.adversary for cluster in clusters))
+        guarantee = self.guarantee_of(*clusters)
+        return None if guarantee is None else guarantee.rule
 
     def roster_of(self, cluster: int) -> int:
         """Returns the id of the roster that has the members of a cluster."""

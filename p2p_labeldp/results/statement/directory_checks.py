@@ -136,6 +136,8 @@ def _result(statement: Statement, result: Result) -> Check:
     )
     if stated != saved:
         differing.append("clusters")
+    if result.open_to_all not in (None, statement.open_to_all):  # earlier versions did not save it
+        differing.append("open_to_all")
     engine = "population" if result.messages is None else "virtual" if result.bytes is None else "processes"
     if engine != statement.engine and not (engine == "processes" and statement.engine is Engine.DEPLOYMENT):
         differing.append("engine")

@@ -17,6 +17,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause
 from p2p_labeldp.events import Name
 from p2p_labeldp.network.store import KeptReceipt
+from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import report as reports
 from p2p_labeldp.protocol import roster as rosters
@@ -88,7 +89,9 @@ def checks(statement: Statement, evidence: Evidence | None, happened: Happened) 
     name = "manifest"  # of the check that is running
     try:
         opened = _open_manifest(statement, evidence.manifest)
-        yield passed(name, f"round {opened.round_id.hex()[:16]}, signed by the learner, with the stated settings")
+        text, held = "signed by the learner, with the stated settings", statement.guarantee_of(*statement.clusters)
+        text += f". {held.admission}" if held is not None and held.admission else ""
+        yield passed(name, f"round {opened.round_id.hex()[:16]}, {text}")
         name = "rosters"
         found = _open_rosters(statement, evidence, opened)
         _check_names(found, happened, named=statement.engine is Engine.DEPLOYMENT)
@@ -107,8 +110,8 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
         raise Refused(f"signed by {signer.hex()[: events.SHORT_ID]}, not by the stated learner")
     opened = manifests.open_manifest(envelope, keys=READER, learner=signer)
     parameters, mechanism = opened.manifest, statement.mechanism
-    signed, among_sites = parameters.target_epsilon, any(view.view == adversaries.SITE for view in statement.views)
-    if among_sites and signed is not None and signed < (mechanism.target_epsilon or 0):
+    signed = parameters.target_epsilon
+    if statement.among_sites and signed is not None and signed < (mechanism.target_epsilon or 0):
         # The study of an earlier invitation states a corrected target. That claims less than the manifest does.
         mechanism = msgspec.structs.replace(mechanism, target_epsilon=signed)
     for name in ("target_epsilon", "flip_probability", "tolerated_loss"):
@@ -121,6 +124,11 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
         raise Refused(f"the manifest's one_group is {parameters.masking.one_group}, which differs from the statement")
     if parameters.masking is not None and parameters.masking.colluders != (mechanism.colluders or 0):
         raise Refused(f"the manifest's colluders is {parameters.masking.colluders}, which differs from the statement")
+    stated_key = (statement.policy.enrolment_key or "").lower()
+    if statement.open_to_all is not None and (parameters.enrolment_key or b"").hex() != stated_key:
+        raise Refused(
+            f"the manifest has {admission.described(parameters.enrolment_key)}, which differs from the statement"
+        )
     if len(parameters.classes) != statement.num_classes:
         raise Refused(f"the manifest has {len(parameters.classes)} classes, not {statement.num_classes}")
     if parameters.study != (statement.engine is not Engine.DEPLOYMENT):
@@ -214,8 +222,10 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
         where = f"in cluster {cluster.id} of {cluster.size}, flipped with {cluster.flip_probability:g}"
     proviso = ", if the cluster was as large as stated" if alone else ""
     proviso += " and had the stated rule" * (alone and cluster.adversary is not None)
-    whom = adversaries.name_of(adversaries.LEARNER, statement.mechanism.kind, statement.rule_for(cluster))
-    learner, local = f"{cluster.epsilon:.6g} at {cluster.delta:.3g} against this {whom}", cluster.local_epsilon
+    proviso += ", and if the round was closed" * (alone and statement.open_to_all is False)
+    held = statement.guarantee_of(cluster)
+    assert held is not None
+    learner, local = f"{held.epsilon:.6g} at {held.delta:.3g} against this {held.learner}", held.local_epsilon
     if spent.releases > 1:
         where += f"; the ledger has {spent.releases} releases of this label, in total"
         learner, local, proviso = f"{spent.epsilon:.6g} at 0 against their learners alone", spent.local_epsilon, ""

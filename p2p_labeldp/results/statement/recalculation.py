@@ -20,7 +20,7 @@ from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
-from p2p_labeldp.results.adversaries import LEARNER, RELAY, SITE, among_sites, name_of, ordered
+from p2p_labeldp.results.adversaries import LEARNER, NAMES, RELAY, SITE, among_sites, name_of, ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
@@ -154,7 +154,8 @@ def _epsilons(
             return failed("epsilons", f"cluster {stated.id}: its values do not fit the mechanism")
     target = None if config.mechanism.kind == no_privacy.KIND.key else config.mechanism.target_epsilon
     worst = _largest(clusters)
-    whom = name_of(LEARNER, config.mechanism.kind, statement.rule_for(*statement.clusters))
+    held = statement.guarantee_of(*statement.clusters)
+    whom = NAMES[LEARNER] if held is None else held.learner
     text = f"at most {_number(worst)} against the {whom}, calculated again for each cluster"
     if target is not None and not worst <= target * (1 + TOLERANCE):
         # legacy: this version can finish a round whose rosters 0.1.0 has signed, and states their true epsilon
@@ -188,10 +189,10 @@ def _views(statement: Statement, views: list[ViewResult], corrected: list[ViewRe
     mechanism: str = statement.mechanism.kind
     if mechanism == central_mechanisms.RESAMPLING and statement.exchange == PERMUTE:
         mechanism = PERMUTE
-    rule = statement.rule_for(*statement.clusters)
+    held = statement.guarantee_of(*statement.clusters)
     for view, true in zip(ordered(views), ordered(corrected), strict=True):
         correction = f" (corrected: {_number(true.epsilon)})" if true.epsilon > view.epsilon else ""
-        whom = name_of(view.view, mechanism, rule)
+        whom = held.learner if held is not None and view.view == LEARNER else name_of(view.view, mechanism)
         texts.append(f"{whom}: {_number(view.epsilon)}{correction} at {_number(view.delta)}")
     return passed("views", "; ".join(texts))
 

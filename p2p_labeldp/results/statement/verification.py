@@ -11,8 +11,9 @@ from pathlib import Path
 from typing import Generic, Protocol, TypeVar
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
-from p2p_labeldp.legacy.statements import EARLIER_UNSIGNED
+from p2p_labeldp.legacy.statements import EARLIER_UNSIGNED, earlier_rule
 from p2p_labeldp.network.store import KeptReceipt
+from p2p_labeldp.results.adversaries import weakest
 from p2p_labeldp.results.result import from_json
 from p2p_labeldp.results.statement import content, directory_checks, evidence_checks, recalculation, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, Status, failed, passed, unchecked
@@ -92,7 +93,8 @@ def _checks(
     yield from recalculation.checks(statement)
     yield from _rule(statement, alone=directory is None)
     if directory is None:
-        yield unchecked("facts", "sizes and counts can only be checked with the directory of the run")
+        closed = ", and that the round was closed," * (statement.open_to_all is False)
+        yield unchecked("facts", f"sizes and counts{closed} can only be checked with the directory of the run")
         if statement.learner is not None:
             yield unchecked("receipts", f"{len(statement.receipts)} stated; this needs the directory of the run")
         if statement.model:
@@ -126,7 +128,11 @@ def _rule(statement: Statement, *, alone: bool) -> Iterator[Check]:
             yield failed(name, "is stated, but no peers exchanged labels in this round")
         return
     text = f"{rule.name}. {rule.holds} {rule.proof}"
-    if statement.rule != str(rule) and (statement.rule or agreed_pool):  # earlier versions stated no sentences
+    # legacy: version 0.3.0 used other words, and earlier versions stated none
+    earlier = earlier_rule(statement.versions, weakest(*(cluster.adversary for cluster in statement.clusters)))
+    if statement.rule == earlier != str(rule):
+        text += " The statement has the words of version 0.3.0, which claimed more."
+    if statement.rule not in (str(rule), earlier) and (statement.rule or agreed_pool):
         yield failed(name, f"the statement does not say what follows from the rules of its clusters: {text}")
     elif alone and agreed_pool:
         yield unchecked(name, f"only the directory of the run shows that the rosters have the stated rule: {text}")

@@ -9,10 +9,16 @@ from support.results.verdicts import why_not
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.events import Signed
+from p2p_labeldp.legacy.statements import earlier_rule
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import adversaries, round_guarantees
 from p2p_labeldp.results.adversaries import RULES
-from p2p_labeldp.results.statement import Status, content, verify
+from p2p_labeldp.results.statement import Engine, Status, content, verify
+
+
+def claims(run, adversary):
+    """Returns what may be claimed under a rule. The deployment among the runs is open to all."""
+    return adversaries.rule_of(adversary, open_to_all=run.basis.engine is Engine.DEPLOYMENT)
 
 
 def under(run, adversary):
@@ -22,7 +28,7 @@ def under(run, adversary):
     views = round_guarantees.of_views(rosters, clusters, CONFIG, 2)
     return dataclasses.replace(
         run,
-        result=replace(run.result, clusters=clusters, views=views, rule=adversaries.stated_rule(clusters, CONFIG)),
+        result=replace(run.result, clusters=clusters, views=views, rule=str(claims(run, adversary))),
         facts=[replace(event, adversary=adversary) if isinstance(event, Signed) else event for event in run.facts],
         basis=dataclasses.replace(run.basis, rosters=rosters),
     )
@@ -36,7 +42,7 @@ def rule_line(path):
 def test_only_the_rule_of_the_signed_rosters_verifies(one, tmp_path, adversary):
     _, run, _ = one
     directory = write(under(run, adversary), tmp_path / "claimed")
-    assert document(directory)["statement"]["rule"] == str(RULES[adversary])
+    assert document(directory)["statement"]["rule"] == str(claims(run, adversary))
     assert why_not(directory) == (set() if adversary == run.basis.rosters[0].adversary else {"rosters"})
 
 
@@ -50,7 +56,7 @@ def test_the_rule_must_be_that_of_the_events(one, tmp_path):
 def test_the_file_alone_does_not_confirm_a_stronger_rule(one, tmp_path):
     line = rule_line(write(under(one[1], "malicious"), tmp_path / "claimed") / content.NAME)
     assert line.status is Status.UNCHECKED
-    assert RULES["malicious"].holds in line.text
+    assert claims(one[1], "malicious").holds in line.text
 
 
 @pytest.mark.parametrize(
@@ -61,6 +67,17 @@ def test_the_signed_sentences_must_be_those_of_the_rule(one, tmp_path, adversary
     statement = content.from_file((directory / content.NAME).read_bytes()).statement
     sign(replace(statement, rule=str(text)), directory, one[1].basis.keys)
     assert why_not(directory / content.NAME) == {"rule"}
+
+
+@pytest.mark.parametrize("version", ["0.3.0", "0.4.0"])
+def test_only_a_statement_of_0_3_0_may_have_its_words_and_verify_does_not_repeat_them(one, tmp_path, version):
+    directory = write(under(one[1], "curious"), tmp_path / "claimed")
+    statement = content.from_file((directory / content.NAME).read_bytes()).statement
+    words = earlier_rule({"p2p_labeldp": "0.3.0"}, "curious")
+    assert words.endswith("also if members leave.")
+    sign(replace(statement, rule=words, versions={"p2p_labeldp": version}), directory, one[1].basis.keys)
+    assert why_not(directory / content.NAME) == (set() if version == "0.3.0" else {"rule"})
+    assert "members leave" not in rule_line(directory / content.NAME).text
 
 
 def test_each_roster_is_accounted_for_under_its_own_rule():
