@@ -17,6 +17,7 @@ from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables.column_readings import Floats
+from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.data.user_tables.table import cell_text, rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.reports import updates_summary
@@ -103,7 +104,7 @@ class FederatedModel(Tabular):
         with renaming_field({"DIR": "directory"}):
             run, files = saved_run.load(directory)
         texts = run.model.reading.classes
-        if classes is not None and tuple(map(cell_text, classes)) != texts:
+        if classes is not None and [normalised(cell_text(one)) for one in classes] != list(map(normalised, texts)):
             raise ConfigurationError(f"the model has the classes {', '.join(texts)}, in this order", field="classes")
         notes = [updates_summary.unprotected(run.result), *run.result.notes]
         return replace(cls.of(run, classes=_values(texts) if classes is None else classes, notes=notes), _files=files)
@@ -170,6 +171,6 @@ def _values(texts: Sequence[str]) -> Sequence[Any]:
     for kind in (int, float):
         with suppress(ValueError):
             values = list(map(kind, texts))
-            if all(text in (str(value), cell_text(value)) for text, value in zip(texts, values, strict=True)):
+            if all(text in (str(value), given_rows.text_of(value)) for text, value in zip(texts, values, strict=True)):
                 return values
     return texts

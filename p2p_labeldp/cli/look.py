@@ -11,6 +11,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 
 if TYPE_CHECKING:
@@ -23,12 +24,16 @@ SAS. It can be packed as gz or zip. It is not changed, and nothing is run. --lab
 Each question comes with an option that answers it. The command at the end contains a suggested answer to all of them:
 read it before you paste it.
 
+With --public-table, the command reads both tables as `federate` does. It shows the labels, categories and numbers of
+FILE that the public table would not match.
+
 Examples:
 
 \b
     p2p-labeldp look patients.xlsx
     p2p-labeldp look patients.xlsx --label diagnosis
     p2p-labeldp look patients.xlsx --label diagnosis --read age:999= --page look.html
+    p2p-labeldp look patients.xlsx --label diagnosis --public-table published.csv
 """
 SCREEN_ONLY = " (on this screen only: it depends on single labels)"
 MOST = 40  # columns or remarks that are shown; --json has all
@@ -46,9 +51,16 @@ def command(
         str | None, typer.Option(metavar="PAGE", help="Write the same as an HTML page to this file.")
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the same as one JSON object.")] = False,
+    public_table: Annotated[
+        str | None, typer.Option(metavar="FILE", help="Compare the table with this public one, for private updates.")
+    ] = None,
     *,
     table: data_source.TableOptions,
 ) -> None:
+    if public_table is not None:
+        refuse_given({"page": page}, "given, but a comparison shows protected cells and is not saved; leave it out")
+        _compare(file, public_table, table, as_json=as_json)
+        return
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.data import user_tables
     from p2p_labeldp.data.user_tables import ready_command
@@ -73,6 +85,29 @@ def command(
         typer.echo(json.dumps(plain(file, found, continued), ensure_ascii=False))
     else:
         typer.echo("\n".join(lines(file, found, continued)))
+
+
+def _compare(file: str, public: str, table: data_source.TableOptions, *, as_json: bool) -> None:
+    """Prints what a public table would not match in a protected one."""
+    if table.label is None:
+        raise ConfigurationError("missing; name the column that the model is to predict", field="--label")
+    from p2p_labeldp.cli.output import table_notes
+    from p2p_labeldp.data.user_tables import UnsettledTable, ready_command
+    from p2p_labeldp.updates import table_comparison
+
+    with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE", "updates.public_table": "--public-table"}):
+        try:
+            found = table_comparison.look(file, public, label=table.label, choices=table.choices())
+        except UnsettledTable as exc:
+            raise table_notes.unsettled(exc) from exc
+    continued = (
+        None if found.questions else ready_command.ready_command(file, table.label, table.choices(), public=public)
+    )
+    if as_json:
+        typer.echo(json.dumps(plain(file, found, continued), ensure_ascii=False))
+    else:
+        heading, *rest = lines(file, found, continued)
+        typer.echo("\n".join([heading, f"Types, ranges and categories are taken from {public}.", *rest]))
 
 
 def plain(file: str, found: Look, continued: str | None) -> dict[str, Any]:

@@ -40,7 +40,7 @@ def split(
         known, known_labels = _taken(table, held_out), labels[held_out]
     else:
         known, known_labels = _checked(*public, is_frame, "public")
-    names = None if classes is None else tuple(map(cell_text, classes))
+    names = None if classes is None else tuple(map(text_of, classes))
     choices = Choices(classes=names, decimal=".", read=category_options(given) if is_frame else ())
     if is_frame:
         label = unique([*table.names, "y"])[0][-1]  # a feature can be called y
@@ -48,15 +48,28 @@ def split(
         found = table_split.of_rows(*rows, label=label, choices=choices, source=source)
     else:
         found = _of_arrays(known, known_labels, table[order], labels[order], choices, source)
-    values = {normalised(cell_text(one)): one for one in (known_labels.tolist() if classes is None else classes)}
+    own = map(_without_type, known_labels.tolist()) if classes is None else classes
+    values = {normalised(text_of(one)): one for one in own}
     return found, [values[normalised(name)] for name in found.public.reading.classes]
+
+
+def text_of(value: object) -> str:
+    """Returns the text of a cell or a class. It does not show the type of the column, which other cells decide."""
+    text = cell_text(_without_type(value))
+    return text.capitalize() if text.lower() in ("true", "false") else text
+
+
+def _without_type(value: Any) -> Any:
+    """Returns a whole float as an integer. In pandas, one gap turns all integers of a column into floats."""
+    is_whole = isinstance(value, float | np.floating) and value.is_integer() and abs(float(value)) < 1e15
+    return int(value) if is_whole else value
 
 
 def _checked(given: Any, y: Any, is_frame: bool, field: str) -> tuple[Any, Any]:
     """Returns features as ``Rows`` or as numbers, and labels as objects, so that no label changes another's type."""
     if is_frame and not hasattr(given, "columns"):
         raise ConfigurationError("a data frame is needed, because X is one", field=field)
-    table, labels = rows_of(given) if is_frame else numbers(given, field), np.asarray(y, dtype=object).ravel()
+    table, labels = rows_of(given, text_of) if is_frame else numbers(given, field), np.asarray(y, dtype=object).ravel()
     if (is_frame and not len(given.columns)) or len(table) != len(labels):
         raise ConfigurationError(
             f"{len(given)} rows and {len(labels)} labels given; each row needs a label", field=field
@@ -65,20 +78,22 @@ def _checked(given: Any, y: Any, is_frame: bool, field: str) -> tuple[Any, Any]:
 
 
 def _taken(table: Any, rows: Any) -> Any:
-    return replace(table.taken(rows), lines=(rows + 1).tolist()) if isinstance(table, Rows) else table[rows]
+    return (
+        replace(divided_rows.alone(table, rows), lines=(rows + 1).tolist()) if isinstance(table, Rows) else table[rows]
+    )
 
 
 def _labelled(rows: Rows, labels: Any, name: str) -> Rows:
-    return replace(rows, names=[*rows.names, name], columns=[*rows.columns, Cells.of(map(cell_text, labels))])
+    return replace(rows, names=[*rows.names, name], columns=[*rows.columns, Cells.of(map(text_of, labels))])
 
 
 def _of_arrays(
     known: Floats, known_labels: Any, features: Floats, labels: Any, choices: Choices, source: Source
 ) -> TableSplit:
     with table_split.naming(source, len(known)):
-        indices, space, _ = label_column.labels(list(map(cell_text, known_labels)), name="y", classes=choices.classes)
+        indices, space, _ = label_column.labels(list(map(text_of, known_labels)), name="y", classes=choices.classes)
     public = PublicRows.of_arrays(known[indices >= 0], indices[indices >= 0], classes=space.classes, source=source)
-    rows = Rows(names=["y"], columns=[Cells.of(map(cell_text, labels))], separator="", notes=[])
+    rows = Rows(names=["y"], columns=[Cells.of(map(text_of, labels))], separator="", notes=[])
     encoded = protected_rows.labels_of(rows, public.reading, choices=choices, otherwise=public.commonest)
     return TableSplit(public=public, features=filled(features, public.reading), labels=encoded)
 

@@ -7,9 +7,8 @@ nobody else knows it, the held-out rows are a uniform sample even if the table i
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
 
 import numpy as np
@@ -19,15 +18,16 @@ from p2p_labeldp import randomness
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import row_order, user_tables
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.data.user_tables import Choices, UnsettledTable, divided_rows, protected_rows
+from p2p_labeldp.data.user_tables import Choices, UnsettledTable, UserTable, divided_rows, protected_rows, table_pairs
 from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.divided_rows import Words
+from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.updates.public_rows import PublicRows, Source
 
-PUBLIC_TABLE = "updates.public_table"
+PUBLIC_TABLE = table_pairs.PUBLIC_TABLE
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -50,10 +50,11 @@ class TableSplit:
     def notes(self) -> list[str]:
         """Lines for the screen. None of them depends on a protected cell."""
         commonest = self.public.reading.classes[self.public.commonest]
+        look = "look --public-table" if self.public.source == "public rows" else "look"
         fixed = (
             f"The {len(self.labels):,} protected rows are not checked, so that no note can reveal a cell. An unreadable"
             " number counts as missing, an unknown category as none of the known ones, and an empty or unknown label as"
-            f" {commonest!r}. The command `look` shows such cells, and lines such as totals, to the table's owner."
+            f" {commonest!r}. The command `{look}` shows such cells, and lines such as totals, to the table's owner."
         )
         return [self.public.declaration, *self.remarks, fixed]
 
@@ -107,27 +108,40 @@ def of_config(config: Config, *, seed: int | None) -> TableSplit:
     assert data.label is not None
     choices = Choices(**{option.name: getattr(data, option.name) for option in fields(Choices)})
     share = share_of(config, has_public=public is not None)
+    if public is not None:
+        pair = table_pairs.read(data.csv, public, label=data.label, choices=choices, words=words_of(seed))
+        return of_pair(pair, label=data.label)[0]
     rows = divided_rows.read(data.csv, label=data.label, choices=choices, share=share, words=words_of(seed))
-    if public is None:
-        assert rows.held_out is not None
-        return of_rows(rows.held_out, rows.protected, label=data.label, choices=choices, source="held-out rows")
-    with renaming_field({"data.csv": PUBLIC_TABLE}):
-        given = user_tables.read(public, choices=choices, label=data.label)
-    with suppress(OSError):
-        if os.path.samefile(public, data.csv):
-            raise ConfigurationError("is the protected table itself; name another one", field=PUBLIC_TABLE)
-    return of_rows(given, rows.protected, label=data.label, choices=choices, source="public rows")
+    assert rows.held_out is not None
+    return of_rows(rows.held_out, rows.protected, label=data.label, choices=choices, source="held-out rows")
+
+
+def of_pair(pair: table_pairs.Pair, *, label: str) -> tuple[TableSplit, UserTable]:
+    """Takes the encoding from the public table of a pair. Also returns that table, as it was examined."""
+    own, public = pair.protected, pair.public
+    with table_pairs.named(public.name, field=PUBLIC_TABLE):
+        table = protected_rows.examined(public.rows, label=label, choices=public.choices, recoded=pair.recoded)
+    assert table.reading is not None
+    found = _encoded(table, own.rows, choices=own.choices, source="public rows", form=pair.number_form(table.reading))
+    return replace(found, remarks=(*pair.notes, *found.remarks)), table
 
 
 def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, source: Source) -> TableSplit:
     """Takes the encoding from the ``public`` rows, and applies it to the ``protected`` ones."""
     with naming(source, len(public)):
         table = protected_rows.examined(public, label=label, choices=choices)
+    form = NumberForm(sign=choices.decimal or ".", doubtful=",") if source == "public rows" else None
+    return _encoded(table, protected, choices=choices, source=source, form=form)
+
+
+def _encoded(
+    table: UserTable, protected: Rows, *, choices: Choices, source: Source, form: NumberForm | None
+) -> TableSplit:
     found = PublicRows.of_examined(table, source)
-    protected = protected_rows.taking_part(protected, label=label, choices=choices)
+    protected = protected_rows.taking_part(protected, label=found.reading.label, choices=choices)
     return TableSplit(
         public=found,
-        features=protected_rows.features_of(protected, found.reading),
+        features=protected_rows.features_of(protected, found.reading, form),
         labels=protected_rows.labels_of(protected, found.reading, choices=choices, otherwise=found.commonest),
         remarks=tuple(f"in the {source}: {finding.text}" for finding in table.findings),
     )

@@ -3,6 +3,7 @@
 Each test changes one cell of the input file itself, so that the reader of tables is tested too.
 """
 
+import io
 import json
 from pathlib import Path
 
@@ -18,7 +19,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.data import row_order
 from p2p_labeldp.data.user_tables import divided_rows
-from p2p_labeldp.updates import experiment, table_split
+from p2p_labeldp.updates import experiment, given_rows, table_split
 from p2p_labeldp.updates.engines.interface import Trained, TrainedModel
 
 ROWS = 200
@@ -208,3 +209,43 @@ def test_a_cell_of_rows_that_a_program_gives(as_frame):
         assert public_part(*change) == before, change
     if as_frame:
         assert public_part(0, "old") == before
+
+
+@pytest.mark.parametrize("kind", ["frame", pytest.param("parquet", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("texts", [["5 mg", "10 mg", "20 mg"], ["<5", "<10", "7", "8", "9"]], ids=["units", "limits"])
+def test_no_note_quotes_a_protected_cell_that_a_held_out_row_has_too(monkeypatch, kind, texts):
+    pandas, rng = pytest.importorskip("pandas"), np.random.default_rng(0)
+    monkeypatch.setattr(row_order, "position_words", lambda count: np.arange(count, 0, -1))  # holds out the last rows
+    table = pandas.DataFrame(
+        {"dose": rng.choice(texts, ROWS), "a": rng.normal(size=ROWS), "outcome": np.arange(ROWS) % 2}
+    )
+
+    def notes(first):
+        table.loc[0, "dose"] = first
+        if kind == "frame":
+            return of_frame(table)[0].notes
+        table.to_parquet("t.parquet")
+        return split_of(None, "t.parquet").notes
+
+    assert any("dose" in note for note in notes(texts[0]))
+    assert notes(texts[0]) == notes(texts[1]) == notes(texts[2])
+
+
+def of_frame(table):
+    features = table.drop(columns="outcome")
+    return given_rows.split(features, table["outcome"], public=None, classes=None, share=0.2, seed=None)
+
+
+@pytest.mark.parametrize(("column", "cell"), [(0, ""), (1, "perhaps"), (1, ""), (2, "")])
+def test_a_protected_cell_that_changes_the_type_of_a_column_of_a_frame(column, cell):
+    pandas = pytest.importorskip("pandas")
+    rows = [[str(1 + i % 3), "TRUE" if i % 7 < 3 else "FALSE", str(i % 2)] for i in range(ROWS)]
+
+    def public_part():
+        table = pandas.read_csv(io.StringIO(patient_table.text(rows, names=["stage", "smoker", "outcome"])))
+        found, classes = of_frame(table.astype({"stage": "category"}))
+        return msgspec.json.encode(found.public), found.notes, repr(classes)
+
+    before = public_part()
+    rows[protected_positions()[0]][column] = cell
+    assert public_part() == before

@@ -14,6 +14,8 @@ from p2p_labeldp.updates import experiment, table_settings, table_split
 from p2p_labeldp.updates.public_rows import PublicRows
 
 TABLE = patient_table.rows()
+WITHOUT_DOSE = "data.leave_out=['dose']"
+"""For tests without a seed: 3 % of all secrets hold out so many gaps of this column that the table is refused."""
 
 
 @pytest.fixture(autouse=True)
@@ -47,7 +49,7 @@ def test_every_row_is_held_out_or_protected_with_its_own_label():
 
 def test_the_stored_secret_holds_out_the_same_rows_whatever_the_label_is(monkeypatch, tmp_path):
     def weights(**options):
-        return [row[1] for row in split_of(seed=None, **options).public.features]
+        return [row[1] for row in split_of(None, WITHOUT_DOSE, seed=None, **options).public.features]
 
     first = weights()
     assert weights() == weights(label="sex") == first
@@ -81,7 +83,7 @@ def test_a_workbook_gives_the_same_rows_and_asks_about_hidden_ones():
     workbooks.hiding(Path("t.xlsx"), [patient_table.NAMES, *TABLE])
     assert_same(split_of(name="t.xlsx"), split_of())
     workbooks.hiding(Path("t.xlsx"), [patient_table.NAMES, *TABLE], rows=range(5, 15), columns=[2])
-    with pytest.raises(ConfigurationError, match="hides 10 of 200 rows"):
+    with pytest.raises(ConfigurationError, match="the workbook has hidden rows; say whether"):
         split_of(name="t.xlsx")
     found = split_of(None, "data.leave_out=['hidden rows']", name="t.xlsx")
     assert len(found.labels) + len(found.public.labels) == 190
@@ -155,6 +157,6 @@ def test_a_given_setting_is_kept_even_if_it_is_the_default():
 def test_a_learner_without_the_table_plans_the_same_run():
     split_of()
     quick = [option.removeprefix("--set=") for option in patient_table.QUICK]
-    loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, quick)
+    loaded = config.from_mapping({"data": {"csv": "t.csv", "label": "outcome"}}, [*quick, WITHOUT_DOSE])
     prepared = experiment.prepare(loaded, engine="processes", seed=None)
     assert experiment.parameters_for(prepared.config, prepared.public, peers=160) == prepared.study.terms

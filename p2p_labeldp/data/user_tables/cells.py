@@ -102,6 +102,16 @@ class Cells(Sequence[str]):
         texts = list(compress(self.texts, used.tolist()))
         return Cells(texts, place[codes].astype(np.int32), None if self.typed is None else self.typed[used])
 
+    def by_first_row(self) -> Cells:
+        """Returns the column with its texts in the order of their first rows.
+
+        After ``rows``, the texts still have the order of the whole column, which tells of the rows that were left out.
+        """
+        used, first, places = np.unique(self.codes, return_index=True, return_inverse=True)
+        order = np.argsort(first)
+        typed = None if self.typed is None or not self.typed[used].any() else self.typed[used[order]]
+        return Cells([self.texts[i] for i in used[order].tolist()], np.argsort(order)[places].astype(np.int32), typed)
+
 
 class Encoder:
     """Builds a dictionary-encoded column (``Cells``) batch by batch, while a file is read."""

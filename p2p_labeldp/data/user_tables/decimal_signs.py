@@ -6,7 +6,7 @@ values that a model or study expects, and a comma between the fields. Without an
 
 import heapq
 import zlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.findings import Finding
@@ -60,6 +60,11 @@ def decimal_signs(
         found.update(dict.fromkeys(unsure, sign))
         findings += more
     return found, findings
+
+
+def evident_signs(columns: Iterable[Cells]) -> set[str]:
+    """Returns the decimal signs that some number of these columns shows beyond doubt, as 1,5 does."""
+    return {sign for seen in map(_signs, columns) for sign, text in ((",", seen.comma), (".", seen.point)) if text}
 
 
 def _signs(cells: Cells) -> Signs:

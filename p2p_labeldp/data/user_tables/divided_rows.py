@@ -17,9 +17,9 @@ from typing import TypeAlias
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables import csv_reader, table_files
+from p2p_labeldp.data.user_tables import csv_reader
 from p2p_labeldp.data.user_tables.choices import Choices, chosen_rows
-from p2p_labeldp.data.user_tables.file_kinds import content
+from p2p_labeldp.data.user_tables.file_kinds import Content, content
 from p2p_labeldp.data.user_tables.findings import UnsettledTable, table_error
 from p2p_labeldp.data.user_tables.records import Body, Record, collected
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -62,7 +62,11 @@ def read(path: str | Path, *, label: str, choices: Choices, share: float, words:
     Raises:
         ConfigurationError: The file is no table, or has too few rows.
     """
-    found = content(path, member=choices.sheet)
+    return of_content(content(path, member=choices.sheet), label=label, choices=choices, share=share, words=words)
+
+
+def of_content(found: Content, *, label: str, choices: Choices, share: float, words: Words) -> Divided:
+    """Like ``read``, for a file that is already in memory."""
     if found.kind == "text":
         body = csv_reader.body_of(found.data, encoding=choices.encoding, separator=choices.separator, label=label)
     elif found.kind == "workbook":
@@ -70,14 +74,22 @@ def read(path: str | Path, *, label: str, choices: Choices, share: float, words:
 
         body = body_of(found, sheet=choices.sheet, label=label)
     else:  # such a file states its columns, and has no lines other than rows
-        return of_rows(table_files.read(path, choices=choices), share=share, words=words)
+        from p2p_labeldp.data.user_tables.statistics_files import read_statistics_file
+
+        return of_rows(read_statistics_file(found), share=share, words=words)
     return _of_body(body, label=label, choices=choices, share=share, words=words)
 
 
 def of_rows(rows: Rows, *, share: float, words: Words) -> Divided:
     """Holds out a ``share`` of rows that are known to be rows, such as those of a data frame."""
     held_out, protected = positions(np.arange(len(rows)), share=share, words=words)
-    return Divided(held_out=rows.taken(held_out) if len(held_out) else None, protected=rows.taken(protected))
+    return Divided(held_out=alone(rows, held_out) if len(held_out) else None, protected=rows.taken(protected))
+
+
+def alone(rows: Rows, kept: _Positions) -> Rows:
+    """Returns the rows at these positions, as if the table had no others. Notes take their examples from them."""
+    taken = rows.taken(kept)
+    return replace(taken, columns=[column.by_first_row() for column in taken.columns])
 
 
 def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: Words) -> Divided:
@@ -117,7 +129,8 @@ def _shown(body: Body, present: _Positions, choices: Choices) -> _Positions:
     hidden = np.flatnonzero(np.isin(present, body.hidden_rows)).tolist()
     shown, findings = chosen_rows(replace(marks, hidden_rows=hidden), choices)
     if any(finding.open for finding in findings):
-        raise UnsettledTable(findings)
+        # Without the number of hidden rows, which is the size of a class if the filter is on the label.
+        raise UnsettledTable(replace(finding, text=finding.saved) for finding in findings)
     return np.array(shown.lines, dtype=np.int64) - body.line - 1
 
 

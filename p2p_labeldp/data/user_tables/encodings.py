@@ -52,23 +52,34 @@ def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
     return name, [f"read as {name}, because the file is not UTF-8; if names look wrong, use --encoding"]
 
 
-def text_of(data: bytes, given: str | None) -> str:
+def text_of(data: bytes, given: str | None, *, otherwise: str | None = None) -> str:
     """Decodes a file so that no line affects how another is read, and never refuses a byte.
 
-    Unless the user has ``given`` an encoding or the first bytes show one, a line is UTF-8, or else Windows-1252.
+    Unless the user has ``given`` an encoding or the first bytes show one, a line is UTF-8, or else it has the encoding
+    ``otherwise``, by default Windows-1252.
     """
-    marked = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
-    wide = "utf-16-le" if data[1:2] == b"\0" else "utf-16-be" if data[:1] == b"\0" else None
-    if name := marked or wide if given is None else _checked(b"", given):
+    if name := _shown(data) if given is None else _checked(b"", given):
         return data.decode(name, errors="replace")
-    return "".join(map(_line_of, data.splitlines(keepends=True)))
+    # In an encoding such as UTF-16, a line would swallow its line break, and so change the next one.
+    other = otherwise if otherwise and "\n".encode(_checked(b"", otherwise)) == b"\n" else "cp1252"
+    return "".join(_line_of(line, other) for line in data.splitlines(keepends=True))
 
 
-def _line_of(line: bytes) -> str:
+def shows_encoding(data: bytes) -> bool:
+    """Returns whether the first bytes of a file show its encoding."""
+    return _shown(data) is not None
+
+
+def _shown(data: bytes) -> str | None:
+    marked = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
+    return marked or ("utf-16-le" if data[1:2] == b"\0" else "utf-16-be" if data[:1] == b"\0" else None)
+
+
+def _line_of(line: bytes, otherwise: str) -> str:
     try:
         return line.decode()
     except UnicodeDecodeError:
-        return line.decode("cp1252", errors="replace")
+        return line.decode(otherwise, errors="replace")
 
 
 def _check_damage(data: bytes) -> None:

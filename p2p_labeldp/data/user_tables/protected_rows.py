@@ -7,8 +7,8 @@ and an unknown or empty label as the most frequent class of the unprotected rows
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import replace
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
 
 import msgspec
 import numpy as np
@@ -23,7 +23,7 @@ from p2p_labeldp.data.user_tables.choices import (
     check_column,
     column_choices,
 )
-from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, ColumnReading, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, CategoryColumn, ColumnReading, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.dates import same_dates
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes
 from p2p_labeldp.data.user_tables.label_column import FIELD, MAX_MISSING, labelled_rows
@@ -38,15 +38,38 @@ _ABOUT_LABELS = ("classes", "no label", "rare class", "disclosure")
 """Kinds of notes that are true of a round of labels only, where features are public and labels are flipped."""
 
 
-def examined(rows: Rows, *, label: str, choices: Choices) -> UserTable:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NumberForm:
+    """How numbers are read in a protected file whose form can differ from that of the unprotected rows.
+
+    Each cell is read alone. Most numbers show their decimal sign, as 4,78 does. One such as 4,780 is read with
+    ``sign``. But if it has one of the ``doubtful`` signs, and only the other reading is near the column's range, it
+    gets that reading.
+    """
+
+    sign: str
+    doubtful: str = ""
+
+    def values(self, rules: NumberColumn, cells: Cells) -> Floats:
+        """Returns one number for each of ``cells.texts``, as ``NumberColumn.values`` does."""
+        usual, other = rules.values(cells, self.sign), rules.values(cells, "," if self.sign == "." else ".")
+        doubted = np.array([any(sign in text for sign in self.doubtful) for text in cells.texts], dtype=np.bool_)
+        better = (usual == UNKNOWN) | (doubted & rules.outside(usual) & np.isfinite(other) & ~rules.outside(other))
+        return np.where(better, other, usual)
+
+
+def examined(rows: Rows, *, label: str, choices: Choices, recoded: Collection[str] = ()) -> UserTable:
     """Reads unprotected rows as a table. Its ``reading`` also has the user's ``--read`` for texts that they lack.
+
+    In the ``recoded`` columns, the texts of ``--read`` are replaced only in the protected rows.
 
     Raises:
         ConfigurationError: The rows are ambiguous (``UnsettledTable``), or have no column of this name.
     """
     label, given = check_column(label, rows, FIELD), column_choices(choices.read, rows, absent=True)
     numbering = [name for name in _row_numbers(rows) if name != label and name not in choices.keep]
-    known = replace(choices, read=_present(given, rows), leave_out=(*choices.leave_out, *numbering))
+    for_these = {name: ColumnChoice(kind=one.kind) if name in recoded else one for name, one in given.items()}
+    known = replace(choices, read=_present(for_these, rows), leave_out=(*choices.leave_out, *numbering))
     found = look_at(rows, label=label, choices=known)
     missing = next(column.missing for column in found.columns if column.kind == "label") / len(found.rows)
     if missing > MAX_MISSING and UNLABELLED_ROWS not in choices.leave_out:
@@ -116,27 +139,41 @@ def _label_choice(rows: Rows, name: str, choices: Choices) -> ColumnChoice:
     return column_choices(choices.read, rows.taken(np.arange(0)), absent=True).get(name, ColumnChoice())
 
 
-def features_of(rows: Rows, reading: TableReading) -> Floats:
-    """Returns finite features for every row, shape (n, d). A row's features depend on no other row."""
+def features_of(rows: Rows, reading: TableReading, form: NumberForm | None = None) -> Floats:
+    """Returns finite features for every row, shape (n, d). A row's features depend on no other row.
+
+    Without ``form``, the rows are from the same file as those that gave the ``reading``.
+    """
     check_features(len(rows), len(reading.features), "use fewer rows, or leave columns out")
     features: list[Floats] = []
     for rules in reading.columns:
         cells = rows.column(check_column(rules.name, rows, "data.csv"))
         if isinstance(rules, NumberColumn):
-            values = rules.values(cells)
+            values = rules.values(cells) if form is None else form.values(rules, cells)
             features += rules.columns(cells, np.where(np.isfinite(values), values, np.nan))
         else:
-            # Each text is read alone, because the date of another row must not settle the order of day and month.
-            dates = {text: same for text in cells.texts for same in same_dates([text], rules.categories)[0].values()}
-            features += msgspec.structs.replace(rules, texts={**dates, **rules.texts}).columns(cells, others=True)
+            features += with_own_dates(rules, cells).columns(cells, others=True)
     return np.stack(features, axis=1)
+
+
+def with_own_dates(rules: CategoryColumn, cells: Cells) -> CategoryColumn:
+    """Extends the rules by dates that protected cells write in another format."""
+    # Each text is read alone, because the date of another row must not settle the order of day and month.
+    dates = {text: same for text in cells.texts for same in same_dates([text], rules.categories)[0].values()}
+    return msgspec.structs.replace(rules, texts={**dates, **rules.texts})
 
 
 def labels_of(rows: Rows, reading: TableReading, *, choices: Choices, otherwise: int) -> npt.NDArray[np.uint8]:
     """Returns the index of each row's class, shape (n,). A row without one of the classes gets ``otherwise``."""
+    places = label_places(rows, reading, choices=choices)
+    cells = rows.column(check_column(reading.label, rows, FIELD))
+    return np.where(places < 0, otherwise, places).astype(np.uint8)[cells.codes]
+
+
+def label_places(rows: Rows, reading: TableReading, *, choices: Choices) -> npt.NDArray[np.int64]:
+    """Returns the index of the class of each distinct text of the label column, or -1 if it is none of the classes."""
     name = check_column(reading.label, rows, FIELD)
     given = _label_choice(rows, name, choices)
     meant = {normalised(text): normalised(one) for text, one in given.texts.items()}
     index, cells = {normalised(one): i for i, one in enumerate(reading.classes)}, rows.column(name)
-    places = [index.get(meant.get(text, text), otherwise) for text in map(normalised, cells.texts)]
-    return np.array(places, dtype=np.uint8)[cells.codes]
+    return np.array([index.get(meant.get(text, text), -1) for text in map(normalised, cells.texts)], dtype=np.int64)

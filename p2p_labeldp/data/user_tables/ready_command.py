@@ -67,9 +67,12 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     return replace(first, findings=tuple(findings)), None if last.questions else chosen
 
 
-def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1.0) -> str:
-    """Returns the ``run`` command for this table, quoted for a shell."""
-    arguments = ["p2p-labeldp", "run", f"./{path}" if path.startswith("-") else path, "--label", label]
+def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1.0, public: str | None = None) -> str:
+    """Returns the ``run`` command for this table, quoted for a shell; with a ``public`` table, ``federate``."""
+    command, target = (
+        ("run", ["--epsilon", f"{epsilon:g}"]) if public is None else ("federate", ["--public-table", public])
+    )
+    arguments = ["p2p-labeldp", command, f"./{path}" if path.startswith("-") else path, "--label", label]
     given = [
         ("--classes", None if choices.classes is None else ",".join(choices.classes)),
         ("--sheet", choices.sheet),
@@ -81,7 +84,7 @@ def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1
         *(("--read", entry) for entry in choices.read),
     ]
     arguments += [word for option, value in given if value is not None for word in (option, value)]
-    arguments += ["--epsilon", f"{epsilon:g}", "--engine", "population", "--out", _free_directory(path)]
+    arguments += [*target, "--engine", "population", "--out", _free_directory(path)]
     return quoted(arguments)
 
 

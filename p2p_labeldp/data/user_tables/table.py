@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -283,10 +283,13 @@ def category_options(frame: Any) -> tuple[str, ...]:
     return tuple(f"{name}:category" for name, kind in kinds if str(kind).lower().startswith(_CATEGORICAL))
 
 
-def rows_of(frame: Any) -> Rows:
-    """Converts a data frame to a table of texts, so that it is read like a file. Each column keeps its own type."""
+def rows_of(frame: Any, text_of: Callable[[object], str] | None = None) -> Rows:
+    """Converts a data frame to a table of texts, so that it is read like a file. Each column keeps its own type.
+
+    ``text_of`` converts a cell, by default as ``cell_text`` does.
+    """
     series = [one for _, one in frame.items()] if hasattr(frame, "items") else [frame[name] for name in frame.columns]
-    columns = [Cells.of(map(cell_text, one.to_list() if hasattr(one, "to_list") else one)) for one in series]
+    columns = [Cells.of(map(text_of or cell_text, one.to_list() if hasattr(one, "to_list") else one)) for one in series]
     return Rows(names=unique([str(name) for name in frame.columns])[0], columns=columns, separator=";", notes=[])
 
 

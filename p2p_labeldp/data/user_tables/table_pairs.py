@@ -1,0 +1,251 @@
+"""Reads a protected table together with a public one, each in its own form.
+
+A published table and one's own export often differ in separator, decimal sign, encoding and columns, but there is only
+one set of options for both. So an option applies to each file that it fits. Of the protected file, only the header and
+the first bytes decide that, because nothing public may depend on a protected cell.
+"""
+
+from __future__ import annotations
+
+import csv
+import os
+import zipfile
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from functools import partial
+
+import numpy as np
+
+from p2p_labeldp.data.user_tables import divided_rows, table_files
+from p2p_labeldp.data.user_tables.choices import Choices, check_column, column_choices, columns_named
+from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.decimal_signs import evident_signs
+from p2p_labeldp.data.user_tables.encodings import shows_encoding, text_of
+from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content, content
+from p2p_labeldp.data.user_tables.findings import FIELD, UnsettledTable, quoted
+from p2p_labeldp.data.user_tables.label_column import FIELD as LABEL
+from p2p_labeldp.data.user_tables.protected_rows import NumberForm
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.spellings import folded, normalised
+from p2p_labeldp.data.user_tables.table_layout import names_found
+from p2p_labeldp.data.user_tables.table_reading import TableReading
+from p2p_labeldp.errors import ConfigurationError
+
+PUBLIC_TABLE = "updates.public_table"
+_FORM = ("sheet", "encoding", "separator", "decimal")
+_HEAD_BYTES = 1 << 20  # in which the header is looked for
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Table:
+    """One table of a pair: its ``name`` for messages, its ``rows``, and the ``choices`` that apply to it."""
+
+    name: str
+    rows: Rows
+    choices: Choices
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Pair:
+    """A protected table, whose rows are shuffled, and a public one.
+
+    Args:
+        recoded: Columns whose ``--read`` options translate the protected table's codes into those of the public one.
+        notes: Which options and columns concern only one of the tables. None depends on a protected cell.
+    """
+
+    protected: Table
+    public: Table
+    recoded: tuple[str, ...]
+    notes: tuple[str, ...]
+
+    def number_form(self, reading: TableReading) -> NumberForm:
+        """Returns how the protected table's numbers are read. ``reading`` has the rules from the public table.
+
+        Raises:
+            ConfigurationError: A column of ``reading`` is missing, or the decimal sign cannot be told.
+        """
+        own, public, given = self.protected.rows, self.public.rows, self.protected.choices.decimal
+        for column in reading.columns:
+            with named(self.protected.name, remedy=f"; add it, or give {quoted(['--leave-out', column.name])}"):
+                check_column(column.name, own, FIELD)
+        evident = evident_signs(public.columns)
+        if given is not None:  # if it is the public table's sign, it may have been meant for that table alone
+            return NumberForm(sign=given, doubtful=".," * (given in evident and own.separator != public.separator))
+        if own.separator == public.separator and "," in (*evident, *(one.decimal for one in _numbers(reading))):
+            return NumberForm(sign=",", doubtful=".,")
+        if own.separator in (",", ""):  # such files rarely have points between thousands
+            return NumberForm(sign=".", doubtful=",")
+        wide = next((one.name for one in _numbers(reading) if _fits_both_ways(one)), None)
+        if wide is not None and own.separator != public.separator:
+            raise ConfigurationError(
+                f"missing; {self.protected.name} has another form than the public one, and its cells are not examined."
+                f" In {wide!r}, a number such as 1,250 or 1.250 could mean 1250 or 1.25, so give that table's decimal"
+                " sign with --decimal",
+                field="data.decimal",
+            )
+        return NumberForm(sign="," if own.separator == ";" != public.separator else ".", doubtful=".,")
+
+
+def read(protected: str, public: str, *, label: str, choices: Choices, words: divided_rows.Words) -> Pair:
+    """Reads both files. ``words`` order the protected rows.
+
+    Raises:
+        ConfigurationError: A file is no table or lacks the label, or an option fits neither.
+    """
+    with suppress(OSError):
+        if os.path.samefile(public, protected):
+            raise ConfigurationError("is the protected table itself; name another one", field=PUBLIC_TABLE)
+    readers = partial(_read_protected, protected, label=label, words=words), partial(_read_public, public, label=label)
+    own, known = _each_with_its_sheet(readers, (protected, public), choices)
+    known = replace(
+        known, choices=replace(known.choices, decimal=_public_decimal(choices.decimal, own.rows, known.rows))
+    )
+    own, known = _with_column_options(own, known)
+    recoded = _recoded(known)
+    return Pair(protected=own, public=known, recoded=recoded, notes=tuple(_notes(own, known, choices, recoded)))
+
+
+def _read_protected(path: str, given: Choices, *, label: str, words: divided_rows.Words) -> Table:
+    with named(name := f"the protected table {path!r}", path=path):
+        found = content(path, member=given.sheet)
+        if found.kind == "text":  # each line is UTF-8 if it can be, because the encoding may be the public table's
+            found = replace(found, data=text_of(found.data, None, otherwise=given.encoding).encode())
+        fitting = _fitting(found, given, label, encoding=None)
+        rows = divided_rows.of_content(found, label=label, choices=fitting, share=0.0, words=words).protected
+        check_column(label, rows, LABEL)
+    return Table(name=name, rows=rows, choices=replace(fitting, encoding=given.encoding))
+
+
+def _read_public(path: str, given: Choices, *, label: str) -> Table:
+    with named(name := f"the public table {path!r}", path=path, field=PUBLIC_TABLE):
+        found = content(path, member=given.sheet)
+        fitting = _fitting(found, given, label, encoding=None if _is_unicode(found) else given.encoding)
+        rows = table_files.read(path, choices=fitting, label=label)
+        check_column(label, rows, LABEL)
+    return Table(name=name, rows=rows, choices=fitting)
+
+
+def _each_with_its_sheet(
+    readers: Sequence[Callable[[Choices], Table]], paths: Sequence[str], choices: Choices
+) -> list[Table]:
+    """Reads the tables. One that lacks the given sheet is read without it, provided that another has it."""
+    tables, refusals, has_sheet = [], [], False
+    for reader, path in zip(readers, paths, strict=True):
+        try:
+            tables.append(reader(choices))
+            has_sheet |= not tables[-1].rows.separator or zipfile.is_zipfile(path)
+        except ConfigurationError as exc:
+            if exc.field != SHEET or choices.sheet is None:
+                raise
+            refusals.append(exc)
+            tables.append(reader(replace(choices, sheet=None)))
+    if refusals and not has_sheet:
+        raise refusals[0]
+    return tables
+
+
+@contextmanager
+def named(table: str, *, path: str | None = None, field: str = FIELD, remedy: str = "") -> Iterator[None]:
+    """Makes errors say which ``table`` they mean, unless they have its ``path``. Those of the file get ``field``."""
+    try:
+        yield
+    except UnsettledTable as exc:
+        raise UnsettledTable(replace(one, text=f"in {table}: {one.text}") for one in exc.findings) from exc
+    except ConfigurationError as exc:
+        problem = str(exc).removeprefix(f"{exc.field}: ")
+        where = "" if path is not None and repr(path) in problem else f"in {table}: "
+        raise ConfigurationError(f"{where}{problem}{remedy}", field=field if exc.field == FIELD else exc.field) from exc
+
+
+def _is_unicode(found: Content) -> bool:
+    """Whether a public file shows its encoding by its first bytes, or by being valid UTF-8."""
+    try:
+        found.data.decode()
+    except UnicodeDecodeError:
+        return shows_encoding(found.data)
+    return True
+
+
+def _fitting(found: Content, choices: Choices, label: str, *, encoding: str | None) -> Choices:
+    """Returns the options with this encoding, and without a separator that does not divide the file's header."""
+    separator = choices.separator
+    if separator is not None and found.kind == "text":
+        lines = text_of(found.data[:_HEAD_BYTES], encoding).splitlines()
+        header = next((line for line in lines if folded(label) in folded(line)), "")
+        with suppress(csv.Error):
+            if not names_found(next(csv.reader([header], delimiter=separator, skipinitialspace=True), ()), label):
+                separator = None
+    return replace(choices, encoding=encoding, separator=separator)
+
+
+def _public_decimal(given: str | None, own: Rows, public: Rows) -> str | None:
+    """Returns the given decimal sign, unless the public table's numbers or its separator speak against it."""
+    if evident := evident_signs(public.columns):
+        return given if given in evident else None
+    return None if given == public.separator == "," != own.separator else given
+
+
+def _with_column_options(own: Table, public: Table) -> tuple[Table, Table]:
+    """Leaves each table the options that name its columns, and refuses one that names a column of neither."""
+    checks: dict[str, Callable[[str, Rows], object]] = {
+        "leave_out": lambda entry, rows: columns_named([entry], rows, "data.leave_out"),
+        "keep": lambda entry, rows: columns_named([entry], rows, "data.keep"),
+        "read": lambda entry, rows: column_choices([entry], rows, absent=True),
+    }
+
+    def fitting(table: Table) -> Table:
+        header, kept = table.rows.taken(np.arange(0)), {}
+        for option, check in checks.items():
+            entries = []
+            for entry in getattr(table.choices, option):
+                with suppress(ConfigurationError):
+                    check(entry, header)
+                    entries.append(entry)
+            kept[option] = tuple(entries)
+        return replace(table, choices=replace(table.choices, **kept))  # type: ignore[arg-type]  # all three are tuples
+
+    tables = fitting(own), fitting(public)
+    for option, check in checks.items():
+        for entry in getattr(own.choices, option):
+            if not any(entry in getattr(one.choices, option) for one in tables):
+                with named("both tables"):
+                    check(entry, own.rows.taken(np.arange(0)))
+    return tables
+
+
+def _recoded(public: Table) -> tuple[str, ...]:
+    """Returns the columns that the public table already has in the codes to which ``--read`` translates.
+
+    With 1=0 and 2=1, for example, a public table with the codes 0 and 1 would otherwise have only zeros.
+    """
+    found = []
+    for name, choice in column_choices(public.choices.read, public.rows, absent=True).items():
+        present = set(map(normalised, public.rows.column(name).texts))
+        texts, meant = (set(map(normalised, side)) for side in (choice.texts, choice.texts.values()))
+        if texts & meant and meant - {""} <= present and not texts <= present:
+            found.append(name)
+    return tuple(found)
+
+
+def _notes(own: Table, public: Table, given: Choices, recoded: tuple[str, ...]) -> Iterator[str]:
+    for table in (own, public):
+        if unused := [f"--{name}" for name in _FORM if getattr(table.choices, name) != getattr(given, name)]:
+            yield f"{table.name} has another form, so it is read without {' and '.join(unused)}"
+    for name in recoded:
+        yield f"--read recodes {name!r} in the protected table only, because the public one has the new codes already"
+    left_out = columns_named(own.choices.leave_out, own.rows, "data.leave_out")
+    if only_own := [name for name in own.rows.names if public.rows.find(name) is None and name not in left_out]:
+        listed = ", ".join(map(repr, only_own[:10])) + ", ..." * (len(only_own) > 10)
+        yield f"left out {listed}: a column must be in the public table too"
+
+
+def _numbers(reading: TableReading) -> list[NumberColumn]:
+    return [one for one in reading.columns if isinstance(one, NumberColumn)]
+
+
+def _fits_both_ways(column: NumberColumn) -> bool:
+    """Whether a number with three decimals and a thousand times that number can both be near the column's range."""
+    small = np.geomspace(1, 999.999, 200) * [[1], [-1]]
+    return bool((~column.outside(small) & ~column.outside(1000 * small)).any())
