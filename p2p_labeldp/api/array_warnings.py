@@ -72,6 +72,14 @@ def about_table(table: UserTable | None) -> list[str]:
     return [*disclosure_warnings.diagnostics(table.features, table.names, table.labels), *numbering]
 
 
+def about_names(table: UserTable | None) -> list[str]:
+    """Names the columns that are named like the label. It is for functions whose result has no notes on the table."""
+    if table is None or table.reading is None:
+        return []
+    columns = [column.name for column in table.reading.columns]
+    return disclosure_warnings.named_like_the_label(columns, table.reading.label, remedy="leave it out")
+
+
 def about_order(labels: npt.NDArray[np.integer]) -> list[str]:
     """Returns a warning if neighbouring rows differ in their label less than half as often as in a random order.
 

@@ -270,7 +270,8 @@ def measure(
     given = Given.of(config, named, overrides_of(settings), arguments)
     check_keys(question.config, Use("measure", engine=engine), given)
     measuring.check(question, sizes=list(sizes), jobs=jobs, dask=dask)
-    array_warnings.warn(array_warnings.about_table(table or own_table(config)))
+    own = table or own_table(config)
+    array_warnings.warn([*array_warnings.about_table(own), *array_warnings.about_names(own)])
     with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
         rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)
         if out is not None:
@@ -347,7 +348,8 @@ def compare(
         seed=number,
     )
     check_keys(config, Use("compare"), given_with_arguments(config, data))
-    array_warnings.warn(array_warnings.about_table(table or own_table(config)))
+    own = table or own_table(config)
+    array_warnings.warn([*array_warnings.about_table(own), *array_warnings.about_names(own)])
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     found = comparing.compare(config, seed=number, trials=trials, table=table, kind=kind, dask=dask)
     if found.unconverged:

@@ -69,6 +69,8 @@ def command(
             chosen, found = table_notes.chosen_clusters(chosen, seed=source.seed, fixed=source.fixed, say=not quiet)
             if not quiet and not source.fixed:
                 typer.echo(f"note: {table_notes.sentence(found, noise=True)}", err=True)
+        else:
+            table_notes.warn_of_revealing_columns(chosen)
         with progress.long_step("comparing the mechanisms", say=not quiet):  # DP-SGD runs after all trials
             done = comparing.compare(
                 chosen, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say, kind=kind, dask=dask

@@ -234,6 +234,8 @@ def _plan(
         chosen = source.config
         if source.own:
             chosen, _ = table_notes.chosen_clusters(chosen, seed=None, fixed=source.fixed, say=True, brief=True)
+        else:
+            table_notes.warn_of_revealing_columns(chosen)
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
         shards = min(peers, needs.SHARDS) if shards is None else shards
         planning.check_sizes(peers=peers, shards=shards)

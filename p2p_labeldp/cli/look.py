@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import math
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -12,10 +13,11 @@ import typer
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.config import Clusters, Data
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 
 if TYPE_CHECKING:
-    from p2p_labeldp.data.user_tables import Look
+    from p2p_labeldp.data.user_tables import Finding, Look, UserTable
 
 HELP = """\
 FILE is a table with a header line and one row for each person: CSV or text, Excel, LibreOffice, Parquet, Stata, SPSS or
@@ -72,7 +74,12 @@ def command(
         continued = None
         if (label := found.label) is not None:
             found, answered = ready_command.previewed(found, choices)
-            continued = None if answered is None else ready_command.ready_command(file, label, answered)
+            if answered is not None:
+                ready = found.table if answered == choices else found.again(answered).table
+                assert ready is not None  # no question is open
+                settings, notes = _for_few_rows(ready)
+                found = dataclasses.replace(found, findings=(*found.findings, *notes))
+                continued = ready_command.ready_command(file, label, answered, settings=settings)
     if page is not None:
         from p2p_labeldp.reports.html import table_page
 
@@ -108,6 +115,20 @@ def _compare(file: str, public: str, table: data_source.TableOptions, *, as_json
     else:
         heading, *rest = lines(file, found, continued)
         typer.echo("\n".join([heading, f"Types, ranges and categories are taken from {public}.", *rest]))
+
+
+def _for_few_rows(table: UserTable) -> tuple[list[str], list[Finding]]:
+    """Returns the setting that `run` needs if the table is too small for a usual cluster, and a note about it."""
+    from p2p_labeldp.data.user_tables import Finding
+
+    least, peers = Clusters().minimum_size, len(table) - math.ceil(len(table) * Data(name="any").test_share)
+    if peers >= least:
+        return [], []
+    text = (
+        f"only {peers} rows are left for training, fewer than the {least} of a usual cluster, so the command lowers"
+        " clusters.minimum_size; so small a cluster needs much noise, and a useful model needs several hundred rows"
+    )
+    return [f"clusters.minimum_size={peers}"], [Finding(text=text, kind="few rows")]
 
 
 def plain(file: str, found: Look, continued: str | None) -> dict[str, Any]:

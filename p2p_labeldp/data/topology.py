@@ -8,10 +8,10 @@ each peer has to send. This is the only module that imports networkx.
 from __future__ import annotations
 
 import random
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from p2p_labeldp import randomness
+from p2p_labeldp.data import edge_list
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
 
@@ -35,7 +35,7 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
     - ``seeds``: like a usual deployment. A few peers, with evenly spaced numbers, are seeds (bootstrap nodes). Each
       peer knows only ``degree`` seeds, drawn uniformly. Members of a cluster meet at the seeds, so with many clusters a
       peer finds its own cluster with fewer requests than in the other graphs.
-    - ``file``: edges from ``path``, with two peer numbers per line. Blank lines and text after ``#`` are ignored.
+    - ``file``: edges from ``path``, in a form that ``edge_list`` reads.
 
     Edges go in both directions, except that seeds do not know their peers at first. Only the random kinds use
     ``degree``. It is reduced to ``size - 1`` if necessary, so that the default also works for three peers. If no graph
@@ -122,28 +122,14 @@ def _read(path: str | None, size: int) -> networkx.Graph:
 
     if path is None:
         raise ConfigurationError("missing; kind 'file' needs an edge list", field="topology.path")
-    try:
-        lines = Path(path).read_text(encoding="utf-8-sig").splitlines()
-    except (OSError, UnicodeDecodeError) as exc:
-        reason = exc.strerror if isinstance(exc, OSError) and exc.strerror else "no UTF-8 text"
-        raise ConfigurationError(f"{path!r} can't be read: {reason}", field="topology.path") from exc
+    links, numbers = edge_list.links(path, size)
     graph = nx.empty_graph(size)
-    for number, line in enumerate(lines, start=1):
-        words = line.partition("#")[0].split()
-        if not words:
-            continue
-        ends = [int(word) for word in words if word.isascii() and word.isdigit() and len(word) < 19]
-        if not len(ends) == len(words) == 2 or max(ends) >= size or ends[0] == ends[1]:
-            raise ConfigurationError(
-                f"line {number} of {path!r} is {line[:40]!r}; two different peer numbers 0 to {size - 1} are needed",
-                field="topology.path",
-            )
-        graph.add_edge(*ends)
+    graph.add_edges_from(links)
     if not nx.is_connected(graph):
         stranded = min(set(graph) - nx.node_connected_component(graph, 0))
         raise ConfigurationError(
-            f"the graph of {path!r} is not connected: peer {stranded} can't reach peer 0; add an edge between"
-            " their parts",
+            f"the graph of {path!r} is not connected: peer {numbers[stranded]} can't reach peer {numbers[0]}; add an"
+            " edge between their parts",
             field="topology.path",
         )
     return graph

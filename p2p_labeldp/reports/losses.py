@@ -44,6 +44,11 @@ def listed(ids: Sequence[int]) -> str:
     return ", ".join(map(str, ids[:_MOST_LISTED])) + more
 
 
+def as_ids(ids: Sequence[int]) -> str:
+    """Lists ids so that a reader cannot take one for a count."""
+    return f"id{'s' * (len(ids) > 1)} {listed(ids)}"
+
+
 def _simulated(result: Result) -> list[str]:
     found = result.conditions
     if found is None or (found.settings == Conditions() and not found.spent_without_report):
@@ -60,7 +65,7 @@ def _simulated(result: Result) -> list[str]:
         if found.tolerated_loss_needed is None:
             other = "longer exchange.deadlines" if found.settings.affect_messages else "larger clusters"
             remedy = f"no tolerated loss would have saved them all; try {other}"
-        said.append(f"lost clusters: {listed(found.lost_clusters)}; {remedy}")
+        said.append(f"lost clusters: {len(found.lost_clusters):,} ({as_ids(found.lost_clusters)}); {remedy}")
     return said
 
 
@@ -106,6 +111,6 @@ def _lost(clusters: list[LostCluster]) -> str:
         remedy = f"mechanism.tolerated_loss={needed} would have saved {'them' if clusters[1:] else 'it'}"
     elif cause in (Cause.TOO_FEW_PRESENT, Cause.NOT_REACHED):
         remedy = "no tolerated loss would have been enough"
-    ids = listed([cluster.id for cluster in clusters])
-    which = f"clusters {ids} are lost" if clusters[1:] else f"cluster {ids} is lost"
+    lost = f"{len(clusters):,} clusters are lost" if clusters[1:] else "1 cluster is lost"
+    which = f"{lost} ({as_ids([cluster.id for cluster in clusters])})"
     return f"{which}: " + "; ".join(filter(None, (happened, advice, remedy)))

@@ -55,3 +55,33 @@ def test_without_a_label_the_possible_columns_are_listed(capsys, messy):
     assert "It can be one of 'sex', 'outcome'" in capsys.readouterr().out
     assert main(["run", messy]) == 2
     assert "--label: missing; name the column" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("rows", [10, 12, 24, 25])
+def test_the_command_for_a_small_table_runs(capsys, tmp_path, monkeypatch, rows):
+    monkeypatch.chdir(tmp_path)
+    write(tmp_path / "t.csv", [[str(30.5 + i * 7 % 31), ("no", "yes")[i % 2]] for i in range(rows)], header="bmi,ill")
+    assert main(["look", "t.csv", "--label", "ill"]) == 0
+    said = capsys.readouterr().out
+    assert ("rows are left for training" in said) == ("--set" in said) == (rows < 25)
+    assert main(shlex.split(said.splitlines()[-1])[1:]) == 0
+
+
+@pytest.mark.parametrize(
+    ("name", "ticked", "empty"),
+    [
+        ("Smoking (choice={})", "Checked", "Unchecked"),
+        ("Smoking (choice={})", "1", "0"),
+        ("Packs >= 1 (ever) (choice={} (or so))", "Checked", "Unchecked"),
+        ("Smoking [code={}]", "Yes", "No"),
+        ("Smoking - {}", "Yes", "No"),
+        ("Do you smoke? {}", "TRUE", "FALSE"),
+    ],
+)
+def test_the_other_boxes_of_the_labels_question_are_named(capsys, tmp_path, name, ticked, empty):
+    boxes = [name.format(choice) for choice in ("Never", "Former", "Daily", "Rarely")]
+    rows = [[str(20.5 + i * 7 % 53), *(ticked if i % 4 == box else empty for box in range(4))] for i in range(200)]
+    table = write(tmp_path / "t.csv", rows, header=",".join(["age", *boxes]))
+    assert main(["look", str(table), "--label", boxes[0]]) == 0
+    assert f"{', '.join(map(repr, boxes[1:]))} together reveal the label of 100%" in capsys.readouterr().out

@@ -11,8 +11,10 @@ import numpy as np
 import pytest
 from support.inputs.table_mistakes import HEADER, MISTAKES, NAMED, complaint, lines, write, write_all
 
+import p2p_labeldp
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import table_notes
+from p2p_labeldp.errors import PrivacyWarning
 from p2p_labeldp.events import Asked, Exchanged, Opened, decode
 
 SEEDED = "seeded run: no privacy for these labels (anyone who knows seed 5 can compute every flip)"
@@ -167,6 +169,19 @@ def test_quiet_does_not_hide_a_column_that_reveals_the_label(capsys, tmp_path, c
     out, err = capsys.readouterr()
     assert "'code=B' alone reveals the label" in err
     assert "reveals" not in out
+
+
+@pytest.mark.slow
+def test_a_table_in_a_configuration_gets_the_warnings_about_revealing_columns(capsys, tmp_path):
+    rows = [[*row[:-1], "AB"[row[-1] == "well"], row[-1]] for row in lines()]
+    csv, file = write(tmp_path / "t.csv", rows, header="age,bmi,sex,outcome_code,outcome"), tmp_path / "t.toml"
+    file.write_text(f"[data]\ncsv = {json.dumps(str(csv))}\nlabel = 'outcome'\n")
+    assert main(["run", str(file), "--engine", "population", "--set", "clusters.count=1", "--quiet", "--json"]) == 0
+    with pytest.warns(PrivacyWarning) as caught:
+        p2p_labeldp.measure(data=str(file), sizes=[8], trials=20, steps=0)
+    for said in (capsys.readouterr().err, " ".join(str(warning.message) for warning in caught)):
+        assert "'outcome_code=B' alone reveals the label" in said
+        assert "'outcome_code' contains the name of the label column" in said
 
 
 def test_flip_probability_is_suggested_only_for_resampling_with_a_target(capsys, csv):

@@ -162,6 +162,7 @@ def test_the_tolerated_loss_in_the_result_saves_the_lost_clusters(kind):
     assert found.left == first.result.outcomes["failed"] > 3
     # A masked sum stops before any label is in it. In resampling, every member that stays has flipped its label.
     assert sum(found.spent_without_report.values()) == (60 - found.left if kind == "resampling" else 0)
+    assert summary.conditions(first.result)[-1].startswith("lost clusters: 2 (ids 0, 1); ")
     assert f"mechanism.tolerated_loss={found.tolerated_loss_needed} would" in summary.conditions(first.result)[-1]
 
     second = run(*settings, f"mechanism.tolerated_loss={found.tolerated_loss_needed}")

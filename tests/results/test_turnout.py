@@ -66,7 +66,7 @@ def test_a_lost_cluster_has_its_cause_and_the_least_tolerated_loss(state, option
     found = turnout.of_events(cluster(**state), **options)
     [lost] = found.lost_clusters
     assert (lost.cause, lost.tolerated_loss_needed) == (cause, needed)
-    assert losses.lines(changed(turnout=found))[-1].startswith("cluster 0 is lost: ")
+    assert losses.lines(changed(turnout=found))[-1].startswith("1 cluster is lost (id 0): ")
     if needed is not None:
         assert holding_minimum(SIZE, needed) <= state["best_pool"] < holding_minimum(SIZE, needed - 0.01)
 
@@ -85,8 +85,9 @@ def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_member
         "labels that may be spent: 80, one for each member of a roster, reported or not",
         "members that fell silent: 28; they left, were cut off or refused their roster; result.json and --json have"
         " their ids",
-        "clusters 1, 2 are lost: too many members fell silent; mechanism.tolerated_loss=0.35 would have saved them",
-        "cluster 3 is lost: too many members fell silent; no tolerated loss would have been enough",
+        "2 clusters are lost (ids 1, 2): too many members fell silent;"
+        " mechanism.tolerated_loss=0.35 would have saved them",
+        "1 cluster is lost (id 3): too many members fell silent; no tolerated loss would have been enough",
     ]
     assert result.from_json(result.to_json(done)) == done
     assert "1-19" in msgspec.to_builtins(done)["turnout"]["silent"]

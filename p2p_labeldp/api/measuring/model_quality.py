@@ -51,7 +51,7 @@ def measured(
             prepared, own = prepare(own_seed), release(own_seed)
             noisy = _reports(prepared, leaving) if own is None else run_round.released(prepared, own)
             if (model := training.fit(prepared, noisy)) is None:
-                return {}  # nobody reported
+                return {"no_accuracy": "in one of the runs, no peer reported"}
             trials.append((_scores(prepared, model), _scores(prepared, training.non_private_model(prepared))))
             sizes += prepared.sizes.tolist()
     fields: dict[str, Any] = {"learner_method": training.method_of(model), "converged": fits.converged}

@@ -353,14 +353,18 @@ def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]
 
 
 def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[str, Any]:
-    """Returns the fields of ``Row`` about accuracy and AUC; none of them if the data have no such clusters."""
+    """Returns the fields of ``Row`` about accuracy and AUC, or the reason why there are none."""
     if not settings.accuracy:
         return {}
     config, table = settings.config, settings.table
     split = experiment.split_of(config, seed=settings.seed, table=table)
     peers = len(split.train_labels)
-    if size > peers or size < config.policy.minimum_size or not len(split.test_labels):
-        return {}
+    if size > peers:
+        return {"no_accuracy": f"the data have only {peers:,} rows for training, too few for one such cluster"}
+    if size < config.policy.minimum_size:
+        return {"no_accuracy": f"peers refuse a cluster below policy.minimum_size, {config.policy.minimum_size}"}
+    if not len(split.test_labels):
+        return {"no_accuracy": "no rows are held out to test a model; set data.test_share above 0"}
     clustered = msgspec.structs.replace(
         config,
         clusters=Clusters(count=peers // size, minimum_size=size),

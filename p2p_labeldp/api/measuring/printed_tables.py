@@ -91,9 +91,11 @@ def _notes(rows: Sequence[Row]) -> Iterator[str]:
         yield warning
     if rows[0].table:
         yield "the accuracy was computed from the true labels of your table, so it is not private"
-    for reason in dict.fromkeys(row.no_interval for row in rows if row.no_interval):
-        sizes = ", ".join(str(row.cluster_size) for row in rows if row.no_interval == reason)
-        yield f"size {sizes}: no interval: {reason}"
+    for missing in ("interval", "accuracy"):
+        reasons = {row.cluster_size: getattr(row, f"no_{missing}") for row in rows}
+        for reason in dict.fromkeys(filter(None, reasons.values())):
+            sizes = ", ".join(str(size) for size in reasons if reasons[size] == reason)
+            yield f"size {sizes}: no {missing}: {reason}"
     for row in rows:
         if contradiction := measurements.contradiction(asdict(row)):
             yield f"size {row.cluster_size}: {contradiction}"

@@ -114,6 +114,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """``plain`` or ``risk``: how the models behind ``accuracy`` were trained; null without an accuracy."""
     converged: bool | None = None
     """Whether the fits of all these models converged, those on true labels included."""
+    no_accuracy: str | None = None
+    """The reason, if an accuracy was wanted but could not be measured."""
 
 
 def plain(row: Row) -> dict[str, Any]:

@@ -40,9 +40,24 @@ def read_aloud(config: Config, *, say: bool, brief: bool = False) -> UserTable:
         where = "`p2p-labeldp look` with the same table and --label shows them"
         typer.echo(f"note: there are {len(routine)} notes on how the columns are read; {where}", err=True)
     _print_notes((one for one in table.findings if len(routine) <= _FEW_NOTES or one not in routine), local=say)
+    _print_revealing(table)
+    return table
+
+
+def warn_of_revealing_columns(config: Config) -> None:
+    """Prints only the warnings about a table that a configuration names. Does nothing for a built-in data set."""
+    try:
+        table = experiment.own_table(config)
+    except UnsettledTable as exc:
+        raise unsettled(exc) from exc
+    if table is not None:
+        _print_notes((one for one in table.findings if one.kind == "disclosure"), local=True)
+        _print_revealing(table)
+
+
+def _print_revealing(table: UserTable) -> None:
     for line in diagnostics(table.features, table.names, table.labels):
         typer.echo(f"{LOCAL}: {line}", err=True)
-    return table
 
 
 def chosen_clusters(

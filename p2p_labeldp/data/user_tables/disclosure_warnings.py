@@ -16,7 +16,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.feature_columns import Features
 from p2p_labeldp.data.user_tables.identifier_columns import FEW, is_numbered, words
-from p2p_labeldp.data.user_tables.revealing_columns import revealed_by, revealing_checkboxes
+from p2p_labeldp.data.user_tables.revealing_columns import column_of, revealed_by, revealing_checkboxes
 from p2p_labeldp.data.user_tables.rows import Rows
 
 TELLS = 0.98
@@ -57,12 +57,7 @@ def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> li
             lines.append(
                 f"{name!r} may identify a person, and features are public; {remedy or '--leave-out removes it'}"
             )
-    for name in sorted(kept):
-        if _names_the_label(name, label):
-            lines.append(
-                f"{name!r} contains the name of the label column; if it reveals the label, no label is protected: "
-                f"{remedy or 'remove it with --leave-out'}"
-            )
+    lines += named_like_the_label(kept, label, remedy=remedy)
     for name, cells in zip(rows.names, rows.columns, strict=True):
         if name != label and (repeats := _rows_of_one_person(name, cells)) > 1:
             lines.append(
@@ -70,6 +65,16 @@ def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> li
                 " person with several; keep one row for each person"
             )
     return [*lines, *repeated_rows(found.columns)]
+
+
+def named_like_the_label(columns: Iterable[str], label: str, *, remedy: str = "") -> list[str]:
+    """Returns a warning for each column whose name contains that of the label column."""
+    return [
+        f"{name!r} contains the name of the label column; if it reveals the label, no label is protected: "
+        f"{remedy or 'remove it with --leave-out'}"
+        for name in sorted(columns)
+        if _names_the_label(name, label)
+    ]
 
 
 def _names_the_label(name: str, label: str) -> bool:
@@ -134,8 +139,8 @@ def diagnostics(
         elif _marks_a_class(counts):
             found[name] = f"{name!r} alone reveals which rows have one of the classes"
         elif revealed := revealed_by(name, column, labels):
-            partly.setdefault(name.partition("=")[0], f"{name!r} alone reveals {revealed}")
-    named = {name.partition("=")[0] for name in found}
+            partly.setdefault(column_of(name), f"{name!r} alone reveals {revealed}")
+    named = {column_of(name) for name in found}
     for checkboxes, revealed in revealing_checkboxes(features, names, labels):
         if not named.intersection(checkboxes):
             partly = {name: text for name, text in partly.items() if name not in checkboxes}

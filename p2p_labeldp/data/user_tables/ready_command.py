@@ -67,8 +67,19 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     return replace(first, findings=tuple(findings)), None if last.questions else chosen
 
 
-def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1.0, public: str | None = None) -> str:
-    """Returns the ``run`` command for this table, quoted for a shell; with a ``public`` table, ``federate``."""
+def ready_command(
+    path: str,
+    label: str,
+    choices: Choices,
+    *,
+    epsilon: float = 1.0,
+    public: str | None = None,
+    settings: Sequence[str] = (),
+) -> str:
+    """Returns the ``run`` command for this table, quoted for a shell; with a ``public`` table, ``federate``.
+
+    ``settings`` are values for ``--set``.
+    """
     command, target = (
         ("run", ["--epsilon", f"{epsilon:g}"]) if public is None else ("federate", ["--public-table", public])
     )
@@ -82,6 +93,7 @@ def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1
         *(("--leave-out", name) for name in choices.leave_out),
         *(("--keep", name) for name in choices.keep),
         *(("--read", entry) for entry in choices.read),
+        *(("--set", setting) for setting in settings),
     ]
     arguments += [word for option, value in given if value is not None for word in (option, value)]
     arguments += [*target, "--engine", "population", "--out", _free_directory(path)]

@@ -42,7 +42,24 @@ _FOLLOW_UP = re.compile(
     r"|(time|days|weeks|months|years)_?(to|until|observed|alive|at_risk|[io]n_study)(_|$)"
     r"|(^|_)(fu|fup|futime|lenfol|tte|os|pfs|dfs|rfs|efs|(surv|obs|os|pfs|dfs|rfs|[rdst])_?time)(_|$)"
 )
-_CHECKBOX = re.compile(r"(.+?)(?:___.+|\s*[\[(].+|[_./:][^_./:]+)")  # the question of cause___2, cause [fall] or q5_2
+_CHECKBOX = re.compile(r"(.+?)(?:___.+|\s*[\[(].+|\s+[-\u2013]\s+.+|\?\s+.+|[_./:][^_./:]+)", re.DOTALL)
+"""Finds the question in ``cause___2``, ``cause [fall]``, ``cause - fall``, ``Which cause? fall`` and ``q5_2``."""
+_CHOICE = re.compile(r"(.*\(choice=.*\))(?:=[^()]*)?", re.DOTALL)  # as REDCap names a checkbox
+
+
+def column_of(feature: str) -> str:
+    """Returns the column from which a feature such as ``sex=female`` comes.
+
+    The name of a column can have an equals sign too, as in ``Smoking (choice=Never)``, but then it is in brackets.
+    """
+    if choice := _CHOICE.fullmatch(feature):
+        return choice[1]
+    depth = 0
+    for place, sign in enumerate(feature):
+        depth = max(0, depth + (sign in "([") - (sign in ")]"))
+        if sign == "=" and not depth:
+            return feature[:place]
+    return feature
 
 
 def revealed_by(name: str, column: _Floats, labels: _Labels) -> str:
@@ -64,7 +81,7 @@ def revealing_checkboxes(features: _Floats, names: tuple[str, ...], labels: _Lab
     If the label is one more checkbox of that question, a person who ticked no other one has usually ticked this one.
     """
     questions: dict[str, dict[str, int]] = {}
-    columns = [name.partition("=")[0] for name in names]
+    columns = [column_of(name) for name in names]
     for place, column in enumerate(columns):
         if checkbox := _CHECKBOX.fullmatch(column):
             questions.setdefault(checkbox[1], {}).setdefault(column, place)

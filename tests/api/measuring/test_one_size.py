@@ -7,7 +7,7 @@ import pytest
 from p2p_labeldp import config, randomness
 from p2p_labeldp.accounting import cluster, coalition, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
-from p2p_labeldp.api.measuring import MeasureSettings, measure, planned_flip
+from p2p_labeldp.api.measuring import MeasureSettings, measure, planned_flip, printed_tables
 from p2p_labeldp.api.measuring.row import from_line, to_line
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.engines import population
@@ -125,3 +125,18 @@ def test_impossible_measurements_are_refused_when_created(overrides, rest, field
     with pytest.raises(ConfigurationError, match=f"^{field}: "):
         asked(*overrides, **rest)
     asked()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("setting", "reason"),
+    [
+        ("data.peers=7", "the data have only 7 rows for training"),
+        ("policy.minimum_size=9", "peers refuse a cluster below policy.minimum_size"),
+        ("data.test_share=0", "no rows are held out"),
+    ],
+)
+def test_a_missing_accuracy_comes_with_its_reason(setting, reason):
+    row = measure(asked(FIXED, setting, trials=100), 8)
+    assert row.accuracy is None
+    assert f"size 8: no accuracy: {reason}" in printed_tables.text([row], resamples=True)

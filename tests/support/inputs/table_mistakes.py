@@ -77,7 +77,9 @@ def complaint(err):
     """Returns the error message, without the notes and progress lines before it."""
     said = err.splitlines()
     assert all(
-        line.startswith(("note: ", "on this screen only", "reading the table: ", "finding clusters "))
+        line.startswith(
+            ("note: ", "on this screen only", "reading the table: ", "finding clusters ", "warning: --label ")
+        )
         for line in said[:-1]
     ), said
     return said[-1]
