@@ -64,6 +64,8 @@ READ_ELSEWHERE = {
     "results/pipelines.py": "one key of a run's own directory; tests/cli/test_federate_with_table.py",
     "updates/statement.py": "a run's own directory; tests/cli/test_federate_with_table.py",
     "results/saved_model.py": "a run's own directory; tests/results/test_saved_model.py",
+    "updates/saved_run.py": "a run's own directory, after it has passed verify; tests/api/test_federation.py",
+    "data/user_tables/table_pairs.py": "the header of a table of the user's; tests/updates/test_table_pairs.py",
     "updates/engines/learner.py": "the launcher's order, from a pipe of its own",
     "updates/public_run.py": "the file that deploy wrote for its learner; tests/updates/deployed/test_parties.py",
     "updates/protocol/masked_rounds.py": "the virtual learner's openings; tests/updates/engines/test_masked.py",
