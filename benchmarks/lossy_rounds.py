@@ -4,8 +4,9 @@
 
 The rounds are the demo's, with 455 peers and default settings under both adversaries, and one of masked counts with
 100 peers. The targets are means over the seeds: 99 % report at a message loss of up to 0.2, and 95 % if a delay of
-0.3 s is added to that loss. If a tenth of the peers leave, 78 % report. This case is only for resampling, because the
-default settings of masked counts do not tolerate it. The exit status is 1 if a target is missed.
+0.3 s is added to that loss. At a loss of 0.4 with that delay, 97 % report. If a tenth of the peers leave, 78 % report.
+This case is only for resampling, because the default settings of masked counts do not tolerate it. The exit status is 1
+if a target is missed.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ CASES = {  # the conditions, and the share of the peers that should report
     "loss-0.1-delay": (["message_loss=0.1", "delay=0.3"], 0.99),
     "loss-0.2": (["message_loss=0.2"], 0.99),
     "loss-0.2-delay": (["message_loss=0.2", "delay=0.3"], 0.95),
+    "loss-0.4-delay": (["message_loss=0.4", "delay=0.3"], 0.97),
     "leaving": (["leaving=0.1"], 0.78),
 }
 

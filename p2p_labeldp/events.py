@@ -106,6 +106,12 @@ class Joined(Event, frozen=True, tag=True):
     id: str = ""
 
 
+class Patient(Event, frozen=True, tag=True):
+    """The deployed peer is in a round that waits for missing parties, for at most ``seconds`` from now."""
+
+    seconds: float
+
+
 class Met(Event, frozen=True, tag=True):
     """The peer knows ``records`` members of its cluster from their valid peer records, itself included.
 
@@ -370,6 +376,7 @@ AnyFact: TypeAlias = (
     Listening
     | Opened
     | Joined
+    | Patient
     | Met
     | Gathered
     | Surveyed

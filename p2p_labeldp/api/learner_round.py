@@ -230,7 +230,7 @@ async def _lead_labels(
     out: RunDirectory | None,
     classes: Sequence[Any],
 ) -> Simulated:
-    done = await deployed_learner.lead(prepared, setup, stopped, say=lambda _line: None, out=out)
+    done = await deployed_learner.lead(prepared, setup, stopped, say=lambda _line: None, out=out, warn=_log.warning)
     if setup.store is not None:
         setup.store.forget()
     training.report_convergence(done.result.learner)

@@ -28,13 +28,14 @@ The reports are encrypted with a key that exists only for this round. With --man
 that manifest instead of a new one, and reads the round's key from FILE.round-key, which it then deletes. `manifest
 create` writes both files; it needs the same configuration and key.
 
-While it waits, the learner prints a line when the round has moved on, and at least every 15 seconds. The result says
+The learner prints a line when the round has moved on. If too many members of a cluster are missing, it says for whom it
+waits, saves the model of the other clusters in OUT/so-far, and waits for a day (exchange.patience). The result says
 which members fell silent, which clusters were lost and what would have saved them, and how many labels may be spent.
 
 With --key the learner saves its round in a state file. After a crash, start the same command again: the round goes on,
 and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete.
-With --exit-status, SIGTERM only interrupts the round, and the same command continues it. A round without reports then
-ends with status 3, or with status 4 if labels are spent, which means that they count as released.
+With --exit-status, SIGTERM only interrupts the round, and the same command continues it; SIGUSR1 still ends it. A round
+without reports then ends with status 3, or with status 4 if labels are spent, which means that they count as released.
 
 If the configuration or --set has a key of `updates`, the learner runs private updates, for peers with --updates. Its
 TABLE then gives only columns and scales, data.peers is the number of peers, and --epsilon is the central epsilon.

@@ -280,6 +280,7 @@ def _described(opened: OpenedManifest) -> dict[str, Any]:
         "admission": parameters.admission.value,
         "enrolment_key": None if parameters.enrolment_key is None else parameters.enrolment_key.hex(),
         "deadlines": {"join": ends.join, "exchange": ends.exchange, "closing": ends.closing, "report": ends.report},
+        "patience": parameters.patience,
         "gossip_period": parameters.gossip_period,
         "quorum": parameters.quorum,
         "round_key": parameters.round_key.hex(),

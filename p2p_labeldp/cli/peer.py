@@ -19,6 +19,7 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.network.options import address_of, bind_of, keys_of
+from p2p_labeldp.times import clock_time
 
 if TYPE_CHECKING:
     from contextlib import AbstractContextManager
@@ -271,6 +272,8 @@ def _say(event: events.Event) -> None:
     match event:
         case events.Joined():
             text = f"joined cluster {event.cluster}"
+        case events.Patient():
+            text = f"if parties are missing, this round waits for them at most until {clock_time(event.seconds)}"
         case events.Gathered():
             text = f"{event.records} members known"
         case events.Committed():

@@ -164,6 +164,7 @@ SCOPES: dict[str, Scope] = {
     ),
     "mechanism.delta": Scope(_RUN & _POPULATION, (_kinds("masked_feature_sums"),), instead=("updates.delta",)),
     "exchange.kind": Scope(_LABELS - _COMPARE, refused=_COMPARE, advice=_ALL_MECHANISMS),
+    "exchange.patience": Scope(_NETWORK | _UPDATE_LEARNER | _UPDATE_DEPLOY),
     "exchange.quorum": Scope(_NETWORK, instead=("data.peers",)),
     "exchange.adversary": Scope(
         _LABELS | (_AUDIT - _POPULATION),

@@ -35,6 +35,7 @@ from p2p_labeldp.experiment import config_checks, public_round, tolerated_collud
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.round_parameters import LONGEST_JOIN_SECONDS
 from p2p_labeldp.randomness import Secret, secure
 
 LEARNER_PORT, FIRST_PORT, OPERATOR_PORT = 7800, 10_000, 7900
@@ -265,7 +266,7 @@ def make(
         )
         for shard, host in enumerate(hosts)
     )
-    timing = _timing(prepared, start_seconds=START_SECONDS * len(hosts) / max(cores, 1.0))
+    timing, longest = _timing(prepared, start_seconds=START_SECONDS * len(hosts) / max(cores, 1.0))
     closed = f'policy.enrolment_key="{office.peer_id.hex()}"'  # in quotes, because an id could be read as a number
     fixed = (*timing, *[f"mechanism.colluders={colluders}"] * (colluders > 0), closed)
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None
@@ -277,13 +278,15 @@ def make(
         smallest_cluster=least,
         cluster_sizes=sizes,
         tolerated_loss=prepared.deployed_terms.tolerated_loss,
+        longest_seconds=longest,
     )
 
 
-def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[str, ...]:
-    """Returns the settings for the quorum, the gossip period and the phases. A value of the configuration is kept.
+def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[tuple[str, ...], float]:
+    """Returns the settings of the round's timing, and the seconds that it can last at most.
 
-    The learner's own defaults would depend on its cores, and it may have to resume its round on another computer.
+    A value of the configuration is kept. The learner's own defaults would depend on its cores, and it may have to
+    resume its round on another computer.
     """
     pace, given = prepared.pace, prepared.config.exchange.deadlines
     times = 1.0 if prepared.config.exchange.adversary == "malicious" else _EXCHANGE_TIMES
@@ -294,8 +297,17 @@ def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[
         "report": pace.report,
     }
     lengths = {name: getattr(given, name) or round(max(needed[name], least)) for name, least in _LEAST_SECONDS.items()}
+    quorum, patience = prepared.study.terms.quorum, prepared.deployed_terms.patience
+    longest = sum(lengths.values()) + patience
+    if given.join is None and quorum and lengths["join"] < (join := min(patience, LONGEST_JOIN_SECONDS)):
+        longest += join - lengths.pop("join")  # left to the learner, which then ends joining when nobody else comes
     deadlines = (f"exchange.deadlines.{name}={seconds}" for name, seconds in lengths.items())
-    return f"exchange.quorum={prepared.study.terms.quorum}", f"network.gossip_period={pace.gossip_period}", *deadlines
+    settings = (
+        f"exchange.quorum={quorum}",
+        f"exchange.patience={patience}",
+        f"network.gossip_period={pace.gossip_period}",
+    )
+    return (*settings, *deadlines), longest
 
 
 def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:

@@ -35,7 +35,7 @@ from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
 from p2p_labeldp.events import Ended, Event, Flipped, Outcome, Reason
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
+from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, ManifestReply, Message
 from p2p_labeldp.protocol.retries import silence
 from p2p_labeldp.protocol.round_outcome import collected
@@ -111,7 +111,9 @@ def cast(study: LocalRound) -> Cast:
     learner_keys, round_keys = transparent_keys(b"learner"), transparent_keys(b"round")
     manifest = study.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
     if study.seed is not None:  # so that a seed determines the trace
-        manifest = msgspec.structs.replace(manifest, nonce=study.seed.to_bytes(16, "big"))
+        manifest = msgspec.structs.replace(
+            manifest, nonce=manifests.nonce_for(manifest.patience, study.seed.to_bytes(16, "big"))
+        )
     envelope = manifests.sign(manifest, learner_keys)
     learner = Address(learner_keys.peer_id, "learner", 1)
     secrets = draw_secrets(study)
@@ -198,11 +200,12 @@ class _Round:
             rng=self._generator(_LEARNER),
             adversary=self._local.terms.adversary,
             fan_out=self._local.terms.fan_out,
+            ends_joining=self._local.terms.ends_joining,
         )
         network.begin(collector, parties.learner)
         for peer in range(len(self._local)):
             network.at(joins_at(self._local.seed, peer), self._request_manifest, peer)
-        network.run(until=ends.report + GRACE_SECONDS + 1.0 + MAX_LATENCY)  # a late manifest sets a clock back
+        network.run(until=parties.opened.manifest.limit + 1.0 + MAX_LATENCY)  # a late manifest sets a clock back
         for peer in sorted(self._without_manifest):
             network.facts.append(Ended(peer=peer, at=network.now, outcome=Outcome.UNREACHABLE))
         return EngineResult(

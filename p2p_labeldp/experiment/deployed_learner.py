@@ -6,7 +6,7 @@ import asyncio
 import logging
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -26,6 +26,7 @@ from p2p_labeldp.experiment import (
 from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
+from p2p_labeldp.experiment.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.legacy import signed_rounds
@@ -33,6 +34,7 @@ from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.results.run_directory import RunDirectory
@@ -63,6 +65,7 @@ async def lead(
     say: Callable[[str], None],
     progress: Progress | None = None,
     out: RunDirectory | None = None,
+    warn: Callable[[str], None] | None = None,
 ) -> Run:
     """Opens one round as the learner of a deployment, waits for its end, and trains on what was reported.
 
@@ -76,6 +79,7 @@ async def lead(
         say: Receives lines of progress.
         progress: Is notified of each stage and event. The number of peers is unknown and given as 0.
         out: Directory for the result.
+        warn: Receives the lines about clusters that wait for missing members. By default ``say`` does.
 
     Raises:
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
@@ -96,8 +100,14 @@ async def lead(
     if setup.proposal is not None and not resumed:
         opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
     events: list[Event] = []
-    status = LearnerStatus(parameters.deadlines, say, setup.watcher)
 
+    def train(collected: Collected, seen: Sequence[Event]) -> Run:
+        return deployed_result.trained(prepared, collected, seen, keys, began)
+
+    so_far = ResultSoFar(out, events, train, warn or say)
+    status = LearnerStatus(
+        parameters.deadlines, say, setup.watcher, patience=parameters.patience, warn=warn, meanwhile=so_far.update
+    )
     refusals = LimitedLog(say)
 
     def remember(event: Event) -> None:
@@ -149,9 +159,10 @@ async def lead(
         collected = await learner.run_learner(planned, listening, stopped)
     finally:
         following.cancel()
+        await so_far.finished()
     say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
     progress.learning()
-    done = await asyncio.to_thread(deployed_result.trained, prepared, collected, events, keys, began)
+    done = await asyncio.to_thread(train, collected, events)
     if out is not None and setup.store is not None:
         await asyncio.to_thread(save_run, done, out)
     elif out is not None:

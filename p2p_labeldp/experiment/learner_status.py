@@ -1,4 +1,8 @@
-"""Lines of progress of a real learner. They are plain lines, so that they also suit the log of a container."""
+"""Lines of progress of a real learner. They are plain lines, so that they also suit the log of a container.
+
+While clusters wait for missing members, the lines say for whom and until when. They then become rare, because such a
+wait can last a day.
+"""
 
 from __future__ import annotations
 
@@ -7,8 +11,12 @@ import math
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.events import Accepted, Event, Pooled, Signed
+from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
+from p2p_labeldp.protocol import waiting
+from p2p_labeldp.protocol.address import Address, authority
+from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.times import clock_time, duration
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.host import Host
@@ -16,19 +24,35 @@ if TYPE_CHECKING:
 
 _SECONDS_BETWEEN_LOOKS = 2.0  # so that thousands of reports do not cause thousands of lines
 _MOST_SILENT_SECONDS = 15.0
+_NAMED = 10  # clusters with a line of their own, and hosts in such a line
 
 
 class LearnerStatus:
-    """Says how far a round is whenever that has changed, and at least every 15 seconds.
+    """Says how far a round is whenever that has changed, and every 15 seconds until it has long stood still.
 
     Args:
         deadlines: Those of the manifest. Phases can end earlier.
         say: Gets each line.
         watcher: Also gets the learner's host, unless it is None.
+        patience: That of the manifest.
+        warn: Gets the lines about waiting clusters. By default ``say`` does.
+        meanwhile: Called with the learner and ``now``, whenever it is seen to wait.
     """
 
-    def __init__(self, deadlines: Deadlines, say: Callable[[str], None], watcher: HostWatcher | None = None) -> None:
+    def __init__(
+        self,
+        deadlines: Deadlines,
+        say: Callable[[str], None],
+        watcher: HostWatcher | None = None,
+        *,
+        patience: float = 0.0,
+        warn: Callable[[str], None] | None = None,
+        meanwhile: Callable[[Collector, float], None] = lambda _collector, _now: None,
+    ) -> None:
         self._deadlines, self._say, self._watcher = deadlines, say, watcher
+        self._patience, self._warn, self._meanwhile = patience, warn or say, meanwhile
+        self._awaited: dict[int, list[bytes]] = {}
+        self._changed_at = 0.0
         self._rosters: dict[int, Signed] = {}
         self._pooled: set[int] = set()
         self._reports = 0
@@ -57,16 +81,39 @@ class LearnerStatus:
             await asyncio.sleep(_SECONDS_BETWEEN_LOOKS)
             if self._host is not None and self._host.unready is None:
                 self.look(self._host.now, joined=self._host.records)
+                if self._patience and isinstance(self._host.machine, Collector):
+                    self.look_at_waits(self._host.machine, self._host.now)
 
     def look(self, now: float, *, joined: int) -> None:
         """Says a line if one is due, ``now`` seconds after the round opened."""
         state = self._state(joined)
-        if state == self._said and now + _SECONDS_BETWEEN_LOOKS < self._said_at + _MOST_SILENT_SECONDS:
+        if state != self._said:
+            self._changed_at = now
+        stands_still = self._patience and now > self._changed_at + waiting.SLOW_SECONDS
+        silent = waiting.GONE_SECONDS if stands_still else _MOST_SILENT_SECONDS
+        if state == self._said and now + _SECONDS_BETWEEN_LOOKS < self._said_at + silent:
             return
         self._said, self._said_at = state, now
         joining = not self._rosters and now < self._deadlines.join
-        left = max(0, math.ceil((self._deadlines.join if joining else self._deadlines.report) - now))
-        self._say(f"{now:4.0f} s  {state}; {'joining' if joining else 'the round'} ends within {left} s")
+        left = (self._deadlines.join if joining else self._deadlines.report + self._patience) - now
+        self._say(f"{now:4.0f} s  {state}; {'joining' if joining else 'the round'} ends within {duration(left)}")
+
+    def look_at_waits(self, collector: Collector, now: float) -> None:
+        """Says which clusters wait and for whom, if that has changed."""
+        awaited, before = collector.awaited(now), self._awaited
+        self._awaited = awaited
+        changed = [cluster for cluster, members in awaited.items() if members != before.get(cluster)]
+        for cluster in changed[:_NAMED]:
+            size, places = len(collector.rosters[cluster].members), _places(collector, awaited[cluster])
+            self._warn(f"{now:4.0f} s  cluster {cluster} waits for {len(awaited[cluster])} of {size} members: {places}")
+        if changed:
+            self._warn(
+                f"{now:4.0f} s  {_number(len(awaited), 'cluster')} waiting, at most until"
+                f" {clock_time(collector.opened.manifest.limit - now)}; stop the learner to end the round with the"
+                " reports so far"
+            )
+        if awaited:
+            self._meanwhile(collector, now)
 
     def _state(self, joined: int) -> str:
         if not self._rosters:
@@ -78,6 +125,20 @@ class LearnerStatus:
         if pools:
             counts.append(f"{len(self._pooled):,} of {_number(pools, 'pool')} fixed")
         return f"{'exchange' if exchanging else 'report'}: {', '.join(counts)}, {_number(self._reports, 'report')}"
+
+
+def _places(collector: Collector, members: list[bytes]) -> str:
+    """Names members by their hosts, which an operator can look after. A host's only member gets its id and port too."""
+    by_host: dict[str, list[Address]] = {}
+    for member in members:
+        by_host.setdefault(collector.addresses[member].host, []).append(collector.addresses[member])
+    named = [
+        f"{len(there)} at {host}"
+        if there[1:]
+        else f"{there[0].peer_id.hex()[:SHORT_ID]}@{authority(host, there[0].port)}"
+        for host, there in sorted(by_host.items())
+    ]
+    return ", ".join(named[:_NAMED]) + (f", and others at {len(named) - _NAMED} hosts" if named[_NAMED:] else "")
 
 
 def _number(count: int, noun: str) -> str:

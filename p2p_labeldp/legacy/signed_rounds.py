@@ -1,9 +1,10 @@
 """Lets a deployed learner finish a round that an earlier version has already signed.
 
 A learner refuses a manifest or a state file that differs from its configuration. But defaults have changed since
-version 0.2.0: real parties tolerate a larger loss, and some phases are longer. And version 0.1.0 did not sort a table
-before it split it, so it found other clusters. The same command must still finish the round that it began before the
-update, so the learner keeps what was signed wherever that is what the earlier version would have chosen.
+version 0.2.0: real parties tolerate a larger loss, and some phases are longer. Up to 0.3.0, no round had a patience.
+And version 0.1.0 did not sort a table before it split it, so it found other clusters. The same command must still
+finish the round that it began before the update, so the learner keeps what was signed wherever that is what the earlier
+version would have chosen.
 """
 
 from __future__ import annotations
@@ -29,6 +30,8 @@ def as_signed(
     say: Callable[[str], None],
 ) -> PreparedRun:
     """Returns ``planned`` with the split of a table and the defaults that an earlier version has ``signed``."""
+    if signed is not None and not signed.patience and planned.config.exchange.patience is None:
+        planned = _without_patience(planned)
     seed, has_table = None, isinstance(source, Config) and source.data.csv is not None
     if has_table and signed is not None and signed.clustering != planned.study.terms.clustering:
         earlier = prepare_deployed(source, seed=preparation.PUBLIC_SEED)
@@ -38,8 +41,14 @@ def as_signed(
             "warning: version 0.1.0 began this round, so its clusters and held-out rows depend on the order of the rows"
             f" in {planned.config.data.csv!r}; if that order follows the labels, it can show them"
         )
+        earlier = _without_patience(earlier)
         planned, seed = replace(earlier, study=replace(earlier.study, seed=None)), preparation.PUBLIC_SEED
     return _with_earlier_defaults(planned, source, signed, loss_is_given=loss_is_given, say=say, seed=seed)
+
+
+def _without_patience(planned: PreparedRun) -> PreparedRun:
+    """Returns a round that ends at its deadlines, as all did up to version 0.3.0."""
+    return replace(planned, usual_patience=0)
 
 
 def _with_earlier_defaults(

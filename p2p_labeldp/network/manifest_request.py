@@ -23,10 +23,13 @@ from p2p_labeldp.network.http.client import Refused
 from p2p_labeldp.protocol import retries, wire
 from p2p_labeldp.protocol.address import Address, format_address
 from p2p_labeldp.protocol.messages import GetManifest, ManifestReply
+from p2p_labeldp.protocol.waiting import QUIET_SECONDS, pause_after
 
 RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
 RETRY_GROWTH = 2.0
 FIRST_ANSWER_SECONDS = retries.silence(1)
+# For so long, a peer that has no round yet keeps asking every few seconds, because joining can be as short as a minute.
+_EAGER_SECONDS = 600.0
 SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the reason
 _NO_ROUND = "it has no round open"
 
@@ -69,6 +72,7 @@ async def fetch_manifest(
     port: int,
     patience: float,
     waiting: Callable[[str], None] | None = None,
+    resuming: bool = False,
     state: bytes = b"",
     insist: bool = False,
 ) -> ManifestReply:
@@ -76,7 +80,8 @@ async def fetch_manifest(
 
     ``host`` and ``port`` are where the peer with ``key`` can be reached. ``waiting`` is called once with the reason,
     if there is no manifest after ``SILENT_SECONDS``. ``state`` and ``insist`` are those of ``GetManifest``. A learner
-    of version 0.2.0 cannot read them, and is asked again without.
+    of version 0.2.0 cannot read them, and is asked again without. The pauses of a peer that is ``resuming`` its round
+    grow sooner.
 
     Raises:
         ClockSkew: The clocks of peer and learner differ too much.
@@ -84,7 +89,7 @@ async def fetch_manifest(
     """
     loop = asyncio.get_running_loop()
     began = loop.time()
-    end = began + patience
+    end, slow_from = began + patience, began + (QUIET_SECONDS if resuming else _EAGER_SECONDS)
     request, earlier_request = wire.encode(GetManifest(host, port, state, insist)), wire.encode(GetManifest(host, port))
     last_error: Exception | None = None
     pause, longest = RETRY_SECONDS
@@ -98,7 +103,8 @@ async def fetch_manifest(
     silent = partial(tell, f"{format_address(learner)} does not answer")
     while loop.time() < end:
         try:
-            reply = wire.decode(await first_reply(partial(client.post, key, learner, request), end, silent))
+            last_try = min(end, max(loop.time(), slow_from))  # from then on, the pause below follows every try
+            reply = wire.decode(await first_reply(partial(client.post, key, learner, request), last_try, silent))
         except (ClockSkew, LocalProtocolError):
             raise
         except (TransportError, ProtocolError) as exc:
@@ -111,6 +117,7 @@ async def fetch_manifest(
                 return reply
             last_error = None  # an earlier request may have been lost, but now the learner answers
         tell(str(last_error or _NO_ROUND))
-        await asyncio.sleep(pause * (0.5 + random.random()))  # noqa: S311  spreads the requests of many peers
+        spread = pause * (0.5 + random.random())  # noqa: S311  spreads the requests of many peers
+        await asyncio.sleep(spread + pause_after(loop.time() - slow_from + QUIET_SECONDS))
         pause = min(RETRY_GROWTH * pause, longest)
     raise PeerUnreachable(f"the learner sent no manifest in {patience:g} s: {last_error or _NO_ROUND}") from last_error

@@ -92,6 +92,11 @@ class PeerSetup:
         """Whether the state file records a release of the label."""
         return self.store is not None and bool(self.store.ledger().rounds(self.example.label_id))
 
+    @property
+    def is_in_a_round(self) -> bool:
+        """Whether the state file holds an unfinished round."""
+        return self._unfinished_round() is not None
+
     def last_outcome(self) -> Ended | None:
         """Returns the outcome of the last round in the state file; None if there is none, or if it is unfinished."""
         past = None if self.store is None else restart.read(self.store.facts())

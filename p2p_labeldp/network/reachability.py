@@ -14,7 +14,7 @@ from p2p_labeldp.errors import PeerUnreachable, ProtocolError, TransportError
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http.client import HttpClient, Refused, fault_in
 from p2p_labeldp.network.http.limited_log import LimitedLog
-from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol import waiting, wire
 from p2p_labeldp.protocol.address import Address, authority
 from p2p_labeldp.protocol.messages import CallBack, Done
 
@@ -57,7 +57,7 @@ async def is_reached(
             if (fault := fault_in(exc)) is not None:
                 faults.say(f"CallBack to the learner failed: {fault}")
         with suppress(TimeoutError):
-            await asyncio.wait_for(host.reached.wait(), pause)
+            await asyncio.wait_for(host.reached.wait(), max(pause, waiting.pause_after(loop.time() - began)))
         pause = min(2 * pause, longest)
         if promised and not warned and not host.reached.is_set() and loop.time() - began >= SILENT_SECONDS:
             warned = True

@@ -4,7 +4,8 @@ After the first signal, a peer or learner finishes its current step or abstains,
 status 0. Another SIGTERM has no effect, because results are being written. SIGINT after the first signal interrupts the
 command at once. On Windows, Ctrl-C is SIGINT and Ctrl-Break counts as SIGTERM.
 
-A party that is cancelled instead leaves its round in its state file, and can resume it.
+A party that is cancelled instead leaves its round in its state file, and can resume it. SIGUSR1 never cancels, so an
+operator can end a round with it even where SIGTERM would only interrupt the round.
 
 The handlers are those of ``signal``, because asyncio has none on Windows.
 """
@@ -19,7 +20,7 @@ from typing import Any, TypeVar
 
 T = TypeVar("T")
 
-_SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGINT", "SIGBREAK") if hasattr(signal, name)]
+_SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGINT", "SIGBREAK", "SIGUSR1") if hasattr(signal, name)]
 
 
 class Stopping:
@@ -27,6 +28,7 @@ class Stopping:
 
     def __init__(self) -> None:
         self.asked = False
+        self._to_end = False  # whether the first signal was SIGUSR1
         self._event: asyncio.Event | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._before: dict[signal.Signals, Any] = {}
@@ -48,11 +50,23 @@ class Stopping:
 
     async def around(self, work: Callable[[asyncio.Event], Awaitable[T]], *, cancel: bool = False) -> T | None:
         """Returns the result of ``work(stopped)``. A signal sets ``stopped``, or cancels the work and gives None."""
-        return await (first_of(work(asyncio.Event()), self.event().wait()) if cancel else work(self.event()))
+        signalled = self.event()
+        if not cancel:
+            return await work(signalled)
+        stopped = asyncio.Event()
+
+        async def cancelled() -> None:
+            await signalled.wait()
+            if self._to_end:
+                stopped.set()
+                await asyncio.Future()  # the work ends by itself
+
+        return await first_of(work(stopped), cancelled())
 
     def _handle(self, number: int, _frame: FrameType | None) -> None:
         if self.asked and number == signal.SIGINT:
             raise KeyboardInterrupt
+        self._to_end |= not self.asked and number == getattr(signal, "SIGUSR1", None)
         self.asked = True
         if self._loop is not None and self._event is not None and not self._loop.is_closed():
             self._loop.call_soon_threadsafe(self._event.set)  # also wakes the loop

@@ -1,6 +1,10 @@
 """The manifest: the public parameters of a round, signed by the learner. Its digest is the round's id.
 
 A learner that sends different manifests to different peers only splits them into several smaller rounds.
+
+Peers of earlier versions refuse a manifest with a field that they do not know. So the round's patience (``waiting``)
+is signed as a part of the ``nonce``, whose bytes those peers ignore. TLS 1.3 uses the random bytes of its first message
+in the same way (RFC 8446, section 4.1.3).
 """
 
 from __future__ import annotations
@@ -33,6 +37,7 @@ MIN_GOSSIP_SECONDS = 0.001  # with a period below the resolution of the clock, a
 MAX_GOSSIP_SECONDS = 86_400.0
 GRACE_SECONDS = 5.0  # after the report deadline, for the last receipts; then the round is over in any case
 MAX_OPENED = 253_402_300_799.0  # end of the year 9999
+_PATIENT = b"patience"  # begins the nonce of a patient round; four bytes with the seconds follow
 
 
 class Deadlines(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -104,6 +109,21 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     def newcomers_until(self) -> float:
         """Time until which peers can join, in seconds since the round opened."""
         return self.deadlines.join - NEWCOMER_PERIODS * self.gossip_period
+
+    @property
+    def patience(self) -> int:
+        """Seconds by which the round can outlast its deadlines, while parties are missing."""
+        return int.from_bytes(self.nonce[8:12], "big") if self.nonce.startswith(_PATIENT) else 0
+
+    @property
+    def limit(self) -> float:
+        """Time at which the round is over in any case, in seconds since it opened."""
+        return self.deadlines.report + GRACE_SECONDS + self.patience
+
+
+def nonce_for(patience: int, random: bytes) -> bytes:
+    """Returns the nonce of a manifest, given 16 random bytes. With fewer of them, rounds still differ in their key."""
+    return _PATIENT + patience.to_bytes(4, "big") + random[12:] if patience else random
 
 
 _decoder = msgspec.msgpack.Decoder(Manifest)

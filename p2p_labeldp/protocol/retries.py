@@ -9,7 +9,9 @@ TCP detects loss in the same way (RFC 8985). Requests are repeated only on *beat
     is *overtaken*: a try that left no earlier has its reply   after 1.5 times the time of the latest replies
     is silent like all others                                  after a long pause: see ``silence``
 
-A sender of many requests can let these pauses grow, so that parties that are gone do not keep it busy.
+A sender of many requests can let these pauses grow, so that parties that are gone do not keep it busy. In a
+patient round, the beats themselves become rarer while no request gets a final reply (``waiting``). In the end each beat
+repeats only one request. As soon as one has its reply, all others are repeated at the usual pace again.
 
 Earlier tries stay open, and the first final reply counts. The rule never looks at the kind of a request.
 """
@@ -21,6 +23,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TypeAlias
 
+from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import MAX_SECONDS_A_SEND, Continuation, StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Message, Refusal
@@ -58,9 +61,6 @@ class _Request:
     rest: float = 0.0  # pause after its latest failure or refusal
     not_before: float = 0.0
 
-    def hurry(self) -> None:
-        self.rest = self.not_before = 0.0
-
 
 class Retries:
     """Sends requests that share their beats, and repeats each until it has a final reply.
@@ -74,6 +74,7 @@ class Retries:
         last: Time after which no try leaves; by default ``until``. On the last beat, every request is repeated.
         at_once: Number of requests that wait for a reply, without those whose next try is due.
         slowest: Seconds up to which the pauses grow after failed, refused and overtaken tries. Default: they stay.
+        kinds: In a patient round, the number of kinds of requests that the sender repeats. With 0, beats stay frequent.
     """
 
     def __init__(
@@ -87,6 +88,7 @@ class Retries:
         last: float = math.inf,
         at_once: float = math.inf,
         slowest: float = 0.0,
+        kinds: int = 0,
     ) -> None:
         self._machine = machine
         self._alarm = alarm
@@ -99,19 +101,41 @@ class Retries:
         self._awaited: set[_Request] = set()  # requests whose last try can still be answered in time
         self._answered = -math.inf  # when the latest try that has a reply left
         self._reply_seconds = 0.0  # time of the latest replies, on average
+        self._kinds = kinds
+        self._progress_at = 0.0
 
-    def add(self, make: Callable[[], Try | None], now: float) -> Callable[[], None]:
+    def add(self, make: Callable[[], Try | None], now: float) -> Callable[[float], None]:
         """Starts a request. ``make`` returns each of its tries, or None if the request is no longer needed.
 
-        Returns a function that cancels a grown pause, for when the sender learns that the other party is there now.
+        Returns a function of ``now`` that cancels a grown pause, for when the other party has shown itself.
         """
         if not self._open:
             self._machine.set_alarm(self._alarm, now + self._beat, self.on_beat)
         request = _Request(make)
         self._open[request] = True
         self._due.append(request)
+        self.note_progress(now)
         self._send_due(now)
-        return request.hurry
+        return partial(self._hurry, request)
+
+    def note_progress(self, now: float) -> None:
+        """Returns to the usual beat, because parties that were silent may be back."""
+        self._progress_at = now
+        self._machine.hasten_alarm(self._alarm, now + self._beat)
+
+    def _rest(self, now: float) -> float:
+        return waiting.pause_after(now - self._progress_at, kinds=self._kinds)
+
+    def _hurry(self, request: _Request, now: float) -> None:
+        request.rest = request.not_before = 0.0
+        if self._rest(now) and self._open.get(request) is False:  # the next beat is far away
+            self._make_due(request)
+            self._send_due(now)
+
+    def _make_due(self, request: _Request) -> None:
+        self._awaited.discard(request)
+        self._open[request] = True
+        self._due.append(request)
 
     def stop(self) -> None:
         """Gives up all requests. Their replies are ignored."""
@@ -124,15 +148,17 @@ class Retries:
         """Repeats the requests that are due. A timer that fires late makes one beat, not all that it missed."""
         if now > self._last or not self._open:
             return
-        self._machine.set_alarm(self._alarm, now + self._beat)
+        self._machine.set_alarm(self._alarm, now + max(self._beat, self._rest(now)))
         is_last = now + self._beat > self._last
-        for request, due in self._open.items():
-            waits = request.last_at + self._pause(request) if request in self._awaited else request.not_before
-            if not due and (is_last or now >= waits):
-                self._awaited.discard(request)
-                self._open[request] = True
-                self._due.append(request)
+        overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_try(one))]
+        if self._kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
+            overdue = sorted(overdue, key=lambda request: request.last_at)[:1]
+        for request in overdue:
+            self._make_due(request)
         self._send_due(now)
+
+    def _next_try(self, request: _Request) -> float:
+        return request.last_at + self._pause(request) if request in self._awaited else request.not_before
 
     def _pause(self, request: _Request) -> float:
         if self._answered >= request.first_at and request.tries <= _QUICK_TRIES:
@@ -171,6 +197,7 @@ class Retries:
             self._answered, request.tries = max(self._answered, sent_at), 0
             if is_final(reply):
                 self._settle(request)
+                self.note_progress(now)
         then(reply, reason, now)
         if not self._machine.over:
             self._send_due(now)

@@ -9,9 +9,10 @@ import msgspec
 
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.admission import Admission
-from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking
+from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking, nonce_for
 
 _BY_KIND_OF_RUN: Any = "by study"  # stands for the default adversary until the other fields are known
+LONGEST_JOIN_SECONDS = 7200.0  # less than the patience, because no label is spent yet
 
 
 class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
@@ -23,6 +24,9 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
 
     ``fan_out`` is not in the manifest either. It is the number of a peer's gossip partners in each period. With 0, the
     learner does not wait for gossip, and sends the members' records with the rosters.
+
+    With ``ends_joining``, the learner stops waiting for its quorum once nobody has joined for a long time. That is not
+    in the manifest either.
     """
 
     classes: tuple[str, ...]
@@ -39,6 +43,8 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     masking: Masking | None = None
     adversary: Adversary | None = _BY_KIND_OF_RUN
     fan_out: int = 1
+    patience: int = 0
+    ends_joining: bool = False
 
     def __post_init__(self) -> None:
         if self.masking is not None:
@@ -47,9 +53,21 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
             msgspec.structs.force_setattr(self, "adversary", "curious" if self.study else "malicious")
 
     def published(self) -> dict[str, Any]:
-        """Returns the fields that the manifest has too."""
+        """Returns the values that the manifest has too."""
         fields = msgspec.structs.asdict(self)
-        return {name: value for name, value in fields.items() if name not in ("adversary", "fan_out")}
+        return {name: value for name, value in fields.items() if name not in ("adversary", "fan_out", "ends_joining")}
+
+    def patient(self, seconds: int, *, keep_join: bool) -> RoundParameters:
+        """Returns these parameters with a patience of so many seconds.
+
+        A round with a quorum then waits longer for its peers too, unless the user has set the length of joining
+        (``keep_join``). That costs no time if all peers come.
+        """
+        if not seconds or keep_join or not self.quorum:
+            return msgspec.structs.replace(self, patience=seconds)
+        later = self.slowed(1.0, joining=max(min(seconds, LONGEST_JOIN_SECONDS) / self.deadlines.join, 1.0))
+        ends = {phase: round(end, 6) for phase, end in msgspec.structs.asdict(later.deadlines).items()}
+        return msgspec.structs.replace(self, deadlines=Deadlines(**ends), patience=seconds, ends_joining=True)
 
     def slowed(self, factor: float, *, joining: float = 1.0) -> RoundParameters:
         """Returns these parameters with every phase ``factor`` times as long, for a busy computer.
@@ -63,10 +81,12 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
 
     def manifest(self, *, round_key: bytes, opened: float) -> Manifest:
         """Creates the manifest of a round that opens at ``opened``, Unix seconds."""
+        fields = self.published()
+        nonce = nonce_for(fields.pop("patience"), os.urandom(16))
         return Manifest(
-            **self.published(),
+            **fields,
             round_key=round_key,
             opened=opened,
-            nonce=os.urandom(16),
+            nonce=nonce,
             admission=Admission.OPEN if self.enrolment_key is None else Admission.ALLOWLIST,
         )

@@ -17,15 +17,15 @@ _CAUSES = {
     Cause.TOO_FEW_PRESENT: ("too many members fell silent", ""),
     Cause.NOT_REACHED: (
         "the members were there, but did not reach each other in time",
-        "check that they can call each other's addresses, or raise exchange.deadlines.exchange",
+        "check that they can call each other's addresses, or raise exchange.patience",
     ),
     Cause.NOT_ENDORSED: (
         "no majority endorsed the pool in time",
-        "if the members were only slow, raise exchange.deadlines.report",
+        "if the members were only slow, raise exchange.patience",
     ),
     Cause.NOT_REPORTED: (
         "the members agreed on a pool, but no report arrived",
-        "if they were only slow, raise exchange.deadlines.report",
+        "if they were only slow, raise exchange.patience",
     ),
     Cause.STOPPED: ("the round was stopped early", ""),
     Cause.UNKNOWN: ("the members do not tell the learner why", "the last line of each peer's output has its reason"),
@@ -63,7 +63,7 @@ def _simulated(result: Result) -> list[str]:
         would = "would probably" if found.settings.affect_messages else "would"  # other messages would be lost
         remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} {would} have saved them"
         if found.tolerated_loss_needed is None:
-            other = "longer exchange.deadlines" if found.settings.affect_messages else "larger clusters"
+            other = "a larger exchange.patience" if found.settings.affect_messages else "larger clusters"
             remedy = f"no tolerated loss would have saved them all; try {other}"
         said.append(f"lost clusters: {len(found.lost_clusters):,} ({as_ids(found.lost_clusters)}); {remedy}")
     return said

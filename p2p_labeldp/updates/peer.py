@@ -21,7 +21,7 @@ from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
 from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
 from p2p_labeldp.network import column_names, key_state, options
 from p2p_labeldp.network.host import Sink
-from p2p_labeldp.network.peers import PATIENCE_SECONDS, run_peers
+from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.network.shared_clock import SharedClock
 from p2p_labeldp.protocol import admission
@@ -33,8 +33,7 @@ from p2p_labeldp.protocol.stored_events import RunClosed
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.updates.engines.interface import ContributorSpec, computes_of
 from p2p_labeldp.updates.protocol.contributor import Contributor, PeerRandomness
-from p2p_labeldp.updates.protocol.manifest import PATIENCE_SECONDS as LEARNER_PATIENCE_SECONDS
-from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_federation
+from p2p_labeldp.updates.protocol.manifest import PATIENCE_SECONDS, OpenedFederation, open_federation
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 _log = logging.getLogger(__name__)
@@ -184,7 +183,7 @@ def opened(
             keys=keys,
             learner=learner,
             store=store,
-            patience=LEARNER_PATIENCE_SECONDS,
+            patience=PATIENCE_SECONDS,
             example=example,
             coins=coins,
             policy=policy.pinned(classes=label_space.classes, features=len(example.features), learner=learner.peer_id),
@@ -208,7 +207,7 @@ async def run_contributors(
     sink: Sink,
     *,
     stopped: asyncio.Event,
-    patience: float = PATIENCE_SECONDS,
+    patience: float = 600.0,
     opened: asyncio.Event | None = None,
     clock: SharedClock | None = None,
 ) -> None:

@@ -51,6 +51,8 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     @property
     def patience(self) -> float:
         """How long a round stays open after its deadline while no peer is heard. A deadline that the user set holds."""
+        if self.config.exchange.patience is not None:
+            return self.config.exchange.patience
         has_deadline = self.config.exchange.deadlines.join is not None or self.config.updates.round_seconds is not None
         return 0.0 if has_deadline else PATIENCE_SECONDS
 

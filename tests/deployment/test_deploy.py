@@ -274,7 +274,10 @@ def learner_of(out):
 @pytest.mark.parametrize(
     ("given", "expected"),
     [
-        ([], {"quorum": "40", "join": "300", "exchange": "30", "closing": "20", "report": "20"}),
+        ([], {"quorum": "40", "patience": "86400", "exchange": "30", "closing": "20", "report": "20"}),
+        (["patience=0"], {"patience": "0", "join": "300"}),
+        (["deadlines.join=7"], {"patience": "86400", "join": "7"}),
+        (["deadlines.report=9"], {"patience": "0", "join": "300", "report": "9"}),
         (["quorum=0", "deadlines.exchange=3.5", "deadlines.join=7"], {"quorum": "0", "join": "7", "exchange": "3.5"}),
     ],
 )

@@ -277,7 +277,7 @@ async def test_a_restarted_peer_waits_for_its_learner_only_until_the_end_of_its_
 @pytest.mark.parametrize("told_to_end", [False, True])
 @on_own_clock
 async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, monkeypatch, told_to_end):
-    """Otherwise another restart could publish another outcome."""
+    """Otherwise another restart could publish another outcome. The peer waits as long as its round can last."""
     monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.5)
     ports, gone = free_ports(3), Address(LEARNER.peer_id, "127.0.0.1", free_ports(1)[0])
     stopped = asyncio.Event()
@@ -285,12 +285,12 @@ async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, mon
         stopped.set()
     with ExitStack() as keep:
         party = parties(tmp_path, ports, gone, keep=keep)[0]
-        party.store(left_behind(party, over_by=time.time() + 3600.0))
+        party.store(left_behind(party, over_by=time.time() + 5.0))
         heard = []
         await run_peers([party], heard.append, stopped=stopped)
         past = restart.read(party.store.facts())
     (end,) = (event for event in heard if isinstance(event, Ended))
-    expected = (Outcome.ABSTAINED, Reason.NOT_READY) if told_to_end else (Outcome.UNREACHABLE, None)
+    expected = (Outcome.ABSTAINED, Reason.NOT_READY) if told_to_end else (Outcome.FAILED, Reason.CRASHED)
     assert (end.outcome, end.reason) == expected
     assert past.outcome == end
 

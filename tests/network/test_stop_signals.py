@@ -56,3 +56,14 @@ def test_after_the_command_the_former_signal_handlers_are_restored():
     with Stopping():
         assert signal.getsignal(signal.SIGTERM) not in before
     assert (signal.getsignal(signal.SIGTERM), signal.getsignal(signal.SIGINT)) == before
+
+
+@pytest.mark.parametrize(("number", "result"), [(signal.SIGTERM, None), (signal.SIGUSR1, "ended")])
+def test_only_sigusr1_ends_a_round_that_other_signals_would_interrupt(number, result):
+    async def work(stopped):
+        tell(number)
+        await stopped.wait()
+        return "ended"
+
+    with Stopping() as stopping:
+        assert asyncio.run(stopping.around(work, cancel=True)) == result

@@ -31,6 +31,7 @@ OperatorPlace: TypeAlias = Annotated[
 LOGGED: dict[str, tuple[str, ...]] = {
     "Listening": (),
     "Joined": ("cluster",),
+    "Patient": ("seconds",),
     "Gathered": ("cluster", "records"),
     "Committed": ("cluster", "size"),
     "Asked": (),

@@ -126,7 +126,8 @@ def open_record(
 class Directory:
     """All peers that one peer knows: every record of its ``cluster``, and contacts in the round's other ``clusters``.
 
-    The other arguments are those of ``open_record``.
+    Records stay valid for ``patience`` seconds after their expiry, because peers of earlier versions refuse a record
+    that expires after the report deadline. The other arguments are those of ``open_record``.
     """
 
     def __init__(
@@ -138,6 +139,7 @@ class Directory:
         round_id: bytes,
         expires_by: float,
         enrolment_key: bytes | None = None,
+        patience: float = 0.0,
     ) -> None:
         self.cluster = cluster
         self.mates: GossipSet[PeerRecord] = GossipSet()
@@ -145,7 +147,7 @@ class Directory:
         self._clusters = clusters
         self._keys = keys
         self._round_id = round_id
-        self._expires_by = expires_by
+        self._expires_by, self._patience = expires_by, patience
         self._enrolment_key = enrolment_key
         self._elsewhere: set[bytes] = set()  # signers of records of other clusters
 
@@ -159,7 +161,7 @@ class Directory:
                     keys=self._keys,
                     round_id=self._round_id,
                     expires_by=self._expires_by,
-                    now=now,
+                    now=now - self._patience,
                     enrolment_key=self._enrolment_key,
                 )
                 if self.mates.knows(entry):

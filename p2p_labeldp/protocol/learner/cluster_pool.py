@@ -16,20 +16,33 @@ The learner therefore asks for less as time goes on:
 * From the closing deadline, it accepts a pool with which any member may report. A curious learner always waits so long.
 
 In both cases it goes on waiting while reaches still grow, because the peers are then only slow, but not beyond the
-closing deadline of the manifest. These times affect only the number of reports. The guarantee holds for every pool.
+closing deadline of the manifest.
+
+In a patient round (``protocol.waiting``), the roster's minimum decides instead of these deadlines. The learner goes on
+without the missing members if they are no more than the tolerated loss, and if nothing has happened for a while. If
+more are missing, it waits for them: for a pool, and later for their reports. Only when they seem to be gone does it
+take a pool with fewer reports. It gives up early if so many members have refused the roster, or were not ready, that
+there can be no pool.
+
+These times affect only the number of reports. The guarantee holds for every pool.
 """
 
+from collections import Counter
 from dataclasses import dataclass
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import AuthenticationFailed, ProtocolError, cause
 from p2p_labeldp.events import Pooled, Settled
-from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol import pool, waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
 from p2p_labeldp.protocol.machine import StateMachine
-from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply
+from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
 from p2p_labeldp.protocol.stored_events import Certified
+
+_RETURNS = (
+    4  # requests of one member that count as its return; otherwise a crashing member could delay the pool forever
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,6 +55,8 @@ class Waiting:
         latest: Time from which it no longer waits for reaches that grow.
         quiet: Seconds without a larger reach, after which the reaches count as final.
         for_reports: Seconds for which it waits for reports, after ``for_most`` and after the members can be cleared.
+        signed_at: Time at which it signed the roster.
+        patience: The manifest's patience.
     """
 
     for_all: float
@@ -49,6 +64,8 @@ class Waiting:
     latest: float
     quiet: float
     for_reports: float
+    signed_at: float
+    patience: float
 
 
 class ClusterPool:
@@ -71,6 +88,9 @@ class ClusterPool:
         self._agreed_at: float | None = None
         self._present = self._awaited = self._finished = 0
         self._given_up = False
+        self._minimum = roster.plan.holding_minimum
+        self._returns: Counter[bytes] = Counter()
+        self._left = 0  # members that have said that they take no further part
 
     @property
     def agreed(self) -> bool:
@@ -80,22 +100,63 @@ class ClusterPool:
     @property
     def done(self) -> bool:
         """Whether the learner expects nothing more from this cluster."""
-        return self._given_up or (self.agreed and not self._awaited & ~self._finished)
+        return self._given_up or (self.agreed and not self._awaited & ~self._finished & ~self._left)
 
     @property
     def unfinished(self) -> int:
         """Number of members that may still poll."""
         return 0 if self.done else self._size - self._finished.bit_count()
 
+    @property
+    def news_at(self) -> float:
+        """Time of the last progress."""
+        return max(self._news_at, self.waiting.signed_at, self._agreed_at or 0.0)
+
+    @property
+    def missing(self) -> list[bytes]:
+        """The members for which the cluster waits. Whether a member is among them does not depend on its selection."""
+        if self.done:
+            return []
+        if self.agreed:
+            there = self._finished | ~self._awaited
+        elif self._pool:
+            there = sum(1 << self._places[member] for member in self._endorsements)
+        else:
+            there = sum(1 << place for place in self._reaches) & ~(self._unreached() if self._malicious else 0)
+            if there == pool.everyone(self._size):
+                there = sum(1 << place for place in self._final)
+        return self._without(there | self._left)
+
+    @property
+    def unfinished_members(self) -> list[bytes]:
+        """The members that have neither reported nor said that they abstain."""
+        return self._without(self._finished | self._left)
+
+    def _without(self, members: int) -> list[bytes]:
+        return [member for member, place in self._places.items() if not members >> place & 1]
+
+    def note_return(self, member: bytes, now: float) -> None:
+        """Notes that a member has asked for the manifest or its roster, and so is about to call or to report."""
+        self._returns[member] += 1
+        if self.waiting.patience and self._returns[member] <= _RETURNS:
+            self._news_at = now
+
+    def note_loss(self, member: bytes) -> None:
+        """Notes that a member of a patient round has refused the roster, or that its owner has stopped it."""
+        if self.waiting.patience:
+            self._left |= 1 << self._places[member]
+
     def has(self, member: bytes) -> bool:
         """Whether a member is in the pool."""
         return bool(int.from_bytes(self._pool, "little") >> self._places[member] & 1)
 
-    def finish(self, member: bytes) -> bool:
+    def finish(self, member: bytes, now: float) -> bool:
         """Notes that a member has reported, or has said that it abstains. Returns whether that is new."""
         bit, before = 1 << self._places[member], self._finished
         self._finished |= bit
         self._present |= bit
+        if self._finished != before:
+            self._news_at = now
         return self._finished != before
 
     def recall(self, event: Pooled | Certified) -> None:
@@ -114,6 +175,8 @@ class ClusterPool:
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
         """Takes the reach or the endorsement of a member, and returns as much of the agreement as there is."""
+        if self._given_up and not self.agreed:
+            return Refusal("no_pool")
         field = "reach"
         try:
             reach, place = pool.members_of(poll.reach, self._size), self._places[member]
@@ -156,7 +219,7 @@ class ClusterPool:
 
     def _current_choice(self) -> Choice | None:
         if not self._choice_is_current:
-            self._choice, self._choice_is_current = self._best(self._roster.plan.holding_minimum), True
+            self._choice, self._choice_is_current = self._best(self._minimum), True
         return self._choice
 
     def _best(self, minimum: int) -> Choice | None:
@@ -175,16 +238,41 @@ class ClusterPool:
         ``started`` is the time of the learner's last start, at which it knew no reach. ``pause`` is the one that it
         asks of the peers, whose news are that much later.
         """
-        waiting = self.waiting
+        times = self.waiting
+        if times.patience:
+            self._tick_patiently(now, news_at=max(self.news_at, started), pause=pause)
+            return
         if self._agreed_at is not None:
-            self._given_up = now >= max(waiting.for_most, self._agreed_at, started) + waiting.for_reports
-        if self._pool or now < waiting.for_all:
+            self._given_up = now >= max(times.for_most, self._agreed_at, started) + times.for_reports
+        if self._pool or now < times.for_all:
             return
-        last_news = max(started, self._news_at) if now < waiting.latest else started
-        if now < last_news + waiting.quiet + pause or (choice := self._current_choice()) is None:
+        last_news = max(started, self._news_at) if now < times.latest else started
+        if now < last_news + times.quiet + pause or (choice := self._current_choice()) is None:
             return
-        if now >= waiting.for_most or choice.reporters >= pool.majority(self._size):
+        if now >= times.for_most or choice.reporters >= pool.majority(self._size):
             self._fix(choice, now)
+
+    def _tick_patiently(self, now: float, *, news_at: float, pause: float) -> None:
+        times, quiet = self.waiting, now - news_at - pause
+        gone = waiting.gone_after(times.patience)
+        if quiet >= times.for_reports and self._is_hopeless():
+            self._given_up = True
+        elif now < times.for_all or quiet < min(waiting.quiet_after(news_at - times.signed_at), max(gone, times.quiet)):
+            return
+        elif self.agreed:
+            self._given_up = (self._finished | self._left).bit_count() >= self._minimum and quiet >= times.for_reports
+        elif not self._pool and (choice := self._current_choice()) is not None:
+            expected = min(self._minimum, self._size - self._left.bit_count())
+            if choice.reporters >= expected or (quiet >= gone and now >= times.for_most):
+                self._fix(choice, now)
+
+    def _is_hopeless(self) -> bool:
+        """Whether the cluster cannot agree on a pool, even if all missing members come back."""
+        if self._pool:
+            endorsed = sum(1 << self._places[member] for member in self._endorsements)
+            return not self.agreed and self._size - (self._left & ~endorsed).bit_count() < pool.majority(self._size)
+        not_ready = sum(1 << place for place, reach in self._reaches.items() if not reach and not self._malicious)
+        return self._size - (self._left | not_ready).bit_count() < self._minimum and self._current_choice() is None
 
     def settled(self, now: float) -> Settled:
         """Returns what the learner knows about the cluster at the end of the round."""

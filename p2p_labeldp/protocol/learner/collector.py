@@ -29,8 +29,10 @@ from typing import Any
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Adversary, Event, Opened, Pooled, Settled
-from p2p_labeldp.protocol import report
+from p2p_labeldp.protocol import report, waiting
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.gossip.directory import address_of
+from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
 from p2p_labeldp.protocol.learner.state import CollectorState
@@ -76,6 +78,7 @@ class Collector(RosterSigner):
         log: Stored events of this round before a restart, the oldest first.
         adversary: The adversary that the rosters name, where their members allow it (``rule_choice``).
         fan_out: Number of gossip partners in each period, which it tells the peers. With 0 it does not wait for gossip.
+        ends_joining: Whether it stops waiting for its quorum once nobody has joined for a long time.
     """
 
     def __init__(
@@ -89,8 +92,20 @@ class Collector(RosterSigner):
         log: Iterable[Event] = (),
         adversary: Adversary | None = None,
         fan_out: int = 0,
+        ends_joining: bool = False,
     ) -> None:
-        super().__init__(envelope=envelope, opened=opened, keys=keys, rng=rng, adversary=adversary, fan_out=fan_out)
+        super().__init__(
+            envelope=envelope,
+            opened=opened,
+            keys=keys,
+            rng=rng,
+            adversary=adversary,
+            fan_out=fan_out,
+            ends_joining=ends_joining,
+        )
+        self._patience = opened.manifest.patience
+        self._left: set[bytes] = set()  # peers that have left for good
+        self._only_pools = False  # whether it has stopped waiting for members of clusters that form no pool
         self.whole = False  # whether the round ran to its end
         self.reports: dict[bytes, AcceptedReport] = {}
         self.accepts_from = self._deadlines.closing  # seconds since the round opened; a timetable makes it earlier
@@ -98,7 +113,7 @@ class Collector(RosterSigner):
         self._pools = Pools(machine=self, manifest=opened.manifest, keys=keys)
         self._unpooled: set[bytes] = set()  # members of rosters without an adversary that have not reported
         self._receipts: dict[bytes, tuple[bytes, Receipt]] = {}
-        self._handlers |= {"closing": self._on_closing_deadline, "end": self.close}
+        self._handlers |= {"closing": self._on_closing_deadline, "end": self.close, "stragglers": self._on_stragglers}
         self._log = list(log)
 
     @classmethod
@@ -122,9 +137,31 @@ class Collector(RosterSigner):
             self._start_joining(now, restarted=bool(self._log))
         else:
             self._pools.start(now)
+            self._resume_deliveries(now)
         self._log = []
         self.set_alarm("closing", self.accepts_from)
-        self.set_alarm("end", self._deadlines.report + GRACE_SECONDS)
+        self.set_alarm("end", self.opened.manifest.limit)
+        if self._patience:
+            self.set_alarm("stragglers", self._deadlines.report + GRACE_SECONDS)
+            self._limit_stragglers(now)
+
+    def _resume_deliveries(self, now: float) -> None:
+        """Sends the rosters again if the members still need a timetable, instead of waiting for the join deadline."""
+        timed = any(isinstance(event, TimedBy) for event in self._log)
+        rosters = [roster for roster in self.rosters.values() if roster.adversary != "malicious"]
+        if self._patience and rosters and not timed and now < self._deadlines.join:
+            self._early.resume(rosters, self.addresses, now)
+
+    def _limit_stragglers(self, now: float) -> None:
+        """Limits the wait for members without a pool, once their last step has begun: that of the timetable, or for a
+        cluster that is too small, the delivery of its roster."""
+        if self.state is not CollectorState.GATHERING and (
+            not self._unpooled or self.accepts_from < self._deadlines.closing
+        ):
+            self.hasten_alarm("stragglers", now + waiting.GONE_SECONDS)
+
+    def _on_stragglers(self, now: float) -> None:
+        self._only_pools = True
 
     def _opening(self, at: float) -> Opened:
         d = self._deadlines
@@ -150,6 +187,7 @@ class Collector(RosterSigner):
         match event:
             case Heard():
                 self._discovery.recall(event)
+                self.addresses |= {address[0]: Address(*address) for address in event.addresses}
             case Introduced():
                 self._rules.recall(event)
             case Rostered():
@@ -165,7 +203,7 @@ class Collector(RosterSigner):
                 if event.cluster not in self._pools.of:
                     self._go("closing deadline")
             case Abstained():
-                self._pools.of[event.cluster].finish(event.member)
+                self._pools.of[event.cluster].finish(event.member, event.at)
             case Closed():
                 self._closed(event.at)
                 self.whole |= event.whole
@@ -174,6 +212,8 @@ class Collector(RosterSigner):
         """Replies to a message of an authenticated sender."""
         self.wake(now)  # a message may come in before the timer that is due
         self.refusal_detail = ""
+        if isinstance(message, GetManifest | GetRoster) and (agreement := self._agreement_of(sender)) is not None:
+            agreement.note_return(sender, now)
         match message:
             case GetManifest():
                 reply: Message = self._reply_with_manifest(message, sender, now)
@@ -189,6 +229,9 @@ class Collector(RosterSigner):
                 reply = self._reply_with_pool(message, sender, now)
             case Report():
                 reply = self._take_report(message, sender, now)
+            case Refusal(reason="left") if self._patience:
+                self._on_refusal(sender)
+                reply = Done()
             case _:
                 reply = Refusal("not_for_a_learner")
         if isinstance(reply, Refusal) and not reply.retry:
@@ -199,12 +242,24 @@ class Collector(RosterSigner):
         """Ends the round, keeping the accepted reports. Drops the round's key, so no more can be decrypted."""
         if self.state is not CollectorState.ENDED:
             self._closed(now)
-            for settled in self._pools.settled(now):
+            for settled in self.settled(now):
                 self.persist(settled)
             self.persist(Closed(peer=self.name, at=now, manifest=self.envelope, whole=self.whole))
+            if self._patience and now < self.opened.manifest.limit:
+                self._dismiss(now)
+
+    def _dismiss(self, now: float) -> None:
+        """Tells the peers that are still waiting that the round is over. Otherwise they would wait until its limit."""
+        for peer in self._still_waiting():
+            self.send(peer, Refusal("too_late"), lambda *_: None, now, now + GRACE_SECONDS)
+
+    def _still_waiting(self) -> list[Address]:
+        if not self.rosters:
+            return [address_of(entry) for cluster in self._records for entry in self._records.members(cluster)]
+        return [self.addresses[member] for one in self._pools.of.values() for member in one.unfinished_members]
 
     def _closed(self, at: float) -> None:
-        self.whole = self.complete or at >= self._deadlines.report
+        self.whole = self.complete or at >= self._deadlines.report + self._patience
         self._go("end")
         self._round_keys = None
         self._discovery.end()
@@ -214,7 +269,33 @@ class Collector(RosterSigner):
 
     def _on_join_deadline(self, now: float) -> None:
         super()._on_join_deadline(now)
+        for member in list(self._left):
+            self._on_refusal(member)
         self._pools.start(now)
+        self._limit_stragglers(now)
+
+    def _agreement_of(self, member: bytes) -> ClusterPool | None:
+        return self._pools.of.get(self._cluster_of.get(member, -1))
+
+    def _on_refusal(self, member: bytes) -> None:
+        if (agreement := self._agreement_of(member)) is not None:
+            agreement.note_loss(member)
+        if self._patience and self._records.has(member):
+            self._left.add(member)
+            self._unpooled.discard(member)
+            self._pools.uninformed.discard(member)
+
+    def _can_take_part(self, member: bytes) -> bool:
+        agreement = self._agreement_of(member)
+        return not self._patience or agreement is None or not (agreement.agreed or agreement.done)
+
+    def awaited(self, now: float) -> dict[int, list[bytes]]:
+        """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
+        return self._pools.awaited(now)
+
+    def settled(self, now: float) -> Iterator[Settled]:
+        """Yields what the learner would say about each cluster if the round ended now."""
+        return self._pools.settled(now)
 
     def _on_timetable(self, envelope: bytes, ends: Deadlines, now: float) -> None:
         """Stores the timetable. Reports are accepted once its exchange phase ends, because no peer reports earlier.
@@ -222,6 +303,7 @@ class Collector(RosterSigner):
         self.persist(TimedBy(peer=self.name, at=now, timetable=envelope))
         self._follow(ends)
         self.set_alarm("closing", ends.exchange)
+        self._limit_stragglers(now)
 
     def _follow(self, timetable: Deadlines) -> None:
         self.accepts_from = timetable.exchange
@@ -295,7 +377,7 @@ class Collector(RosterSigner):
 
     def _without_report(self, member: bytes, cluster: int, now: float) -> None:
         """Stops waiting for a member that ends without an accepted report."""
-        if cluster in self._pools.of and self._pools.of[cluster].finish(member):
+        if cluster in self._pools.of and self._pools.of[cluster].finish(member, now):
             self.persist(Abstained(peer=self.name, at=now, cluster=cluster, member=member))
 
     def _accept(self, message: Report, content: AcceptedReport, *, sender: bytes, cluster: int, now: float) -> Receipt:
@@ -322,7 +404,7 @@ class Collector(RosterSigner):
         self._receipts[member] = (event.report, Receipt(event.receipt))
         self._unpooled.discard(member)
         if event.cluster in self._pools.of:
-            self._pools.of[event.cluster].finish(member)
+            self._pools.of[event.cluster].finish(member, event.at)
 
     def receipt_of(self, reporter: bytes) -> bytes:
         """Returns the receipt for an accepted report."""
@@ -331,6 +413,8 @@ class Collector(RosterSigner):
     @property
     def complete(self) -> bool:
         """Whether no further report is expected. The round goes on, so that peers can ask for lost receipts again."""
+        if self._only_pools and self.state is not CollectorState.GATHERING:
+            return self._pools.done
         begun = self.state is CollectorState.ACCEPTING or (
             self.state is CollectorState.ROSTERED
             and bool(self._pools.of)

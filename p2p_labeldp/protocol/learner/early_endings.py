@@ -5,17 +5,21 @@ manifest's join deadline, so no peer has called a member yet. If in any cluster 
 have accepted, the deadlines of the manifest stay. A member that gets neither message follows the manifest.
 
 Against a malicious learner, calls begin with the roster. The members of such a roster need no timetable and get none.
+
+In a patient round (``protocol.waiting``), the learner goes on sending the rosters until the round ends. It also waits
+with the timetable while members still accept their rosters, and while a cluster lacks too many that may come back.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+import math
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import partial
 
 import msgspec
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.protocol import timetable
+from p2p_labeldp.protocol import timetable, waiting
 from p2p_labeldp.protocol.address import Address, is_loopback
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
@@ -35,11 +39,14 @@ MAX_PENDING = 512  # messages without a reply; further ones would time out while
 PROMPT_SHARE = 0.9  # quantile of the times to accept a roster; slower members mostly waited for a repeated message
 DELIVERY_ALARM, TIMETABLE_ALARM = "deliver", "timetable"
 
+_Delivery = tuple[ClusterRoster | None, list[Address], tuple[bytes, ...]]  # a roster, its members and their records
+
 
 class EarlyEndings:
     """Sends members their rosters before the join deadline, and then a timetable with earlier deadlines.
 
-    ``signed`` is called with the timetable, its deadlines and ``now``, before it is sent.
+    ``signed`` is called with the timetable, its deadlines and ``now``, before it is sent. ``refused`` is called with
+    the id of each member that refuses its roster. ``is_wanted`` says whether a member can still make use of its roster.
     """
 
     def __init__(
@@ -49,19 +56,23 @@ class EarlyEndings:
         opened: OpenedManifest,
         keys: KeyRing,
         signed: Callable[[bytes, Deadlines, float], None],
+        refused: Callable[[bytes], None] = lambda _member: None,
+        is_wanted: Callable[[bytes], bool] = lambda _member: True,
     ) -> None:
         self._machine = machine
         self._opened = opened
         self._keys = keys
         self._signed = signed
-        self._began = 0.0
+        self._refused, self._is_wanted = refused, is_wanted
+        self._patience = opened.manifest.patience
+        self._began = self._news_at = self._timetable_due = 0.0
         self._delivery = 0.0  # seconds until the last member replied to its first message; lost ones don't count
         self._to_deliver: dict[Address, list[Message]] = {}  # for each member, the next message first
         self._unheard: set[Address] = set()  # members to which no message was sent yet
         self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
         self._have_records: set[Address] = set()  # members that have the records, but not yet the roster
         beat = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
-        self._retries = Retries(machine, DELIVERY_ALARM, beat=beat, at_once=MAX_PENDING)
+        self._retries = Retries(machine, DELIVERY_ALARM, beat=beat, at_once=MAX_PENDING, kinds=bool(self._patience))
         self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
         self.informed: set[bytes] = set()  # ids of the members that have accepted or refused their roster
         self._untimed: set[Address] = set()  # members that need no timetable
@@ -78,11 +89,20 @@ class EarlyEndings:
 
         Members get the peer records of their cluster with it, except for those whose ids are in ``have_records``.
         """
+        clusters = [
+            (roster, list(map(address_of, entries)), tuple(entry.envelope for entry in entries))
+            for roster, entries in rosters
+        ]
+        self._begin(clusters, now, have_records)
+
+    def resume(self, rosters: Iterable[ClusterRoster], addresses: Mapping[bytes, Address], now: float) -> None:
+        """Sends the rosters again after a restart. The learner no longer has the records, but the members have them."""
+        self._begin([(one, [addresses[member] for member in one.members], ()) for one in rosters], now, ())
+
+    def _begin(self, clusters: Iterable[_Delivery], now: float, have_records: Collection[bytes]) -> None:
         latest, minimum = self._opened.manifest.deadlines, self._opened.manifest.minimum_size
-        self._began = now
-        for roster, entries in rosters:
-            members = list(map(address_of, entries))
-            records = tuple(entry.envelope for entry in entries)
+        self._began = self._news_at = now
+        for roster, members, records in clusters:
             message: Message = Refusal("no_roster")
             if roster is not None:
                 message = RosterReply(roster.envelope, roster.proofs, records=records)
@@ -95,7 +115,8 @@ class EarlyEndings:
                 self._clusters.append((roster.plan.holding_minimum, members))
         self._unheard = set(self._to_deliver)
         self._have_records = {member for member in self._to_deliver if member.peer_id in have_records}
-        self._machine.set_alarm(TIMETABLE_ALARM, min(now + latest.exchange - latest.join, latest.join))
+        self._timetable_due = min(now + latest.exchange - latest.join, latest.join)
+        self._machine.set_alarm(TIMETABLE_ALARM, self._timetable_due)
         self._deliver(self._to_deliver, now)
 
     def _deliver(self, members: Iterable[Address], now: float) -> None:
@@ -103,7 +124,9 @@ class EarlyEndings:
         for member in members:
             self._retries.add(partial(self._try, member), now)
 
-    def _try(self, member: Address) -> Try:
+    def _try(self, member: Address) -> Try | None:
+        if not self._is_wanted(member.peer_id):
+            return None
         message = sent = self._to_deliver[member][0]
         first = member in self._unheard
         self._unheard.discard(member)
@@ -118,8 +141,11 @@ class EarlyEndings:
                 if reply == Refusal("not_yet", retry=True) and sent is message:
                     self._have_records.add(member)
                 return
-            if isinstance(message, RosterReply) and reply == Done() and member not in self._untimed:
+            if isinstance(message, RosterReply) and reply != Done():
+                self._refused(member.peer_id)
+            elif isinstance(message, RosterReply) and member not in self._untimed:
                 self._accepted[member] = now - self._began
+            self._news_at = now
             self.informed.add(member.peer_id)
             self._confirmed(member, final=reply != Done(), now=now)
 
@@ -138,23 +164,28 @@ class EarlyEndings:
 
     def on_timetable(self, now: float) -> None:
         """Signs and sends the timetable. The second call, at the end of the exchange phase, stops all deliveries."""
-        signed = None
-        if self._clusters and all(
-            sum(member in self._accepted for member in members) >= minimum for minimum, members in self._clusters
-        ):
+        signed, ends = None, self._opened.manifest.deadlines
+        enough = [sum(one in self._accepted for one in members) >= minimum for minimum, members in self._clusters]
+        if self._patience and self._clusters and self._waits(now, for_many=not all(enough)):
+            self._timetable_due = now + waiting.PAUSE_SECONDS
+            self._machine.set_alarm(TIMETABLE_ALARM, self._timetable_due)
+            return
+        if self._accepted and (all(enough) or self._patience) and self._clusters:
             acceptance = list(self._accepted.values())[int(PROMPT_SHARE * len(self._accepted))]
+            longest = ends.exchange - ends.join if self._patience else math.inf  # a long wait shows no slow network
             signed = timetable.make(
                 self._opened,
                 now=now,
-                delivery=self._delivery,
+                delivery=min(self._delivery, longest),
                 keys=self._keys,
                 members=len(self._accepted),
-                acceptance=acceptance,
+                acceptance=min(acceptance, longest),
                 loopback=all(is_loopback(member.host) for _, members in self._clusters for member in members),
             )
         self._clusters = []
         if signed is None:
-            self.end()
+            if not self._patience:
+                self.end()
             return
         envelope, ends = signed
         self._signed(envelope, ends, now)
@@ -164,6 +195,14 @@ class EarlyEndings:
                 queue.append(Begin(envelope))
         self._to_deliver.update({member: [Begin(envelope)] for member in self._accepted})
         self._deliver(self._accepted, now)
+
+    def _waits(self, now: float, *, for_many: bool) -> bool:
+        """Whether the timetable should wait for more members. It can only be signed before the join deadline."""
+        if now > self._timetable_due + waiting.PAUSE_SECONDS:
+            self._news_at = now  # the learner itself was frozen
+        quiet = waiting.gone_after(self._patience) if for_many else waiting.quiet_after(self._news_at - self._began)
+        until = min(self._news_at + quiet, self._opened.manifest.deadlines.join - waiting.QUIET_SECONDS)
+        return bool(self._to_deliver) and now < until
 
     def end(self) -> None:
         """Stops sending rosters and timetables."""

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
-from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol import roster, waiting
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
@@ -47,7 +47,8 @@ class PeerDiscovery:
     """Requests peer records until the rosters are signed.
 
     It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``rule`` is the one
-    for which it plans rosters ahead.
+    for which it plans rosters ahead. With ``ends_joining``, the missing peers of a quorum count as gone when nobody has
+    joined for a long time.
     """
 
     def __init__(
@@ -60,6 +61,7 @@ class PeerDiscovery:
         rng: random.Random,
         all_there: Callable[[float], None] = lambda _now: None,
         rule: Rule = Rule.VERSION_0_2,
+        ends_joining: bool = False,
     ) -> None:
         self._machine = machine
         self._records = census
@@ -77,6 +79,8 @@ class PeerDiscovery:
         self._over = False
         self._all_there = all_there
         self._rule = rule
+        self._ends_joining = ends_joining
+        self._news_at = self._pulled_at = 0.0  # when it last got a new record, and when it last asked for records
         self._expected: set[bytes] = set()  # peers that requested the manifest, without a record yet
 
     def note(self, place: Address, now: float) -> None:
@@ -115,6 +119,10 @@ class PeerDiscovery:
         """
         self._save_addresses(now)  # once per period is enough: a restarted learner can find the latest addresses again
         self._call_backs.new_period()
+        if now > self._pulled_at + self._manifest.gossip_period + waiting.SLOW_SECONDS:
+            self._news_at = now  # the learner itself was down or frozen
+        self._pulled_at = now
+        rest = waiting.pause_after(now - self._news_at, kinds=bool(self._manifest.patience))
         clusters = self._opened.clustering.count
         wanted = ASKED_A_CLUSTER * clusters if len(list(self._records)) < clusters else 0
         for contact in self._contacts.take(max(FIRST_CONTACTS_A_TICK, wanted)):
@@ -123,9 +131,11 @@ class PeerDiscovery:
             if self._next_pull.get(cluster, 0.0) <= now and (members := self._records.members(cluster)):
                 self._pull(address_of(self._rng.choice(members)), cluster, now)
                 pause = self._manifest.gossip_period * min(1 << self._quiet.get(cluster, 0), SLOWEST_PULL)
-                self._next_pull[cluster] = now + pause
+                self._next_pull[cluster] = now + max(pause, rest)
         self._plan_ahead()
-        self._machine.set_alarm("pull", now + self._manifest.gossip_period)
+        self._machine.set_alarm("pull", now + max(self._manifest.gossip_period, rest))
+        if self._ends_joining:
+            self._end_early(now)
 
     def on_final_pull(self, now: float) -> None:
         """Requests records once more before the rosters are signed.
@@ -206,10 +216,16 @@ class PeerDiscovery:
     def _end_early(self, now: float) -> None:
         """Ends the join phase if the learner has the records of ``quorum`` peers, waits for no other record, and no
         cluster is too large."""
-        if not 0 < self._manifest.quorum <= len(self._records) or self._expected:
+        if self._expected or not (0 < self._manifest.quorum <= len(self._records) or self._rest_is_gone(now)):
             return
         if all(len(self._records.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._records):
             self._all_there(now)
+
+    def _rest_is_gone(self, now: float) -> bool:
+        """Whether to go on without the quorum. The members of a single cluster would refuse such a roster."""
+        if not self._ends_joining or now < self._news_at + waiting.GONE_SECONDS or self._opened.clustering.count == 1:
+            return False
+        return any(len(self._records.members(one)) >= self._manifest.minimum_size for one in self._records)
 
     def _absorb(self, envelopes: tuple[bytes, ...], pulled: int | None, now: float) -> list[str]:
         """Adds received records. Returns the reasons for refused ones."""
@@ -221,7 +237,7 @@ class PeerDiscovery:
                     keys=self._keys,
                     round_id=self._opened.round_id,
                     expires_by=self._manifest.deadlines.report,
-                    now=now,
+                    now=now - self._manifest.patience,  # see ``Directory``
                     enrolment_key=self._manifest.enrolment_key,
                 )
                 if self._records.knows(entry):
@@ -234,6 +250,8 @@ class PeerDiscovery:
             except ProtocolError as exc:
                 refused.append(cause(exc))
                 self._machine.reject(refused[-1], now)
+        if news:
+            self._news_at = now
         if pulled is not None:
             self._quiet[pulled] = 0 if news else min(self._quiet.get(pulled, 0) + 1, 16)
         return refused

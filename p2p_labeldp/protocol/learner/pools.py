@@ -1,9 +1,11 @@
 """The pools of all clusters of a round: their deadlines, their timer, and the pace of the polls."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Settled
+from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.machine import StateMachine
@@ -13,7 +15,6 @@ ALARM = "pools"
 TICK_SECONDS = 0.5
 POLLS_A_SECOND = 200  # half of the requests that the learner's server accepts
 POLLS_LEFT = 4  # that must still fit before the report deadline, however many peers wait
-QUIET_SECONDS = 5.0  # a little more than the longest pause between two polls of a peer
 
 
 class Pools:
@@ -26,18 +27,27 @@ class Pools:
         self._expected: list[ClusterPool] = []  # without the clusters that are too small for their members
         # Members of those clusters that have not fetched their roster. Only it tells them why they cannot take part.
         self.uninformed: set[bytes] = set()
-        self._started = 0.0
+        self._started = 0.0  # when it began to listen: its start, or the end of a pause of its process
+        self._next_tick = 0.0
         self.pause = 0.0  # seconds that peers are asked to wait between polls
 
     def add(self, roster: ClusterRoster, signed_at: float) -> None:
         """Begins the agreement for a roster that was signed at ``signed_at``."""
         ends = self._manifest.deadlines
+        for_all = for_most = ends.closing
         if roster.adversary == "malicious":  # calls begin with the roster, so its phases count from then
             for_all = min(signed_at + ends.exchange - ends.join, ends.closing)
-            waiting = self._waiting(for_all, min(signed_at + ends.closing - ends.join, ends.closing))
-        else:
-            waiting = self._waiting(ends.closing, ends.closing)
-        self.of[roster.cluster] = one = ClusterPool(roster, waiting, machine=self._machine, keys=self._keys)
+            for_most = min(signed_at + ends.closing - ends.join, ends.closing)
+        times = Waiting(
+            for_all=for_all,
+            for_most=for_most,
+            latest=ends.closing,
+            quiet=min(waiting.PAUSE_SECONDS + 1, (ends.report - ends.closing) / 2),  # every peer polls in that time
+            for_reports=ends.report - ends.closing + GRACE_SECONDS,
+            signed_at=signed_at,
+            patience=self._manifest.patience,
+        )
+        self.of[roster.cluster] = one = ClusterPool(roster, times, machine=self._machine, keys=self._keys)
         if roster.adversary == "curious":
             self._curious.append(one)
         if len(roster.members) >= self._manifest.minimum_size:
@@ -45,37 +55,41 @@ class Pools:
         else:
             self.uninformed.update(roster.members)
 
-    def _waiting(self, for_all: float, for_most: float) -> Waiting:
-        ends = self._manifest.deadlines
-        return Waiting(
-            for_all=for_all,
-            for_most=for_most,
-            latest=ends.closing,
-            quiet=min(QUIET_SECONDS, (ends.report - ends.closing) / 2),
-            for_reports=ends.report - ends.closing + GRACE_SECONDS,
-        )
-
     def follow(self, timetable: Deadlines) -> None:
         """Applies the earlier deadlines of a timetable. Only the rosters against a curious learner have one."""
         for one in self._curious:
-            one.waiting = self._waiting(timetable.closing, timetable.closing)
+            one.waiting = replace(one.waiting, for_all=timetable.closing, for_most=timetable.closing)
         self._machine.hasten_alarm(ALARM, timetable.closing)
 
     def start(self, now: float) -> None:
         """Starts the timer, when the rosters are signed or after a restart."""
-        self._started = now
+        self._started = self._next_tick = now
         self._on_tick(now)
 
     def _on_tick(self, now: float) -> None:
         unfinished = [one for one in self._expected if not one.done]
+        if self._manifest.patience and now > self._next_tick + waiting.PAUSE_SECONDS:
+            self._started = now  # the learner itself was frozen, so the silence says nothing about the members
         if not self._manifest.study:  # the peers of a local run wait for a core anyway, and its clock waits for them
-            left = max(self._manifest.deadlines.report - now, 0.0)
+            left = max(self._manifest.deadlines.report + self._manifest.patience - now, 0.0)
             self.pause = min(sum(one.unfinished for one in unfinished) / POLLS_A_SECOND, left / POLLS_LEFT)
         for one in unfinished:
             one.tick(now, started=self._started, pause=self.pause)
         if unfinished:  # in a local run nothing is due earlier, and each step of its clock costs real time
             due = min(one.waiting.for_all for one in unfinished) if self._manifest.study else now
-            self._machine.set_alarm(ALARM, max(now + TICK_SECONDS, due), self._on_tick)
+            quiet = now - max(self._started, *(one.news_at for one in unfinished))
+            rest = waiting.pause_after(quiet - waiting.SLOW_SECONDS, kinds=bool(self._manifest.patience))
+            self._next_tick = max(now + max(TICK_SECONDS, rest), due)
+            self._machine.set_alarm(ALARM, self._next_tick, self._on_tick)
+
+    def awaited(self, now: float) -> dict[int, list[bytes]]:
+        """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
+        stalled = now - waiting.QUIET_SECONDS
+        return {
+            cluster: one.missing
+            for cluster, one in self.of.items()
+            if one in self._expected and one.missing and one.news_at <= stalled
+        }
 
     @property
     def done(self) -> bool:

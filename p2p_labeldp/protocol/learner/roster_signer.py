@@ -28,7 +28,9 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError
 from p2p_labeldp.events import Adversary, Name
 from p2p_labeldp.protocol import roster as rosters
+from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner import early_endings, gossip_survey
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
@@ -47,10 +49,7 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     RosterReply,
 )
-from p2p_labeldp.protocol.stored_events import (
-    Rostered,
-    SignedRoster,
-)
+from p2p_labeldp.protocol.stored_events import Heard, Rostered, SignedRoster
 
 RECOVERY_PERIODS = 3  # gossip periods after a restart in which the learner collects the peer records again
 
@@ -67,6 +66,7 @@ class RosterSigner(StateMachine):
         rng: random.Random,
         adversary: Adversary | None,
         fan_out: int,
+        ends_joining: bool,
     ) -> None:
         super().__init__()
         self.state = CollectorState.GATHERING
@@ -86,19 +86,29 @@ class RosterSigner(StateMachine):
             rng=rng,
             all_there=self._on_all_there,
             rule=Rule.of(adversary),
+            ends_joining=ends_joining,
         )
         self._fan_out = fan_out
+        self._join_due = self._deadlines.join
         self._survey = GossipSurvey(
             machine=self, records=self._records, opened=opened, rng=rng, finished=self._on_gossip_finished
         )
         self._rules = RuleChoice(machine=self, adversary=adversary, tolerated_loss=opened.manifest.tolerated_loss)
-        self._early = EarlyEndings(machine=self, opened=opened, keys=keys, signed=self._on_timetable)
+        self._early = EarlyEndings(
+            machine=self,
+            opened=opened,
+            keys=keys,
+            signed=self._on_timetable,
+            refused=self._on_refusal,
+            is_wanted=self._can_take_part,
+        )
+        self.addresses: dict[bytes, Address] = {}  # the last known address of each member
         self._ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
         self._cluster_of: dict[bytes, int] = {}
         self._handlers = {
             "pull": self._discovery.on_pull,
             "final pull": self._on_final_pull,
-            "join": self._on_join_deadline,
+            "join": self._on_join_alarm,
             early_endings.TIMETABLE_ALARM: self._early.on_timetable,
         }
 
@@ -122,6 +132,14 @@ class RosterSigner(StateMachine):
     def _on_timetable(self, envelope: bytes, ends: Deadlines, now: float) -> None:
         """Called when ``early_endings`` has signed earlier deadlines for the rest of the round."""
 
+    @abstractmethod
+    def _on_refusal(self, member: bytes) -> None:
+        """Called when a member has refused its roster."""
+
+    @abstractmethod
+    def _can_take_part(self, member: bytes) -> bool:
+        """Whether a member that accepted its roster now could still report."""
+
     # -- joining ---------------------------------------------------------------------------------------------------
 
     def _start_joining(self, now: float, *, restarted: bool) -> None:
@@ -129,11 +147,14 @@ class RosterSigner(StateMachine):
         self.set_alarm("pull", now if restarted else now + self._period)
         self.set_alarm("final pull", join - self._period / 2)
         self.set_alarm("join", join)
+        self._join_due = join
 
     def _reply_with_manifest(self, message: GetManifest, sender: bytes, now: float) -> Message:
         """Admits a peer until the quorum is there. A later one is told a time at which joining is over."""
         if self.state is not CollectorState.GATHERING:
             late = sender not in self._cluster_of
+            if not late:  # it has restarted, perhaps at another address
+                self.addresses[sender] = Address(sender, message.host, message.port)
         elif not (late := self._survey.began is not None and not self._records.has(sender)):
             self._rules.note(message, sender, now)
             self._discovery.note(Address(sender, message.host, message.port), now)
@@ -166,11 +187,19 @@ class RosterSigner(StateMachine):
 
     # -- the rosters -----------------------------------------------------------------------------------------------
 
+    def _on_join_alarm(self, now: float) -> None:
+        """Ends joining. A learner that was frozen first catches up with the members, as it does after a restart."""
+        if self.opened.manifest.patience and now > self._join_due + waiting.PAUSE_SECONDS:
+            self._start_joining(now, restarted=True)
+        else:
+            self._on_join_deadline(now)
+
     def _on_join_deadline(self, now: float) -> None:
         """Signs and stores the roster of each cluster."""
         self._discovery.end()
         if self._fan_out:
             self._survey.end(now)
+        self._store_addresses(now)
         signed = []
         for cluster in sorted(self._records):
             entries = sorted(self._records.members(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
@@ -193,6 +222,14 @@ class RosterSigner(StateMachine):
             known = self._records
             clusters = [(self.rosters.get(cluster), known.members(cluster)) for cluster in known]
             self._early.begin(clusters, now, have_records=self._survey.complete if self._fan_out else ())
+
+    def _store_addresses(self, now: float) -> None:
+        """Stores where the members are, if the learner may have to send them a message after a restart."""
+        members = [address_of(entry) for cluster in self._records for entry in self._records.members(cluster)]
+        self.addresses |= {member.peer_id: member for member in members}
+        if self.opened.manifest.patience or self.opened.manifest.masking is not None:
+            addresses = tuple((member.peer_id, member.host, member.port) for member in members)
+            self.persist(Heard(peer=self.name, at=now, addresses=addresses))
 
     def _enter_all(self, rostered: Rostered) -> None:
         """Takes note of the stored rosters, when they are signed and again after a restart."""
@@ -219,4 +256,6 @@ class RosterSigner(StateMachine):
         roster = self.rosters.get(message.cluster)
         if roster is None:
             return Refusal("no_roster")
+        if not self._can_take_part(sender):  # its label stays free
+            return Refusal("too_late")
         return RosterReply(roster.envelope, roster.proofs, records=self._discovery.records_for(sender, message.cluster))

@@ -32,7 +32,7 @@ from typing import cast
 from p2p_labeldp.crypto.keys import MemberKeys
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Answered, Held
-from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol import pool, waiting
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import AnyMessage, Call, CallReply, Message, Refusal
 from p2p_labeldp.protocol.peer.channel import Channel
@@ -41,7 +41,7 @@ from p2p_labeldp.protocol.retries import Retries, Try
 from p2p_labeldp.randomness import probes
 
 ALARM = "calls"
-BEAT_SECONDS, SLOWEST_SECONDS = 0.25, 4.0  # first and longest pause before a call is repeated
+BEAT_SECONDS = 0.25  # first pause before a call is repeated
 # A peer waits for an eighth of its calls at a time. If all peers of a busy computer sent all calls at once, the last
 # ones would time out in the queue and be repeated, which makes the queue longer.
 OPEN_SHARE, LEAST_OPEN = 1 / 8, 4
@@ -53,17 +53,18 @@ SILENCE_SHARE, SINGLE_SILENCE_SHARE = 1 / 4, 1 / 8
 class Calls:
     """Sends and answers the calls of a peer that has accepted a roster and selected a member.
 
-    ``on_complete`` is called with ``now`` when all called members have answered.
+    ``on_answer`` is called with ``now`` when a called member has answered for the first time.
     """
 
-    def __init__(self, peer: Participant, *, on_complete: Callable[[float], None]) -> None:
+    def __init__(self, peer: Participant, *, on_answer: Callable[[float], None]) -> None:
         self._peer, self._roster, self._exchange = peer, peer.my.roster, peer.my.exchange
-        self._on_complete = on_complete
+        self._on_answer = on_answer
         self._channels: dict[bytes, Channel] = {}
         # Those of all members that have answered are kept, so that handling the wanted one is no slower.
         self._sealed_labels: dict[bytes, bytes] = {}
         self._unanswered = 0
-        self._hurry: dict[bytes, Callable[[], None]] = {}
+        self._hurry: dict[bytes, Callable[[float], None]] = {}
+        self._callers: set[bytes] = set()
         self._retries: Retries | None = None
 
     @property
@@ -75,6 +76,11 @@ class Calls:
     def reach(self) -> int:
         """All members except those that were called and have not answered. It is empty before the first call."""
         return pool.everyone(len(self._roster.members)) & ~self._unanswered if self.begun else 0
+
+    @property
+    def complete(self) -> bool:
+        """Whether all called members have answered."""
+        return self.begun and not self._unanswered
 
     @property
     def sealed_label(self) -> bytes:
@@ -99,7 +105,7 @@ class Calls:
         self._note_answer(me, now)
         called = self._whom_to_call()
         self._unanswered = sum(1 << self._roster.places[member] for member in called)
-        share, slowest = SILENCE_SHARE, SLOWEST_SECONDS
+        share, slowest = SILENCE_SHARE, waiting.PAUSE_SECONDS
         if self._roster.roster.adversary == "curious":  # a member that is ready just in time counts on one more try
             share, slowest = SINGLE_SILENCE_SHARE, min(slowest, peer.between_tries - BEAT_SECONDS)
         self._retries = Retries(
@@ -109,9 +115,21 @@ class Calls:
             patience=share * (peer.deadlines.exchange - peer.deadlines.join),
             at_once=max(LEAST_OPEN, math.ceil(OPEN_SHARE * len(self._roster.members))),
             slowest=max(0.0, slowest),
+            kinds=2 * peer.is_patient,  # it polls too
         )
         for member in called:
             self._hurry[member] = self._retries.add(partial(self._try, member), now)
+
+    def announce_return(self, now: float) -> None:
+        """Calls the members that still need this peer's answer, which would otherwise notice its return only slowly.
+
+        Use it only against a malicious learner. Otherwise the members that have called show who selected this peer.
+        """
+        assert self._retries is not None
+        self._retries.note_progress(now)
+        for member in self._whom_to_call():
+            if member in self._sealed_labels and member not in self._callers:
+                self._retries.add(partial(self._try, member), now)
 
     def _whom_to_call(self) -> list[bytes]:
         """Returns the members to call, in order. They are the same after a restart."""
@@ -134,6 +152,7 @@ class Calls:
         self.stop()
         self._sealed_labels.clear()
         self._channels.clear()
+        self._callers.clear()
         self._unanswered = 0
 
     def _channel(self, member: bytes) -> Channel:
@@ -162,11 +181,12 @@ class Calls:
             if self._roster.roster.adversary == "malicious":  # otherwise the call itself shows the selection
                 self._peer.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(exc)}", now)
             return
+        if member in self._sealed_labels:
+            return
         self._sealed_labels[member] = sealed_label
         self._unanswered &= ~(1 << self._roster.places[member])
         self._note_answer(member, now)
-        if not self._unanswered:
-            self._on_complete(now)
+        self._on_answer(now)
 
     def _sealed_label_in(self, reply: AnyMessage, member: bytes) -> bytes:
         """Returns the box in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""
@@ -186,7 +206,7 @@ class Calls:
             peer.observe(Answered(peer=peer.name_of(member), at=now, asker=peer.name))
             peer.observe(Held(peer=peer.name, at=now))
 
-    def reply(self, call: Call, sender: bytes) -> Message:
+    def reply(self, call: Call, sender: bytes, now: float) -> Message:
         """Answers a call with a new box: of the flipped label if it is wanted, otherwise of 0."""
         if (refusal := self._exchange.refusal(sender, call.roster)) is not None:
             return refusal
@@ -195,6 +215,7 @@ class Calls:
             wanted = channel.open_call(call)
         except ProtocolError as exc:
             return self._peer.refusal_with("malformed", f"Call.wanted: {cause(exc)}")
+        self._callers.add(sender)
         if sender in self._hurry:  # it has its roster now, so a call to it that was too early need not wait longer
-            self._hurry[sender]()
+            self._hurry[sender](now)
         return channel.reply(self._exchange.seal(sender, wanted=wanted))

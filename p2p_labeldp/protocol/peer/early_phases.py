@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Reason
-from p2p_labeldp.protocol import roster, timetable
+from p2p_labeldp.protocol import roster, timetable, waiting
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -66,6 +66,7 @@ class EarlyPhases:
         self._gossip = gossip
         self._joining = joining
         self._pause = 0.0  # until the next request for the timetable
+        self._roster_at = 0.0
 
     def send_record(self, now: float) -> None:
         """Sends this peer's record to the learner. Joining can end early only when the learner has all records.
@@ -148,7 +149,7 @@ class EarlyPhases:
         """Called when the roster is accepted. If the round can end early, schedules a request for the timetable."""
         peer = self._peer
         if peer.opened.manifest.quorum and self._awaits_timetable and now < peer.opened.manifest.deadlines.join:
-            self._pause = max(ASK_SECONDS, peer.period)
+            self._pause, self._roster_at = max(ASK_SECONDS, peer.period), now
             peer.set_alarm(ALARM, now + self._pause)
 
     def on_ask(self, now: float) -> None:
@@ -158,7 +159,8 @@ class EarlyPhases:
             return
         patience = max(ASK_SECONDS, peer.period)
         self._pause = min(2 * self._pause, MAX_ASK_TIMES * patience)
-        peer.set_alarm(ALARM, now + self._pause)
+        rest = waiting.pause_after(now - self._roster_at, kinds=peer.is_patient)
+        peer.set_alarm(ALARM, now + max(self._pause, rest))
         entry = peer.directory.mates.any_but(peer.keys.peer_id, peer.rng)
         if entry is not None:
             request = GetRoster(peer.opened.round_id, peer.cluster)

@@ -11,13 +11,14 @@ A peer accepts a roster under these conditions:
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError, ProtocolError
 from p2p_labeldp.events import Guaranteed, Met, Outcome, Reason
 from p2p_labeldp.legacy.first_release import met_target
 from p2p_labeldp.mechanisms import randomized_response
-from p2p_labeldp.protocol import admission, roster
+from p2p_labeldp.protocol import admission, roster, waiting
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.label_ledger import Spent
@@ -42,22 +43,35 @@ class JoinPhase:
         self._must_list: frozenset[bytes] = frozenset()
         self._met = 1  # last published number of known members; at first, the peer knows only itself
         self._since = {peer.keys.peer_id: 0.0}  # when this peer first had a record of each member
+        self._news_at = math.inf  # when it began to gossip, or last got a new record
 
     @property
     def waits_for_records(self) -> bool:
         """Whether the peer has the roster, but not yet the record of every member."""
         return self._pending is not None
 
+    @property
+    def roster_deadline(self) -> float:
+        """Time at which a peer without a roster gives up."""
+        return self._peer.deadlines.exchange + self._peer.opened.manifest.patience
+
     def on_gossip(self, now: float) -> None:
         """Gossips about peer records."""
         peer = self._peer
+        self._news_at = min(self._news_at, now)
         self._publish_count(now)
         self._gossip.tick_directory(now)
         if self._pending is not None:  # members that have the missing record gossip only rarely by now
-            self._gossip.full_pace(now, within=peer.deadlines.closing - now)
+            self._hurry_gossip(now, until=peer.deadlines.closing)
+        if peer.is_patient and (rest := waiting.pause_after(now - self._news_at, kinds=2)) > peer.period:
+            peer.set_alarm(Timer.GOSSIP, now + rest)  # it asks for its roster too
+
+    def _hurry_gossip(self, now: float, *, until: float) -> None:
+        self._gossip.full_pace(now, within=math.inf if self._peer.is_patient else until - now)
 
     def on_news(self, now: float) -> None:
         """Notes when new peer records arrived, and checks the roster again if it was waiting for records."""
+        self._news_at = now
         self._since.update(dict.fromkeys(self._peer.directory.mates.signers - self._since.keys(), now))
         if self._peer.state is PeerState.JOINING:
             self._publish_count(now)
@@ -108,10 +122,10 @@ class JoinPhase:
         def make() -> Try | None:
             return fetch if peer.state is PeerState.COMMITTING and self._pending is None else None
 
-        peer.request("roster again", make, now, peer.deadlines.exchange)
+        peer.request("roster again", make, now, self.roster_deadline)
 
     def on_no_roster(self, now: float) -> None:
-        """Ends the round for a peer that has accepted no roster by the exchange deadline."""
+        """Ends the round for a peer that has accepted no roster in time."""
         if self.waits_for_records:
             self._peer.refuse(Reason.ROSTER_MISMATCH, "roster: the peer record of a member never arrived", now)
         else:  # no reply with a roster from the learner
@@ -125,6 +139,8 @@ class JoinPhase:
         if reply == Refusal("no_roster") and len(peer.directory.mates) < 2:
             peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)  # the learner signs none for a cluster of one
             return
+        if reply == Refusal("too_late"):  # its cluster has gone on without it
+            peer.end(Outcome.LATE, None, now)
         if not isinstance(reply, RosterReply):
             return
         try:
@@ -137,12 +153,15 @@ class JoinPhase:
         self._try_to_commit(now)
         if peer.state is PeerState.COMMITTING:
             self._gossip.complete_roster = True
-            self._gossip.full_pace(now, within=peer.deadlines.exchange - now)
+            self._hurry_gossip(now, until=peer.deadlines.exchange)
 
     def _try_to_commit(self, now: float) -> None:
         """Accepts or refuses the roster. Does neither while the record of a member is missing."""
         peer, pending = self._peer, self._pending
         if pending is None:
+            return
+        if now >= peer.deadlines.exchange and pending.roster.adversary != "malicious" and not pending.roster.is_for_sum:
+            peer.end(Outcome.LATE, None, now)  # under such a roster, the time for calls is over
             return
         known, members = peer.directory.mates, pending.members
         left_out = self._must_list - pending.member_set

@@ -5,7 +5,6 @@ from collections.abc import Iterable
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
-from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Push, Topic
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.stored_events import JoinedAs
@@ -48,7 +47,7 @@ class OwnRecord:
                 host=record.host,
                 port=record.port,
                 sequence=record.sequence,
-                over_by=peer.opened.manifest.opened + peer.deadlines.report + GRACE_SECONDS,
+                over_by=peer.opened.manifest.opened + peer.opened.manifest.limit,
                 round_secret=peer.round_secret,
             )
         )
@@ -61,4 +60,4 @@ class OwnRecord:
             if address.peer_id not in self._announced_to:
                 self._announced_to.add(address.peer_id)
                 push = Push(self.content.round_id, Topic.DIRECTORY, (self.envelope,))
-                self._peer.send(address, push, lambda *_: None, now, self._peer.deadlines.report)
+                self._peer.send(address, push, lambda *_: None, now, self._peer.opened.manifest.limit)

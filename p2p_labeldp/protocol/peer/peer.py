@@ -14,7 +14,7 @@ from typing import Any
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
-from p2p_labeldp.events import CALL, Event, Outcome, Reason
+from p2p_labeldp.events import CALL, Event, Outcome, Patient, Reason
 from p2p_labeldp.legacy.closing_gossip import Dissemination
 from p2p_labeldp.legacy.earlier_rule import EarlierRule
 from p2p_labeldp.protocol import admission, roster
@@ -46,6 +46,7 @@ from p2p_labeldp.protocol.peer.policy import Policy, disagreement
 from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.roster_watch import RosterWatch
 from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import Abandoned, CommittedTo
@@ -156,6 +157,7 @@ class Peer(Participant):
         )
         self._joining = self.JOINING(peer=self, gossip=self._gossip, accepted=self._commit)
         self._early = EarlyPhases(peer=self, gossip=self._gossip, joining=self._joining)
+        self._watch = RosterWatch(peer=self, take=self._early.take_roster)
         self._handlers = {
             Timer.GOSSIP: self._joining.on_gossip,
             Timer.SNAPSHOT: self._joining.on_snapshot,
@@ -203,6 +205,7 @@ class Peer(Participant):
         if self.opened.manifest.quorum:
             self._early.send_record(now)
         self._start_timers(now)
+        self._watch.begin(now)
         self.set_alarm(Timer.SNAPSHOT, d.join - self.period / 2)
         self.set_alarm(Timer.JOIN, d.join)
 
@@ -210,10 +213,12 @@ class Peer(Participant):
         return self.keys.sealing_public
 
     def _start_timers(self, now: float) -> None:
-        d = self.deadlines
+        manifest, self.is_awaited = self.opened.manifest, self.is_patient
         self.set_alarm(Timer.GOSSIP, now + self.rng.random() * self.period)
-        self.set_alarm(Timer.EXCHANGE, d.exchange)
-        self.set_alarm(Timer.END, d.report + GRACE_SECONDS)
+        self.set_alarm(Timer.EXCHANGE, self._joining.roster_deadline)
+        self.set_alarm(Timer.END, manifest.limit)
+        if self.is_patient and not self.study:
+            self.observe(Patient(peer=self.name, at=now, seconds=manifest.limit - now))
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
@@ -228,11 +233,15 @@ class Peer(Participant):
             case Push():
                 reply = self._gossip.reply_to_push(message, now)
             case Call() if self.rule is None:
+                self._watch.on_call(now)
                 reply = Refusal("too_late") if self.over else Refusal("not_ready", retry=True)
             case Call() | Ask() | Probe():
                 reply = (self.rule or self._earlier_rule).reply(message, sender, now)
             case GetRoster():
                 reply = early_phases.shown_roster(self, message)
+            case Refusal(reason="too_late") if sender == self.learner.peer_id and self.is_patient:
+                self.hasten_alarm(Timer.END, now)  # the learner has ended the round
+                reply = Done()
             case RosterReply() | Refusal() if sender == self.learner.peer_id:
                 reply = self._early.take_roster(message, now)
             case Begin() if sender == self.learner.peer_id:
@@ -367,13 +376,14 @@ class Peer(Participant):
         self._own.moved = self._own.content.sequence != past.joined.sequence
         if self._own.moved:
             self._own.store(now)
+        missed_gossip = past.gathered is None and now > self.opened.manifest.newcomers_until
         if past.committed is not None:
             self.directory.absorb(past.committed.records, 0.0)
             self.state = PeerState.EXCHANGING
             self._take_part(roster.reopen(past.committed.roster, keys=self.keys), past.committed.at)
             self.clear_alarm(Timer.GOSSIP)
             self._resume_part(past, now)
-        elif now >= d.exchange or (past.gathered is None and now > self.opened.manifest.newcomers_until):
+        elif now >= self._joining.roster_deadline or (missed_gossip and not self.is_patient):
             self.end(Outcome.ABSTAINED, Reason.CRASHED, now)
         else:
             self._own.announce(self._contacts, now)
@@ -382,6 +392,7 @@ class Peer(Participant):
             else:
                 self._joining.resume(past.gathered)
             self.set_alarm(Timer.JOIN, d.join)
+            self._watch.begin(now, restarted=True)
 
     def _resume_part(self, past: Past, now: float) -> None:
         if past.timed is not None:

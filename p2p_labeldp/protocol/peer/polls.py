@@ -6,12 +6,16 @@ learner. A learner with many waiting peers can ask for longer pauses.
 A poll without a reply is lost, or waits in the learner's queue. Repeating it in the second case would make the queue
 longer for everyone, until no report gets through. So both the pauses and the wait for a reply grow with the time that
 the learner took for its last reply.
+
+In a patient round, the pauses grow further while nothing happens (``protocol.waiting``).
 """
 
+import math
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.messages import AnyMessage, GetPool, PoolReply, Refusal
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.retries import WAIT_SECONDS
@@ -20,7 +24,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.protocol.sites.site import SiteMachine
 
 ALARM = "poll"
-FIRST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 0.25, 4.0
+FIRST_PAUSE_SECONDS = 0.25
 POLLS_A_PHASE = 4  # fit into the report phase, because a peer needs three replies after the pool is fixed
 OVERDUE = 3.0  # multiple of the time of the last reply, after which a poll is probably lost
 LEAST_SILENCE_SECONDS = 1.25
@@ -28,7 +32,11 @@ SILENCE_GROWTH = 1.25  # relieves a learner that has too many requests, and stil
 
 
 class Polls:
-    """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``."""
+    """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
+
+    In a patient round, ``kinds`` returns the number of kinds of requests that the peer repeats. ``on_return`` is called
+    with ``now`` when the learner replies after a long gap, in which the peer may have been frozen or cut off.
+    """
 
     def __init__(
         self,
@@ -36,27 +44,43 @@ class Polls:
         *,
         request: Callable[[], GetPool],
         on_reply: Callable[[PoolReply | Refusal, float], None],
+        kinds: Callable[[], int] = lambda: 0,
+        on_return: Callable[[float], None] = lambda _now: None,
     ) -> None:
         self._peer = peer
         self._request = request
         self._on_reply = on_reply
+        self._kinds, self._on_return = kinds, on_return
         ends = peer.opened.manifest.deadlines
         fitting = (ends.report - ends.closing) / POLLS_A_PHASE
-        self._longest = max(FIRST_PAUSE_SECONDS, min(LONGEST_PAUSE_SECONDS, fitting))
+        self._longest = max(FIRST_PAUSE_SECONDS, min(waiting.PAUSE_SECONDS, fitting))
         self._pause = FIRST_PAUSE_SECONDS
         self._asked_pause = 0.0  # by the learner
         self._silence = 0.0  # until the last poll is repeated, if it has no reply
         self._latest: GetPool | None = None
         self._stopped = False
+        self._progress_at = 0.0
+        self._reply_due = math.inf  # when the next reply would come if the learner answered at once
 
     def begin(self, now: float) -> None:
         """Sends the first poll after a pause."""
+        self._progress_at = self._reply_due = now
         self._peer.set_alarm(ALARM, now + max(self._pause, self._peer.learner_seconds), self._send)
 
     def at_once(self, now: float) -> None:
         """Polls now, and starts the pauses again."""
-        self._pause = FIRST_PAUSE_SECONDS
+        self._pause, self._progress_at = FIRST_PAUSE_SECONDS, now
+        self._reply_due = min(self._reply_due, now)
         self._send(now)
+
+    def note_progress(self, now: float) -> None:
+        """Ends a grown pause, because the peer has news that can wait for the next usual poll."""
+        if self._rest(now):
+            self._peer.hasten_alarm(ALARM, now + max(self._longest, self._asked_pause))
+        self._progress_at = now
+
+    def _rest(self, now: float) -> float:
+        return waiting.pause_after(now - self._progress_at, kinds=self._kinds())
 
     def stop(self) -> None:
         """Stops polling. Later replies are ignored."""
@@ -65,22 +89,26 @@ class Polls:
 
     def _send(self, now: float) -> None:
         peer = self._peer
-        grown = min(SILENCE_GROWTH * self._silence, max(LONGEST_PAUSE_SECONDS, self._asked_pause))
+        grown = min(SILENCE_GROWTH * self._silence, max(waiting.PAUSE_SECONDS, self._asked_pause))
         self._silence = max(LEAST_SILENCE_SECONDS, grown, min(OVERDUE * peer.learner_seconds, WAIT_SECONDS))
-        peer.set_alarm(ALARM, now + self._silence, self._send)
+        peer.set_alarm(ALARM, now + max(self._silence, self._rest(now)), self._send)
         self._latest = poll = self._request()
         peer.send(peer.learner, poll, partial(self._take, poll), now, now + WAIT_SECONDS, WAIT_SECONDS)
 
     def _take(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self._stopped:
             return
+        if isinstance(reply, PoolReply) and self._kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
+            self._progress_at = self._reply_due = now
+            self._on_return(now)
         if isinstance(reply, PoolReply) and poll != self._latest:
             # This reply does not show that the learner has the newer poll, so it must not start a long pause.
             self._peer.hasten_alarm(ALARM, now + max(LEAST_SILENCE_SECONDS, self._silence))
             self._on_reply(reply, now)
         elif isinstance(reply, PoolReply):
             self._asked_pause, self._silence = reply.pause, 0.0
-            self._peer.set_alarm(ALARM, now + max(self._pause, reply.pause, self._peer.learner_seconds))
+            self._reply_due = now + max(self._pause, reply.pause, self._peer.learner_seconds, self._rest(now))
+            self._peer.set_alarm(ALARM, self._reply_due)
             self._pause = min(2 * self._pause, self._longest)
             self._on_reply(reply, now)
         elif isinstance(reply, Refusal) and not reply.retry:

@@ -29,7 +29,6 @@ from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.legacy import earlier_events
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Ask,
@@ -65,7 +64,9 @@ class PoolRule:
     def __init__(self, peer: Participant) -> None:
         self._peer = peer
         self._delivery = ReportDelivery(peer)
-        self._polls = Polls(peer, request=self._poll, on_reply=self._on_pool_reply)
+        self._polls = Polls(
+            peer, request=self._poll, on_reply=self._on_pool_reply, kinds=self._kinds, on_return=self._on_return
+        )
         self._took: TookPool | None = None
         self._endorsement = b""
         self._saw_invalid = False  # whether the learner has sent an invalid certificate
@@ -78,9 +79,9 @@ class PoolRule:
         self._since = since  # from when the peer has answered calls without a break
         self._suspended = False
         peer.part = Membership(accepted, exchange)
-        self.calls = Calls(peer, on_complete=self._on_all_answered)
+        self.calls = Calls(peer, on_answer=self._on_answer)
         peer.clear_alarm(Timer.EXCHANGE)
-        peer.set_alarm(Timer.END, peer.opened.manifest.deadlines.report + GRACE_SECONDS, self._on_end)
+        peer.set_alarm(Timer.END, peer.opened.manifest.limit, self._on_end)
         return peer.part
 
     @property
@@ -123,14 +124,30 @@ class PoolRule:
         """Detects a suspended process: all members have called by now, and the timer fires only after the exchange."""
         self._suspended = now > self._peer.deadlines.exchange
 
-    def _on_all_answered(self, now: float) -> None:
-        if self._malicious:  # otherwise the time of the poll would show how long the selected member took
+    def _on_answer(self, now: float) -> None:
+        if not self._malicious:  # the time of the next poll would show how long the selected member took
+            return
+        if self.calls.complete:
             self._polls.at_once(now)
+        else:
+            self._polls.note_progress(now)
+
+    def _on_return(self, now: float) -> None:
+        if self._malicious and self._took is None:
+            self.calls.announce_return(now)
+
+    def _kinds(self) -> int:
+        """Returns how many kinds of requests a waiting peer repeats: its polls, and perhaps its calls.
+
+        Against a curious learner, the calls always count, because the polls must not show whether they were answered.
+        """
+        calling = self._took is None and not (self._malicious and self.calls.complete)
+        return (1 + calling) * self._peer.is_patient
 
     def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
         if not isinstance(message, Call):  # the reply to an ``Ask`` is not encrypted, so the learner could open it
             return Refusal("roster_mismatch")
-        return Refusal("too_late") if self._peer.over else self.calls.reply(message, sender)
+        return Refusal("too_late") if self._peer.over else self.calls.reply(message, sender, now)
 
     def resume(self, past: Past, now: float) -> None:
         peer = self._peer
@@ -224,7 +241,7 @@ class PoolRule:
             return
         self._decided = Reason.NOT_IN_POOL if members.bit_count() >= minimum else Reason.NO_POOL
         notice = peer.learner, Report(peer.opened.round_id, roster.digest, b""), self._on_abstained
-        peer.request("report again", lambda: notice, now, peer.opened.manifest.deadlines.report + GRACE_SECONDS)
+        peer.request("report again", lambda: notice, now, peer.opened.manifest.limit)
 
     def _on_abstained(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if is_final(reply) and not self._peer.over:

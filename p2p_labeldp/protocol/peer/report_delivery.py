@@ -16,7 +16,6 @@ The learner's reply decides the peer's outcome:
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.stored_events import ReportedAs
@@ -42,8 +41,7 @@ class ReportDelivery:
             )
             peer.persist(ReportedAs(peer=peer.name, at=now, sealed=part.report.sealed))
         sent = peer.learner, part.report, self._take_receipt
-        latest = peer.opened.manifest.deadlines.report + GRACE_SECONDS  # for the learner, whatever its timetable says
-        peer.request("report again", lambda: sent, now, latest)
+        peer.request("report again", lambda: sent, now, peer.opened.manifest.limit)  # whatever a timetable says
 
     def _take_receipt(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         peer, sent = self._peer, self._peer.my.report

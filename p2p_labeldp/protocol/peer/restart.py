@@ -11,8 +11,8 @@
 
 ``legacy.earlier_rule`` has the steps after the roster under the rule of 0.2.0.
 
-If the round is over, the outcome is ``failed`` (``crashed``). If the learner cannot be reached, it is ``unreachable``,
-or ``failed`` (``no_receipt``) if the report had been sent. In both cases the label is spent if the peer had accepted a
+In a patient round, a peer without a roster can ask for it until the round's limit. The peer waits for an absent learner
+until the round is over, and its outcome is then ``failed`` (``crashed``). The label is spent if the peer had accepted a
 roster.
 
 The peer keeps its earlier random choices and its flipped label. It skips the steps of phases that ended before its

@@ -1,6 +1,7 @@
 """State of a peer, which the modules of all phases share, and the table of its transitions.
 
 A round has four phases, and the manifest contains their deadlines. ``early_phases`` explains how they can end sooner.
+In a patient round (``protocol.waiting``), the states after JOINING can last until the manifest's limit.
 
     state       until             what the peer does
     JOINING     join deadline     gossips records of its cluster
@@ -28,9 +29,9 @@ from p2p_labeldp.events import Ended, Name, Outcome, Reason
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import pace
 from p2p_labeldp.protocol.gossip.directory import Directory
-from p2p_labeldp.protocol.machine import after
+from p2p_labeldp.protocol.machine import MAX_SECONDS_A_SEND, after
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Report
+from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Refusal, Report
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.resampling import Exchange
@@ -163,6 +164,8 @@ class Participant(RetryingMachine):
         self.state_id = state_id
         self.opened = opened
         self.deadlines = opened.manifest.deadlines  # or those of the timetable
+        self.is_patient = opened.manifest.patience > 0
+        self.is_awaited = False  # whether the learner would wait for this peer until the limit of a patient round
         self.timetable = b""  # the learner's, if this peer follows one
         self.round_secret = b""  # only in a masked sum; stored with the peer record, whose key derives from it
         self.period = opened.manifest.gossip_period
@@ -184,12 +187,20 @@ class Participant(RetryingMachine):
             round_id=opened.round_id,
             expires_by=self.deadlines.report,
             enrolment_key=enrolment_key,
+            patience=opened.manifest.patience,
         )
 
     @property
     def over(self) -> bool:
         """Whether the peer has its outcome."""
         return self.outcome is not None
+
+    @property
+    def has_left(self) -> bool:
+        """Whether its limits or its owner have taken an awaited peer out of the round. It tells the learner so."""
+        has_pool = self.part is None or self.part.roster.roster.adversary is not None  # 0.2.0 has other reasons
+        ended = self.outcome if self.is_awaited and has_pool else None
+        return ended is not None and (ended.outcome is Outcome.REFUSED or ended.reason is Reason.NOT_READY)
 
     @property
     def my(self) -> Membership:
@@ -222,6 +233,8 @@ class Participant(RetryingMachine):
         self.persist(
             EndedIn(peer=self.name, at=now, outcome=outcome, reason=reason, round_id=round_id, receipt=receipt)
         )
+        if self.has_left:
+            self.send(self.learner, Refusal("left"), lambda *_: None, now, now + MAX_SECONDS_A_SEND)
         if self.part is not None:
             self.part.exchange.erase()
             self.part.report = None

@@ -33,6 +33,7 @@ class RetryingMachine(StateMachine):
     timetable: bytes  # the learner's signed earlier deadlines; empty if those of the manifest apply
     period: float  # seconds between gossip exchanges
     rng: random.Random
+    is_patient = False  # whether the round can outlast its deadlines (``protocol.waiting``)
 
     @property
     def repeat_seconds(self) -> float:
@@ -63,4 +64,5 @@ class RetryingMachine(StateMachine):
     def request(self, alarm: str, make: Callable[[], Try | None], now: float, until: float) -> None:
         """Sends the learner a request, and repeats it up to ``until``. ``Retries.add`` explains ``make``."""
         patience = max(_LEARNER_SECONDS, (until - now) / _LEARNER_TRIES)
-        Retries(self, alarm, beat=self.repeat_seconds / 2, patience=patience, until=until).add(make, now)
+        beat, kinds = self.repeat_seconds / 2, int(self.is_patient)
+        Retries(self, alarm, beat=beat, patience=patience, until=until, kinds=kinds).add(make, now)

@@ -66,7 +66,7 @@ class SiteCalls:
         self._sealed_labels = {self._me: self._seal(self._me, self._wanted(self._me))}
         self._channels: dict[int, PrivateChannel] = {}
         self._retries = Retries(machine, ALARM, beat=BEAT_SECONDS, at_once=AT_ONCE, slowest=SLOWEST_SECONDS)
-        self._hurry: dict[int, Callable[[], None]] = {}
+        self._hurry: dict[int, Callable[[float], None]] = {}
 
     @property
     def reach(self) -> int:
@@ -138,7 +138,7 @@ class SiteCalls:
         if self.reach == pool.everyone(len(self._rosters.sites)):
             self._on_complete(now)
 
-    def reply(self, call: SiteCall, sender: bytes) -> Message:
+    def reply(self, call: SiteCall, sender: bytes, now: float) -> Message:
         """Answers the call of a site that has the same signed rosters."""
         if (place := self._rosters.places.get(sender)) is None:
             return Refusal("not_in_roster")
@@ -151,5 +151,5 @@ class SiteCalls:
         if len(wanted) != len(self._rosters.rows[place]):
             return self._machine.refusal_with("malformed", "wanted needs one byte for each row of the sender")
         if place in self._hurry:  # it has entered the round now, so a call to it that was too early need not wait
-            self._hurry[place]()
+            self._hurry[place](now)
         return SiteCallReply(*self._channel(place).encrypt("answer", self._seal(place, wanted)))

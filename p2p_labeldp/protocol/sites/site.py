@@ -186,7 +186,7 @@ class SiteMachine(StateMachine):
         self.wake(now)
         if not isinstance(message, SiteCall):
             return Refusal("not_for_a_peer")
-        return Refusal("too_late") if self.over else self.calls.reply(message, sender)
+        return Refusal("too_late") if self.over else self.calls.reply(message, sender, now)
 
     # -- the vote --------------------------------------------------------------------------------------------------
 

@@ -106,15 +106,25 @@ class Adder:
             case _:
                 raise MalformedMessage(f"{type(reply).__name__} is not expected while {self.step.name.lower()}")
 
-    def end_step(self) -> None:
-        """Starts the next step with the members that have replied. If too few have, the sum ends with a ``failure``."""
+    @property
+    def has_enough(self) -> bool:
+        """Whether the sum could go on without the members that have not replied in this step."""
+        replied, needed, _ = self._turnout()
+        return len(replied) >= needed
+
+    def _turnout(self) -> tuple[set[int], int, Reason]:
+        """Returns the members that have replied in this step, how many it needs, and why the sum fails with fewer."""
         group = self.terms.group
-        replied, needed, failure = (
+        return (
             (set(self._deals), group.minimum, Reason.TOO_FEW_DEALT),
             (set(self.reports), group.minimum, Reason.TOO_FEW_SUMMED),
             (set(self._tags), group.quorum, Reason.NOT_CONFIRMED),
             (set(self._shares), group.quorum, Reason.NOT_CONFIRMED),
         )[self.step]
+
+    def end_step(self) -> None:
+        """Starts the next step with the members that have replied. If too few have, the sum ends with a ``failure``."""
+        replied, needed, failure = self._turnout()
         if len(replied) < needed:
             self.step, self.waiting, self.failure = Step.ENDED, set(), failure
             return

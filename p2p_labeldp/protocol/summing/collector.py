@@ -5,6 +5,8 @@ deadlines of the manifest are the latest ends of the steps:
 
     dealing: exchange    masking: halfway from exchange to closing    confirming: closing    opening: report
 
+In a patient round, only progress ends a step (``group_sum``).
+
 At the end each summed member has an accepted report and gets a receipt. The label in this report is drawn from the
 noisy counts of its cluster, so that any model can be trained.
 """
@@ -19,15 +21,14 @@ from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.events import Counted, Event, Reason, Rejected, SumEnded
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.state import CollectorState
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, Message, NoSum, Receipt, Refusal, Report
+from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, GetRoster, Message, NoSum, Receipt, Refusal, Report
 from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.retries import Retries, Try
-from p2p_labeldp.protocol.stored_events import Heard, Replied, SignedRoster, StepEnded
+from p2p_labeldp.protocol.stored_events import Replied, SignedRoster, StepEnded
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.adder import Adder
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
@@ -50,10 +51,10 @@ class SumCollector(Collector):
         self.counted: dict[int, Counted] = {}  # by cluster
         self.ended: dict[int, SumEnded] = {}  # by group
         self._sums: dict[int, GroupSum] = {}  # in progress
-        self._addresses: dict[bytes, Address] = {}
         self._to_notify: list[bytes] = []  # members that do not know yet how their sum ended
         self._beat = TICK_PERIODS * self._period
-        self._notices = Retries(self, "notices", beat=self._beat, patience=max(1.0, NOTICE_PERIODS * self._period))
+        silence = max(1.0, NOTICE_PERIODS * self._period)
+        self._notices = Retries(self, "notices", beat=self._beat, patience=silence, kinds=bool(self._patience))
         self._handlers |= {ALARM: self._on_tick, early_endings.TIMETABLE_ALARM: self._on_rosters_delivered}
 
     @property
@@ -68,11 +69,11 @@ class SumCollector(Collector):
             self.set_alarm(ALARM, now)
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
-        """Replies to a message. A restarted member requests the manifest again, perhaps from a new address."""
+        """Replies to a message of an authenticated sender."""
         if isinstance(message, Report):
             return Refusal("not_in_a_sum")
-        if isinstance(message, GetManifest) and sender in self._cluster_of:
-            self._addresses[sender] = Address(sender, message.host, message.port)
+        if isinstance(message, GetManifest | GetRoster) and self._cluster_of.get(sender) in self._sums:
+            self._sums[self._cluster_of[sender]].note_return(now)
         return super().receive(message, sender, now)
 
     def retell(self, log: Iterable[Event]) -> Iterator[Event]:
@@ -84,8 +85,6 @@ class SumCollector(Collector):
     def _recall(self, event: Event) -> None:
         super()._recall(event)
         match event:
-            case Heard():
-                self._addresses |= {address[0]: Address(*address) for address in event.addresses}
             case Replied() | StepEnded():
                 self._sums[event.group].recall(event)
             case Counted():
@@ -104,11 +103,21 @@ class SumCollector(Collector):
         self._sums.clear()  # they have the round's key
 
     def _on_join_deadline(self, now: float) -> None:
-        members = [address_of(entry) for group in self._records for entry in self._records.members(group)]
-        addresses = tuple((member.peer_id, member.host, member.port) for member in members)
-        self._persist_and_apply(Heard(peer=self.name, at=now, addresses=addresses))
         super()._on_join_deadline(now)
         self.set_alarm(ALARM, max(now, self._deadlines.join))
+
+    def awaited(self, now: float) -> dict[int, list[bytes]]:
+        """Returns the members for which each group waits, if that group has made no progress for a while."""
+        return {group: missing for group, one in self._sums.items() if (missing := one.awaited(now))}
+
+    def _on_refusal(self, member: bytes) -> None:
+        super()._on_refusal(member)
+        if self._patience and (one := self._sums.get(self._cluster_of.get(member, -1))) is not None:
+            one.note_loss(member)
+
+    def _still_waiting(self) -> list[Address]:
+        unfinished = (roster for group, roster in self.rosters.items() if group not in self.ended)
+        return [*super()._still_waiting(), *(self.addresses[one] for roster in unfinished for one in roster.members)]
 
     def _on_rosters_delivered(self, now: float) -> None:
         """Starts the masked sums at once. They need no timetable: each step ends when its replies have arrived."""
@@ -127,10 +136,11 @@ class SumCollector(Collector):
             Adder(parameters, keys=self._keys, round_keys=self._round_keys, dimension=self.opened.clustering.dimension),
             machine=self,
             group=group,
-            addresses=self._addresses,
+            addresses=self.addresses,
             deadlines=(ends.exchange, (ends.exchange + ends.closing) / 2, ends.closing, ends.report),
             ended=partial(self._on_sum, group),
             beat=self._beat,
+            patient=bool(self._patience),
         )
 
     def _on_tick(self, now: float) -> None:
@@ -182,4 +192,4 @@ class SumCollector(Collector):
         """Returns the request that tells a member its receipt, or the reason why it gets none."""
         failure = self.ended[self._cluster_of[member]].failure or Reason.NOT_SUMMED
         notice = Receipt(self.receipt_of(member)) if member in self.reports else NoSum(failure)
-        return self._addresses[member], notice, lambda *_: None
+        return self.addresses[member], notice, lambda *_: None

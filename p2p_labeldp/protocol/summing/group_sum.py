@@ -2,6 +2,9 @@
 
 A step ends when all members have replied, at the latest at its deadline. Replies and ends of steps are stored before
 the next request, so that a restarted learner signs the same lists.
+
+In a patient round (``protocol.waiting``), a step has no deadline. It ends without the missing members once enough
+others have replied and nothing has happened for a while. Otherwise it waits, because ending it would fail the sum.
 """
 
 from __future__ import annotations
@@ -11,7 +14,7 @@ from functools import partial
 from itertools import pairwise
 
 from p2p_labeldp.errors import ProtocolError, cause
-from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol import waiting, wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Refusal
@@ -34,6 +37,7 @@ class GroupSum:
         deadlines: Latest end of each of the four steps.
         ended: Called with ``now`` when the adder has its total or has failed.
         beat: Seconds until a request that failed is repeated.
+        patient: Whether the round can outlast its deadlines.
     """
 
     def __init__(
@@ -46,6 +50,7 @@ class GroupSum:
         deadlines: Sequence[float],
         ended: Callable[[float], None],
         beat: float = 0.5,
+        patient: bool = False,
     ) -> None:
         self.adder = adder
         self._machine = machine
@@ -54,7 +59,12 @@ class GroupSum:
         self._deadlines = deadlines
         self._ended = ended
         patience = min(b - a for a, b in pairwise(deadlines)) / TRIES
-        self._new_retries = partial(Retries, machine, f"sum {group}", beat=beat, patience=patience, at_once=AT_ONCE)
+        self._new_retries = partial(
+            Retries, machine, f"sum {group}", beat=beat, patience=patience, at_once=AT_ONCE, kinds=patient
+        )
+        self._patient, self._beat = patient, beat
+        self._lost: set[int] = set()
+        self._began = self._news_at = self._ticked_at = 0.0  # of the current step
         self._retries: Retries | None = None  # of the current step, once it has begun
 
     def recall(self, fact: Replied | StepEnded) -> None:
@@ -67,7 +77,7 @@ class GroupSum:
     def tick(self, now: float) -> None:
         """Ends the current step of the sum if it is complete or overdue, and begins the next one."""
         adder = self.adder
-        if adder.step is not Step.ENDED and (not adder.waiting or now >= self._deadlines[adder.step]):
+        if adder.step is not Step.ENDED and (not adder.waiting or self._is_overdue(now)):
             self._machine.persist(StepEnded(peer=self._machine.name, at=now, group=self._group))
             adder.end_step()
             if self._retries is not None:
@@ -77,8 +87,33 @@ class GroupSum:
             self._ended(now)
         elif self._retries is None:
             self._retries = self._new_retries()
+            self._began = self._news_at = self._ticked_at = now
             for place in sorted(adder.waiting):
                 self._retries.add(partial(self._try, place), now)
+
+    def _is_overdue(self, now: float) -> bool:
+        if not self._patient:
+            return now >= self._deadlines[self.adder.step]
+        if self._retries is None or now > self._ticked_at + self._beat + waiting.PAUSE_SECONDS:
+            self._news_at = now  # the learner itself was down or frozen
+        self._ticked_at = now
+        if self.adder.waiting <= self._lost:
+            return True
+        return self.adder.has_enough and now >= self._news_at + waiting.quiet_after(self._news_at - self._began)
+
+    def note_return(self, now: float) -> None:
+        """Repeats the open requests soon, because a member has asked for the manifest or its roster."""
+        if self._retries is not None:
+            self._retries.note_progress(now)
+
+    def note_loss(self, member: bytes) -> None:
+        """Stops waiting for a member that has refused the roster, or that its owner has stopped."""
+        self._lost.add(self.adder.terms.members.index(member))
+
+    def awaited(self, now: float) -> list[bytes]:
+        """Returns the members whose reply is missing, if no other has come for a while."""
+        stalled = self._retries is not None and now >= self._news_at + waiting.QUIET_SECONDS
+        return [self.adder.terms.members[place] for place in sorted(self.adder.waiting)] if stalled else []
 
     def _try(self, place: int) -> Try:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
@@ -90,7 +125,7 @@ class GroupSum:
         return self._addresses[self.adder.terms.members[place]], self.adder.request(place), on_reply
 
     def _take(self, place: int, reply: AnyMessage, now: float) -> None:
-        machine = self._machine
+        machine, self._news_at = self._machine, now
         try:
             self.adder.take(place, reply)
         except ProtocolError as exc:

@@ -28,6 +28,7 @@ TROUBLES = {
     "a member leaves": lambda: {"crash": leaving(SIZE - 1)},
     "too many leave": lambda: {"crash": leaving(1, 2, SIZE - 1)},
     "blocked calls": lambda: {"faults": [CUT]},
+    "a long wait": lambda: {"crash": leaving(1, 2, SIZE - 1), "away": 200.0, "patience": 600},
     "a restart": lambda: {"crash": crash_once(0, AskedFor), "away": 2.0},
 }
 
@@ -35,7 +36,9 @@ TROUBLES = {
 def views_differ(trouble):
     """Whether lengths, writes, logs, counts or times before the first report change with selections and labels."""
     worlds = [(NEXT, (0,) * SIZE), (SELF, (1,) * SIZE), (ALL_LAST, (0, 1) * (SIZE // 2))]
-    views = [Cluster(selections=chosen, labels=labels, **TROUBLES[trouble]()).play().seen for chosen, labels in worlds]
+    views = [
+        Cluster(selections=chosen, labels=labels, **TROUBLES[trouble]()).play(300).seen for chosen, labels in worlds
+    ]
     assert sum(Call in one for one in views[0]) >= 20
     return any(view != views[0] for view in views)
 

@@ -80,6 +80,7 @@ class Cluster:
         policies: Limits by peer.
         crash: Called with a party's number (None for the learner) and an effect. It returns ``before`` or ``after`` if
             the party crashes there. The party restarts after ``away`` seconds, or never.
+        patience: Seconds by which the round can outlast its deadlines. With a quorum, joining then lasts long too.
     """
 
     def __init__(
@@ -95,18 +96,21 @@ class Cluster:
         away=None,
         quorum=0,
         seed=0,
+        patience=0,
     ):
         self.adversary, self.selections, self.labels, self.old = adversary, selections, labels, old
         self.policies, self.crash, self.away = policies or {}, crash, away
-        manifest = msgspec.structs.replace(TERMS, quorum=quorum).manifest(round_key=ROUND.sealing_public, opened=0.0)
-        self.envelope = manifests.sign(msgspec.structs.replace(manifest, nonce=bytes(16)), LEARNER)
+        parameters = msgspec.structs.replace(TERMS, quorum=quorum).patient(patience, keep_join=False)
+        manifest = parameters.manifest(round_key=ROUND.sealing_public, opened=0.0)
+        manifest = msgspec.structs.replace(manifest, nonce=manifests.nonce_for(patience, bytes(16)))
+        self.envelope = manifests.sign(manifest, LEARNER)
         self.opened = manifests.open_manifest(self.envelope, keys=LEARNER, learner=LEARNER.peer_id)
         self.stores = {party: MemoryStore(f"{party or 0:02}" * 16) for party in (None, *range(SIZE))}
         self.peers, self.messages, self.seen = {}, [], []
         self.events = defaultdict(list)
         self._numbers = {LEARNER.peer_id: None} | {peer_id: i for i, peer_id in enumerate(IDS)}
         self._cleared = False
-        places = dict(enumerate(IDS))
+        places = dict(enumerate(IDS)) | {-1: LEARNER.peer_id}
         self.network = VirtualNetwork(rng=random.Random(seed), faults=faults, places=places, watcher=self)
         self.start(None)
         for number in range(SIZE):

@@ -7,7 +7,8 @@ The numbers are milliseconds for one message: at the learner, or in one queue th
 
 A party that repeats too early makes the queue longer, until no reply comes in time. The round is the demo's, with the
 phases that it has on two cores. ``--adversary`` chooses its rule. The models use only the interface of the state
-machines, so with ``--adversary released`` they also run on a release.
+machines, so with ``--adversary released`` they also run on a release. ``--patience 0`` gives the round the
+fixed deadlines of 0.3.0.
 """
 
 from __future__ import annotations
@@ -39,6 +40,11 @@ def study(settings=DEMO, seed=0):
     return experiment.prepare(config.load("breast-cancer", settings), engine="virtual", seed=seed).study
 
 
+def patient_study(seconds=86_400):
+    """Returns the demo with the times of a real round."""
+    return study([DEMO[0], f"exchange.patience={seconds}"])
+
+
 class Storm:
     """One round in which each request and each reply takes ``seconds`` in a queue at its recipient.
 
@@ -65,7 +71,7 @@ class Storm:
         self._call(self._learner, self.collector.start)
         for spec, ring in zip(cast.specs, cast.rings, strict=True):
             self._at(virtual.joins_at(study.seed, spec.ordinal), partial(self._fetch_manifest, spec, ring, 1))
-        while self._heap and self.now < study.terms.deadlines.report + 6:
+        while self._heap and self.now < study.terms.deadlines.report + getattr(study.terms, "patience", 0) + 6:
             self.now, _, action = heapq.heappop(self._heap)
             action()
         self.reports = len(self.collector.reports)
@@ -136,7 +142,9 @@ def main():
     parser.add_argument("model", choices=("learner", "computer"))
     parser.add_argument("milliseconds", type=float, nargs="+")
     parser.add_argument("--adversary", choices=("curious", "malicious", "released"), default="curious")
-    given, demo = parser.parse_args(), study()
+    parser.add_argument("--patience", type=int, default=86_400, help="in seconds; default: that of a real round")
+    given = parser.parse_args()
+    demo = patient_study(given.patience) if given.patience else study()
     adversary = None if given.adversary == "released" else given.adversary
     for milliseconds in given.milliseconds:
         storm = Storm(demo, given.model, milliseconds / 1000, adversary)

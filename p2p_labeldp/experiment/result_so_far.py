@@ -1,0 +1,71 @@
+"""Saves what a real learner has, while some of its clusters still wait for missing members.
+
+The wait can last a day, and the model of the finished clusters is useful meanwhile. Saving it costs no privacy, because
+it is computed from reports that the learner has anyway, and that are all part of the final result.
+"""
+
+import asyncio
+import logging
+from collections.abc import Callable, Sequence
+
+import msgspec
+
+from p2p_labeldp.events import Event
+from p2p_labeldp.experiment.run_experiment import Run, save_run
+from p2p_labeldp.protocol import waiting
+from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.round_outcome import Collected, collected, evidence_of
+from p2p_labeldp.results.run_directory import SO_FAR, RunDirectory
+
+_log = logging.getLogger(__name__)
+
+
+class ResultSoFar:
+    """Trains on the reports that have arrived, and saves the result in a subdirectory of ``out``, if that is given.
+
+    Args:
+        events: The learner's events. The list grows during the round.
+        train: Returns the run for some reports and events.
+        say: Is told where the result is.
+    """
+
+    def __init__(
+        self,
+        out: RunDirectory | None,
+        events: Sequence[Event],
+        train: Callable[[Collected, Sequence[Event]], Run],
+        say: Callable[[str], None],
+    ) -> None:
+        self._out, self._events, self._train, self._say = out, events, train, say
+        self._reports, self._tried_at = 0, -waiting.SLOW_SECONDS
+        self._saving: asyncio.Task[None] | None = None
+
+    def update(self, collector: Collector, now: float) -> None:
+        """Begins to save, if there are new reports. It leaves time between two savings, because training is work."""
+        busy = self._saving is not None and not self._saving.done()
+        if self._out is None or busy:
+            return
+        if len(collector.reports) == self._reports or now < self._tried_at + waiting.SLOW_SECONDS:
+            return
+        self._tried_at = now
+        found = msgspec.structs.replace(collected(collector), evidence=evidence_of(collector))
+        self._saving = asyncio.create_task(self._save(self._out, found, [*self._events, *collector.settled(now)]))
+
+    async def finished(self) -> None:
+        """Returns when nothing is being saved, so that the final result can replace this one."""
+        if self._saving is not None:
+            await self._saving
+
+    async def _save(self, out: RunDirectory, found: Collected, events: Sequence[Event]) -> None:
+        place = str(out.path / SO_FAR)
+        try:
+            await asyncio.to_thread(self._write, out, found, events)
+        except OSError as exc:
+            _log.warning("the result so far can't be saved in %r: %s", place, exc.strerror or exc)
+        else:
+            self._reports = len(found.reports)
+            self._say(f"the model of the {self._reports:,} reports so far is saved in {place}")
+
+    def _write(self, out: RunDirectory, found: Collected, events: Sequence[Event]) -> None:
+        with out.so_far() as directory:
+            save_run(self._train(found, events), directory)
