@@ -8,10 +8,10 @@ the learner fails to exploit it.
 import hashlib
 import math
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Set
 
 from p2p_labeldp.auditing.witnessed import Conduct, RosterSeen, SeenEndorsement, Witnessed, holding_minimum
-from p2p_labeldp.events import Asked, Flipped, Name, Took
+from p2p_labeldp.events import Asked, Ended, Flipped, Name, Outcome, Took
 
 
 def violations(seen: Witnessed) -> Iterable[str]:
@@ -36,6 +36,20 @@ def violations(seen: Witnessed) -> Iterable[str]:
                 faults.append("sent a report without the flipped label of its selected member")
         yield from (f"{peer} {fault}" for fault in faults)
     yield from different_pools(seen, reported)
+    if seen.all_came_back and seen.rules.adversary == "malicious":
+        yield from _without_certificate(seen, spent=flipped.keys())
+
+
+def _without_certificate(seen: Witnessed, *, spent: Set[Name]) -> Iterable[str]:
+    """Yields a line for each cluster that has spent labels, but in which no member got a certificate.
+
+    A roster that some of its members have refused does not count. They did so for its content, and not for a pause.
+    """
+    refusing = {event.peer for event in seen.honest(Ended) if event.outcome is Outcome.REFUSED}
+    for cluster, roster in seen.rosters.items():
+        members = spent & set(roster.members) if refusing.isdisjoint(roster.members) else set()
+        if members and not any(seen.conduct[member].certificates for member in members & seen.conduct.keys()):
+            yield f"cluster {cluster} got no certified pool, although all parties came back in time"
 
 
 def different_pools(seen: Witnessed, pools: Mapping[Name, bytes]) -> Iterable[str]:

@@ -116,6 +116,7 @@ class Witnessed:
         erased: Peers that lost their state. Of their outcomes, ``facts`` has only the one after that.
         splitting_learner: Whether the learner tries to make the reports of a cluster draw from different members.
         made_up: Members whose keys the learner has created, and which nobody has enrolled.
+        all_came_back: Whether the round was patient, nobody lied, and every party was back well before its limit.
     """
 
     rules: Rules
@@ -139,6 +140,7 @@ class Witnessed:
     erased: frozenset[Name] = frozenset()
     splitting_learner: bool = False
     made_up: frozenset[Name] = frozenset()
+    all_came_back: bool = False
 
     def honest(self, kind: type[_E]) -> Iterable[_E]:
         """Yields the events of one kind, without those of malicious peers."""

@@ -10,7 +10,7 @@ import numpy as np
 from p2p_labeldp import randomness
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.fault_simulation import made_up_members, presets
+from p2p_labeldp.engines.fault_simulation import made_up_members, pauses, presets
 from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
@@ -22,11 +22,12 @@ from p2p_labeldp.randomness import Stream
 DEADLINES = Deadlines(join=10.0, exchange=16.0, closing=21.0, report=26.0)
 EARLY_ENDS = Deadlines(join=1.5, exchange=7.5, closing=9.5, report=10.0)  # about when phases end, if all are early
 _AFTER_GOSSIP = Deadlines(join=4.5, exchange=10.5, closing=12.5, report=13.0)  # the same if the learner awaits gossip
+_POOL_SECONDS = 3.0  # from the rosters to the last report, against a malicious learner and without faults
 _FAN_OUTS = 0, 1, 1, 2  # of a round with early endings; with 0, the learner hands out the records
 MINIMUM_SIZE = 3
 PEERS = 5, 15
 WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE, _GOSSIP = range(10, 17)  # separate random streams for each purpose
-PRESETS = (*presets.NAMES, *made_up_members.PRESETS)
+PRESETS = (*presets.NAMES, *made_up_members.PRESETS, pauses.PRESET)
 """The values of ``--faults``. Masked counts and studies have only ``presets.NAMES``."""
 RELEASED = "released"
 ADVERSARIES: dict[str, Adversary | None] = {"curious": "curious", "malicious": "malicious", RELEASED: None}
@@ -91,7 +92,8 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
     """
     rng = generator(randomness.check_seed(seed), WORLD)
     if adversary is None:
-        adversary = "malicious" if preset == presets.SPLIT else generator(seed, RULE).choice(("curious", "malicious"))
+        needs_pools = preset in (presets.SPLIT, pauses.PRESET)
+        adversary = "malicious" if needs_pools else generator(seed, RULE).choice(("curious", "malicious"))
     if adversary not in ADVERSARIES:
         raise ConfigurationError(
             f"{adversary!r} given; it must be one of {', '.join(ADVERSARIES)}", field="--adversary"
@@ -126,6 +128,9 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
     )
     expected = DEADLINES if not early_endings else _AFTER_GOSSIP if parameters.fan_out else EARLY_ENDS
     faults_of = partial(presets.draw, rng=rng, peers=peers, deadlines=expected, adversary=parameters.adversary)
+    if preset == pauses.PRESET:
+        local, faults = pauses.draw(local, rng, lasts=expected.join + _POOL_SECONDS, faults_of=faults_of)
+        return Scenario(seed=seed, study=local, faults=faults)
     if preset not in made_up_members.PRESETS:
         return Scenario(seed=seed, study=local, faults=faults_of(preset))
     lie = made_up_members.draw(preset, rng)

@@ -14,7 +14,6 @@ from p2p_labeldp.engines.fault_simulation.pool_witness import PoolWitness
 from p2p_labeldp.engines.fault_simulation.scenario import (
     COINS,
     COLLECTOR,
-    DEADLINES,
     LIARS,
     NETWORK,
     RELEASED,
@@ -23,14 +22,14 @@ from p2p_labeldp.engines.fault_simulation.scenario import (
     generator,
     outcome_name,
 )
-from p2p_labeldp.engines.faults import LEARNER, STRANGER, Crash, Lie, Skew, SlowDisk, Stop
+from p2p_labeldp.engines.faults import LEARNER, STRANGER, Crash, Lie, Partition, Skew, SlowDisk, Stop
 from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.engines.virtual import cast, joins_at
 from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Flipped, Name, Outcome, Reason
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol import report, roster, stored_events, timetable
+from p2p_labeldp.protocol import report, roster, stored_events, timetable, waiting
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -44,6 +43,7 @@ from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import MAX_SEED, Stream
 
 AFTERWARDS = 60.0  # seconds after the round, for parties that restart late
+TO_FINISH = 300.0  # seconds before the limit of a patient round, by which a party must be back
 AGAIN_SECONDS = 0.5  # after which a peer requests the manifest again
 BUGS = LabelDPError, ArithmeticError, AssertionError, AttributeError, LookupError, TypeError, ValueError
 
@@ -57,6 +57,10 @@ class ScenarioRun:
         local = made_up_members.as_opened(scenario.study, self._inventing, scenario.seed)
         self.study = local = splitting.as_opened(local, self._splitting)
         self.cast = cast(local)
+        # A splitting learner moves the deadlines within those of the scenario.
+        self._ends = scenario.study.terms.deadlines
+        self._limit = self._ends.report + GRACE_SECONDS + scenario.study.terms.patience
+        self._first_asked: dict[int, float] = {}  # since when each peer has been asking for the manifest
         self.overheard: list[tuple[bytes, AnyMessage]] = []
         self._scenario = scenario
         self._ids = {i: ring.peer_id for i, ring in enumerate(self.cast.rings)}
@@ -109,7 +113,7 @@ class ScenarioRun:
                 self.network.taps.append(self._witness.delivered)  # the last tap, so it sees what really arrives
             for i in range(len(self.study)):
                 self.network.at(joins_at(self.study.seed, i), self._start, i)
-            self.network.run(DEADLINES.report + GRACE_SECONDS + AFTERWARDS)
+            self.network.run(self._limit + AFTERWARDS)
         except BUGS as exc:
             raised = [f"raised {type(exc).__name__}: {exc}"]
         reports, broken, shifts = self._check_invariants()
@@ -164,10 +168,13 @@ class ScenarioRun:
                 return
             reply = self.network.reached(self._ids[LEARNER], setup.manifest_request(), self._ids[party])
             if reply is None:
-                self.network.at(self.network.now + AGAIN_SECONDS, self._start, party)
+                waited = self.network.now - self._first_asked.setdefault(party, self.network.now)
+                rest = waiting.pause_after(waited, kinds=bool(self.study.terms.patience))
+                self.network.at(self.network.now + max(AGAIN_SECONDS, rest), self._start, party)
                 return
+            self._first_asked.pop(party, None)
             assert isinstance(reply, ManifestReply)
-            if self.network.now < DEADLINES.join <= reply.elapsed:
+            if self.network.now < self._ends.join <= reply.elapsed:
                 late = reply.elapsed - self.network.now  # the rosters are signed, without this peer
             machine = setup.peer(self.cast.opened, fan_out=reply.fan_out)
             address = Address(self._ids[party], setup.host, setup.port)
@@ -210,6 +217,7 @@ class ScenarioRun:
             rng=generator(self._scenario.seed, COLLECTOR),
             adversary=self.study.terms.adversary,
             fan_out=self.study.terms.fan_out,
+            ends_joining=self.study.terms.ends_joining,
         )
 
     # -- called by the network -------------------------------------------------------------------------------------
@@ -302,7 +310,7 @@ class ScenarioRun:
         learner = self.collector
         if not self.network.alive(self._ids[LEARNER]):
             learner = self._restored()  # a crashed learner has what its store contains
-            learner.start(DEADLINES.report + GRACE_SECONDS)
+            learner.start(self._limit)
         return learner
 
     def _witnessed(self) -> Witnessed:
@@ -314,10 +322,10 @@ class ScenarioRun:
         liars = [self._ids[party] for party in self._malicious if party != LEARNER]
         return Witnessed(
             rules=Rules(
-                join=DEADLINES.join,
+                join=self._ends.join,
                 exchange=parameters.deadlines.exchange,
                 closing=learner.accepts_from if parameters.adversary is None else 0.0,
-                end=DEADLINES.report + GRACE_SECONDS,
+                end=self._limit,
                 flip_probability=parameters.flip_probability,
                 tolerated_loss=parameters.tolerated_loss,
                 minimum_size=parameters.minimum_size,
@@ -348,8 +356,18 @@ class ScenarioRun:
             conduct=self._witness.conduct,
             erased=frozenset(self._erased),
             splitting_learner=bool(self._splitting),
+            all_came_back=self._all_came_back(),
             made_up=frozenset(self._name(keys.peer_id) for keys in made_up_members.KEYS),
         )
+
+    def _all_came_back(self) -> bool:
+        """Whether the round is patient, nobody lied, and all were back long enough before its limit to finish."""
+        faults = self._scenario.faults
+        if not self.study.terms.patience or any(isinstance(fault, Lie) for fault in faults):
+            return False
+        joined_again = (fault.start + fault.seconds for fault in faults if isinstance(fault, Partition))
+        back = max((*self.network.unable_until.values(), *joined_again))
+        return all(self.network.alive(self._ids[party]) for party in self._disks) and back < self._limit - TO_FINISH
 
     def _skew(self, party: bytes) -> float:
         number = self._parties[party]
