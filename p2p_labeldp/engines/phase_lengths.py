@@ -20,6 +20,7 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.protocol.learner import gossip_survey
 from p2p_labeldp.protocol.learner.pools import POLLS_A_SECOND
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.waiting import POLLS_LEFT
 
 VIRTUAL_PERIOD_SECONDS = 1.0
 LEAST_PERIOD_SECONDS = 0.5  # with a shorter period, waking up a process costs more than its gossip
@@ -32,7 +33,6 @@ COMMITS_A_SECOND = 40  # peers that check their roster (15 ms of CPU time) and r
 CLOSINGS_A_SECOND = 25  # peers that finish about six exchanges (15 ms of CPU time); half of the time stays free
 REPORTS_A_SECOND = 150
 CALLS_A_SECOND = 1000  # a call takes about 1 ms of CPU time at both ends together
-PAUSES = 4  # between a peer's polls after the pool is fixed; the learner makes them longer if it has many peers
 PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3 ms of CPU time); half stays free
 # Shortest phases with message loss or delay. With a join phase of 60 s, the last of 455 peers sometimes came too late
 # for a timetable at 20 % loss. A deployment has at least these lengths.
@@ -101,7 +101,9 @@ def phases(
         period = max(LEAST_PERIOD_SECONDS, peers / (TICKS_A_CORE * (cores or os.cpu_count() or 1)))
     processes = peers if table.named(engine).has_processes else 0  # with the virtual clock, work takes no time
     join, exchange, closing, report = _LOSSY_SECONDS if lossy else (0.0,) * 4
-    calling, pausing = (calls / CALLS_A_SECOND, PAUSES * peers / POLLS_A_SECOND) if calls and processes else (0.0, 0.0)
+    calling, pausing = (
+        (calls / CALLS_A_SECOND, POLLS_LEFT * peers / POLLS_A_SECOND) if calls and processes else (0.0, 0.0)
+    )
     periods = JOIN_PERIODS + max(0, clusters - FEW_CLUSTERS) / CLUSTERS_A_PERIOD
     return Pace(
         gossip_period=period,

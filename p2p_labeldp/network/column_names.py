@@ -21,11 +21,10 @@ from p2p_labeldp.errors import MalformedMessage, PeerUnreachable, TransportError
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.http.client import Refused
 from p2p_labeldp.network.manifest_request import RETRY_SECONDS, first_reply
-from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol import waiting, wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import Columns, GetColumns
 
-_PATIENCE_SECONDS = 60.0  # the learner has just sent its manifest
 _SHOWN = 40  # characters of a name in a refusal; the learner could choose very long ones
 
 
@@ -51,7 +50,8 @@ async def fetch(client: HttpClient, key: SigningKey, learner: Address) -> tuple[
         PeerUnreachable: The learner did not answer.
     """
     loop, post = asyncio.get_running_loop(), partial(client.post, key, learner, wire.encode(GetColumns()))
-    end = loop.time() + _PATIENCE_SECONDS
+    began = loop.time()
+    end = began + waiting.GONE_SECONDS  # the learner has just sent its manifest
     while loop.time() < end:
         try:
             if isinstance(found := wire.decode(await first_reply(post, end, lambda: None)), Columns):
@@ -63,7 +63,7 @@ async def fetch(client: HttpClient, key: SigningKey, learner: Address) -> tuple[
                 return ()
         except TransportError:
             pass
-        await asyncio.sleep(RETRY_SECONDS[0])
+        await asyncio.sleep(RETRY_SECONDS[0] + waiting.pause_after(loop.time() - began))
     raise PeerUnreachable("the learner did not send the names of its features")
 
 

@@ -23,13 +23,11 @@ from p2p_labeldp.network.http.client import Refused
 from p2p_labeldp.protocol import retries, wire
 from p2p_labeldp.protocol.address import Address, format_address
 from p2p_labeldp.protocol.messages import GetManifest, ManifestReply
-from p2p_labeldp.protocol.waiting import QUIET_SECONDS, pause_after
+from p2p_labeldp.protocol.waiting import GONE_SECONDS, QUIET_SECONDS, pause_after
 
 RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
 RETRY_GROWTH = 2.0
 FIRST_ANSWER_SECONDS = retries.silence(1)
-# For so long, a peer that has no round yet keeps asking every few seconds, because joining can be as short as a minute.
-_EAGER_SECONDS = 600.0
 SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the reason
 _NO_ROUND = "it has no round open"
 
@@ -89,7 +87,8 @@ async def fetch_manifest(
     """
     loop = asyncio.get_running_loop()
     began = loop.time()
-    end, slow_from = began + patience, began + (QUIET_SECONDS if resuming else _EAGER_SECONDS)
+    # A peer that has no round yet keeps asking every few seconds for a while, because joining can be short.
+    end, slow_from = began + patience, began + (QUIET_SECONDS if resuming else GONE_SECONDS)
     request, earlier_request = wire.encode(GetManifest(host, port, state, insist)), wire.encode(GetManifest(host, port))
     last_error: Exception | None = None
     pause, longest = RETRY_SECONDS

@@ -32,7 +32,7 @@ LEAST_BEAT_SECONDS = 0.2  # a server allows each sender twice this rate
 WAIT_SECONDS = 2 * MAX_SECONDS_A_SEND  # longest timeout of a try; a late reply spares a busy party the next try
 _OVERDUE = 1.5  # multiple of the time of the latest replies; a reply that is only a little slower is not lost
 _OPEN_TRIES = 3  # a try times out after this many pauses, because each open try holds a connection
-_GROWTH = 1.25  # of the pause after an overtaken try; slow, because a lossy link needs a dozen tries in one phase
+GROWTH = 1.25  # of the pause after a lost try; slow, because a lossy link needs a dozen tries in one phase
 _QUICK_TRIES = 12  # silent tries after which the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
 
 Try: TypeAlias = tuple[Address, Message, Continuation]
@@ -162,7 +162,7 @@ class Retries:
 
     def _pause(self, request: _Request) -> float:
         if self._answered >= request.first_at and request.tries <= _QUICK_TRIES:
-            grown = min(self._slowest, self._beat * _GROWTH ** (request.tries - 1))
+            grown = min(self._slowest, self._beat * GROWTH ** (request.tries - 1))
             return max(self._beat, grown, _OVERDUE * self._reply_seconds)
         return silence(request.tries, self._patience)
 

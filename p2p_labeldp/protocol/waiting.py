@@ -20,9 +20,12 @@ No guarantee depends on these times. They depend only on what the learner could 
 QUIET_SECONDS = 30.0  # a busy computer can be silent for this long; it is also the longest pause between two requests
 SLOW_SECONDS = 120.0  # until then, a request over a link that loses 40 % of its messages has had about twenty tries
 GONE_SECONDS = 900.0  # enough to replace a container, or to start the next one by hand
+PATIENCE_SECONDS = 86_400  # of real parties by default, so that a person can repair what has failed overnight
 
-PAUSE_SECONDS = 4.0
-"""Longest pause between two tries of a request before it grows, and in a round without patience."""
+FIRST_PAUSE_SECONDS, PAUSE_SECONDS = 0.25, 4.0
+"""Shortest and longest pause between two calls or polls, until pauses grow and in a round without patience."""
+POLLS_LEFT = 4
+"""Polls that must fit into the time that is left, because a peer needs three replies after the pool is fixed."""
 
 
 def pause_after(waited: float, *, kinds: int = 1) -> float:

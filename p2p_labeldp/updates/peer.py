@@ -30,10 +30,11 @@ from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import RunClosed
+from p2p_labeldp.protocol.waiting import PATIENCE_SECONDS
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.updates.engines.interface import ContributorSpec, computes_of
 from p2p_labeldp.updates.protocol.contributor import Contributor, PeerRandomness
-from p2p_labeldp.updates.protocol.manifest import PATIENCE_SECONDS, OpenedFederation, open_federation
+from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_federation
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 _log = logging.getLogger(__name__)

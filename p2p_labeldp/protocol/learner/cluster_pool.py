@@ -40,9 +40,7 @@ from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
 from p2p_labeldp.protocol.stored_events import Certified
 
-_RETURNS = (
-    4  # requests of one member that count as its return; otherwise a crashing member could delay the pool forever
-)
+_RETURNS = 4  # requests of one member that count as news; a member that always crashes must not delay the pool forever
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

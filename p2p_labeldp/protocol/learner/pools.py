@@ -14,7 +14,6 @@ from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, Manifest
 ALARM = "pools"
 TICK_SECONDS = 0.5
 POLLS_A_SECOND = 200  # half of the requests that the learner's server accepts
-POLLS_LEFT = 4  # that must still fit before the report deadline, however many peers wait
 
 
 class Pools:
@@ -72,7 +71,7 @@ class Pools:
             self._started = now  # the learner itself was frozen, so the silence says nothing about the members
         if not self._manifest.study:  # the peers of a local run wait for a core anyway, and its clock waits for them
             left = max(self._manifest.deadlines.report + self._manifest.patience - now, 0.0)
-            self.pause = min(sum(one.unfinished for one in unfinished) / POLLS_A_SECOND, left / POLLS_LEFT)
+            self.pause = min(sum(one.unfinished for one in unfinished) / POLLS_A_SECOND, left / waiting.POLLS_LEFT)
         for one in unfinished:
             one.tick(now, started=self._started, pause=self.pause)
         if unfinished:  # in a local run nothing is due earlier, and each step of its clock costs real time

@@ -41,7 +41,6 @@ from p2p_labeldp.protocol.retries import Retries, Try
 from p2p_labeldp.randomness import probes
 
 ALARM = "calls"
-BEAT_SECONDS = 0.25  # first pause before a call is repeated
 # A peer waits for an eighth of its calls at a time. If all peers of a busy computer sent all calls at once, the last
 # ones would time out in the queue and be repeated, which makes the queue longer.
 OPEN_SHARE, LEAST_OPEN = 1 / 8, 4
@@ -107,11 +106,11 @@ class Calls:
         self._unanswered = sum(1 << self._roster.places[member] for member in called)
         share, slowest = SILENCE_SHARE, waiting.PAUSE_SECONDS
         if self._roster.roster.adversary == "curious":  # a member that is ready just in time counts on one more try
-            share, slowest = SINGLE_SILENCE_SHARE, min(slowest, peer.between_tries - BEAT_SECONDS)
+            share, slowest = SINGLE_SILENCE_SHARE, min(slowest, peer.between_tries - waiting.FIRST_PAUSE_SECONDS)
         self._retries = Retries(
             peer,
             ALARM,
-            beat=BEAT_SECONDS,
+            beat=waiting.FIRST_PAUSE_SECONDS,
             patience=share * (peer.deadlines.exchange - peer.deadlines.join),
             at_once=max(LEAST_OPEN, math.ceil(OPEN_SHARE * len(self._roster.members))),
             slowest=max(0.0, slowest),

@@ -18,17 +18,15 @@ from typing import TYPE_CHECKING
 from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.messages import AnyMessage, GetPool, PoolReply, Refusal
 from p2p_labeldp.protocol.peer.state import Participant
-from p2p_labeldp.protocol.retries import WAIT_SECONDS
+from p2p_labeldp.protocol.retries import GROWTH, WAIT_SECONDS
+from p2p_labeldp.protocol.waiting import FIRST_PAUSE_SECONDS
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.sites.site import SiteMachine
 
 ALARM = "poll"
-FIRST_PAUSE_SECONDS = 0.25
-POLLS_A_PHASE = 4  # fit into the report phase, because a peer needs three replies after the pool is fixed
 OVERDUE = 3.0  # multiple of the time of the last reply, after which a poll is probably lost
 LEAST_SILENCE_SECONDS = 1.25
-SILENCE_GROWTH = 1.25  # relieves a learner that has too many requests, and still leaves a lossy link many tries
 
 
 class Polls:
@@ -52,7 +50,7 @@ class Polls:
         self._on_reply = on_reply
         self._kinds, self._on_return = kinds, on_return
         ends = peer.opened.manifest.deadlines
-        fitting = (ends.report - ends.closing) / POLLS_A_PHASE
+        fitting = (ends.report - ends.closing) / waiting.POLLS_LEFT
         self._longest = max(FIRST_PAUSE_SECONDS, min(waiting.PAUSE_SECONDS, fitting))
         self._pause = FIRST_PAUSE_SECONDS
         self._asked_pause = 0.0  # by the learner
@@ -89,7 +87,7 @@ class Polls:
 
     def _send(self, now: float) -> None:
         peer = self._peer
-        grown = min(SILENCE_GROWTH * self._silence, max(waiting.PAUSE_SECONDS, self._asked_pause))
+        grown = min(GROWTH * self._silence, max(waiting.PAUSE_SECONDS, self._asked_pause))
         self._silence = max(LEAST_SILENCE_SECONDS, grown, min(OVERDUE * peer.learner_seconds, WAIT_SECONDS))
         peer.set_alarm(ALARM, now + max(self._silence, self._rest(now)), self._send)
         self._latest = poll = self._request()

@@ -22,6 +22,7 @@ from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Event, Settled
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.pools import TICK_SECONDS
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     GetPool,
@@ -38,7 +39,7 @@ from p2p_labeldp.protocol.sites.rosters import SiteRosters
 from p2p_labeldp.protocol.sites.votes import Votes
 from p2p_labeldp.protocol.stored_events import Abstained, HeardVote, Proposed, Rostered
 
-ALARM, TICK_SECONDS = "pool", 0.5
+ALARM = "pool"
 QUIET_SECONDS = 5.0  # a little more than the longest pause between two polls of a site
 PRESENT_SECONDS = 20.0  # after its last poll, a site still counts as present; several polls in a row can be lost
 

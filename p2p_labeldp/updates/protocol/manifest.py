@@ -25,6 +25,7 @@ from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
 from p2p_labeldp.protocol.manifest import UPDATES_KIND
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
+from p2p_labeldp.protocol.waiting import PATIENCE_SECONDS
 from p2p_labeldp.protocol.wire import decode_payload
 from p2p_labeldp.updates.accounting.epsilon import Rounds
 from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
@@ -37,7 +38,6 @@ MAX_DIMENSION = 48_000
 """Largest number of parameters. The shift and scale of as many features, nine bytes a number, still fit a manifest.
 Only the population engine accepts more."""
 MAX_ROUNDS = 10**6
-PATIENCE_SECONDS = 86_400.0
 LARGEST_PARAMETER = 1e100
 """Largest size of a parameter. Above it products overflow, and which peers' products overflow would reveal something
 about their data."""
@@ -83,7 +83,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
     nonce: Annotated[bytes, Meta(min_length=16, max_length=16)]
     budget: Positive | None = None
     enrolment_key: Hash | None = None
-    patience: Annotated[float, Meta(gt=0, le=1e9)] = PATIENCE_SECONDS
+    patience: Annotated[float, Meta(gt=0, le=1e9)] = float(PATIENCE_SECONDS)
 
     def __post_init__(self) -> None:
         scale = [one for one in self.scale if math.isfinite(one) and one > 0]

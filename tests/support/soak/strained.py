@@ -35,8 +35,8 @@ CLI = ("-P", "-c", "import sys; from p2p_labeldp.cli import main; sys.exit(main(
 SEEDS = 20  # of the prediction
 
 
-def settings(peers):
-    deadlines = [f"exchange.deadlines.{name}={seconds}" for name, seconds in PHASES.items()]
+def settings(peers, *, patient=False):
+    deadlines = [f"exchange.deadlines.{name}={seconds}" for name, seconds in PHASES.items() if not patient]
     sizes = [f"data.peers={peers}", f"exchange.quorum={peers}", f"clusters.count={max(1, peers // 30)}"]
     return [*sizes, "network.gossip_period=1", *deadlines]
 
@@ -107,7 +107,7 @@ def play(options, seed):
             party(2 + i, i < options.other_shards, "shard", folder / f"{i}.json", "--state", folder / f"state-{i}")
             for i in range(options.shards)
         ]
-        given = (f"--set={setting}" for setting in settings(options.peers))
+        given = (f"--set={setting}" for setting in settings(options.peers, patient=options.patient))
         listen = f"--listen={public}:{learner_port}"
         party(1, options.other_learner, "learner", DATA, listen, "--key", folder / "key", *given)
         ends = [json.loads(line) for shard in shards for line in shard.communicate()[0].splitlines()]
@@ -128,6 +128,7 @@ def main():
     parser.add_argument("--other", help="Python of another version")
     parser.add_argument("--other-shards", type=int, default=0, help="shards that run the other version")
     parser.add_argument("--other-learner", action="store_true", help="the learner runs the other version")
+    parser.add_argument("--patient", action="store_true", help="the learner has its default times, not fixed deadlines")
     options = parser.parse_args()
     reported = sum(play(options, seed) for seed in range(options.rounds))
     print(f"real peers: {reported / options.rounds / options.peers:.1%} report")
