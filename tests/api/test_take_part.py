@@ -111,7 +111,8 @@ async def test_a_real_learner_uses_its_method_and_warns_if_the_fit_did_not_conve
         async with open_round(ROWS, **ROUND | {"settings": SMALL | {"learner.method": "plain"}}) as learner:
             await asyncio.gather(*(peer(i, learner.address) for i in range(3)))
             trained = (await learner.result()).result.learner
-    assert (trained.method, trained.converged, len(caught)) == ("plain", False, 1)
+    about_the_fit = [one for one in caught if one.category is ConvergenceWarning]
+    assert (trained.method, trained.converged, len(about_the_fit)) == ("plain", False, 1)
 
 
 async def test_cancelling_leaves_no_task_port_or_file_and_the_label_free(capsys):

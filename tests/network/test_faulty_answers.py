@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.messages import Answer, CallReply
 from p2p_labeldp.protocol.peer.resampling import Exchange
 
 # Without answers, no two members reach each other. A curious learner does not know that, and names all in its pool.
-WITHOUT_ANSWERS = {"malicious": Reason.NO_POOL, "curious": Reason.NOT_IN_POOL, None: Reason.MATE_UNREACHABLE}
+WITHOUT_ANSWERS = {"malicious": Reason.NO_POOL, "curious": Reason.NOT_IN_POOL, None: Reason.NOT_READY}
 
 
 def redirected(_, response, elsewhere):

@@ -35,6 +35,8 @@ LOGGED: dict[str, tuple[str, ...]] = {
     "Gathered": ("cluster", "records"),
     "Committed": ("cluster", "size"),
     "Asked": (),
+    "Held": (),
+    "Ready": ("holding",),
     "Took": (),
     "Reported": (),
     "Contributed": ("round",),
