@@ -66,7 +66,8 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
         check_deployable(config)
         local = experiment.parameters_for(config, self.public, peers=_peers_of(config), engine=_ENGINE)
         key = None if config.policy.enrolment_key is None else bytes.fromhex(config.policy.enrolment_key)
-        return replace(local, study=False, budget=config.updates.budget, enrolment_key=key)
+        patience = PATIENCE_SECONDS if config.exchange.patience is None else float(config.exchange.patience)
+        return replace(local, study=False, budget=config.updates.budget, enrolment_key=key, patience=patience)
 
 
 def check_deployable(config: Config) -> None:

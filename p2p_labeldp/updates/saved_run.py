@@ -80,6 +80,8 @@ def _parameters(config: Config, stated: statement.UpdateStatement, model: saved_
         "budget": stated.budget if deployed else None,
         "enrolment_key": None if key is None else bytes.fromhex(key),
     }
+    if deployed and config.exchange.patience is not None:
+        values["patience"] = config.exchange.patience
     return FederationTerms(**{name: values[name] for name in FederationTerms.__struct_fields__ if name in values})
 
 

@@ -10,6 +10,7 @@ from p2p_labeldp.cli.output import peer_ending
 from p2p_labeldp.events import Ended, Outcome, Reason
 from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.sites.endings import Exit
+from p2p_labeldp.updates.protocol.contributor import LEAST_PATIENCE_SECONDS
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation
 
 
@@ -38,7 +39,8 @@ def _guarantees(run: OpenedFederation, budget: float | None) -> Iterator[str]:
         " learner and everyone else; it covers features and label"
     )
     yield "the central epsilon holds only if the learner adds its noise, which a peer cannot check"
-    yield f"if the learner is away, this peer waits for it for up to {manifest.patience:,.0f} s"
+    patience = max(manifest.patience, LEAST_PATIENCE_SECONDS)
+    yield f"if the learner is away, this peer waits for it for up to {patience:,.0f} s"
 
 
 def ending(

@@ -25,6 +25,7 @@ from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
+from p2p_labeldp.protocol.waiting import PATIENCE_SECONDS
 from p2p_labeldp.randomness import Replay, Secret
 from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.local_update import LocalUpdate
@@ -63,6 +64,7 @@ class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
     local_rate: float = 0.1
     budget: float | None = None
     enrolment_key: bytes | None = None
+    patience: float = PATIENCE_SECONDS
 
     def built(self) -> Model:
         """Model to train, built from its name and the numbers of features and classes."""
@@ -70,12 +72,15 @@ class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
 
     def manifest(self, *, run_key: bytes, opened: float, nonce: bytes | None = None) -> FederationManifest:
         """Returns the manifest of a run that opens now."""
+        fields = msgspec.structs.asdict(self)
+        if self.patience == PATIENCE_SECONDS:  # the encoder leaves out only the default object, not an equal number
+            del fields["patience"]
         return FederationManifest(
             dimension=self.built().dimension,
             run_key=run_key,
             opened=opened,
             nonce=os.urandom(16) if nonce is None else nonce,
-            **msgspec.structs.asdict(self),
+            **fields,
         )
 
 

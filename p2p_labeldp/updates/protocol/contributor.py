@@ -59,7 +59,7 @@ from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 PATIENCE_ROUNDS = 5.0
 """A peer of a local run gives up on the learner after this many round lengths without an answer."""
-LEAST_PATIENCE_SECONDS = 60.0  # long enough for the learner of a local run to restart
+LEAST_PATIENCE_SECONDS = 60.0  # long enough for a learner to restart
 SEND_SECONDS = 10.0
 WAITING_PAUSE_SECONDS = 30.0, 40.0
 """Range of the pause to which a deployed peer slows down while the learner is away: at most two requests a minute."""
@@ -153,8 +153,8 @@ class Contributor(StateMachine):
         self._in_local_run = study
         self._policy = policy or UpdatePolicy()
         self._failing_since: float | None = None  # the first failed request since the learner's last valid reply
-        in_local_run = max(PATIENCE_ROUNDS * opened.manifest.round_seconds, LEAST_PATIENCE_SECONDS)
-        self._patience = in_local_run if study else opened.manifest.patience
+        patience = PATIENCE_ROUNDS * opened.manifest.round_seconds if study else opened.manifest.patience
+        self._patience = max(patience, LEAST_PATIENCE_SECONDS)
         self._started = False
         self._handlers = {"poll": self._on_poll}
 

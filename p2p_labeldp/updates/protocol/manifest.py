@@ -83,7 +83,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
     nonce: Annotated[bytes, Meta(min_length=16, max_length=16)]
     budget: Positive | None = None
     enrolment_key: Hash | None = None
-    patience: Annotated[float, Meta(gt=0, le=1e9)] = float(PATIENCE_SECONDS)
+    patience: Annotated[float, Meta(ge=0, le=1e9)] = float(PATIENCE_SECONDS)
 
     def __post_init__(self) -> None:
         scale = [one for one in self.scale if math.isfinite(one) and one > 0]

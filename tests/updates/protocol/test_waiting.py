@@ -3,13 +3,17 @@
 import itertools
 import random
 
+import msgspec
 import numpy as np
 import pytest
 from support.rounds.hand_driven_updates import Disk, aggregator, contributor, facts_of, manifest, opening_of
 
+from p2p_labeldp import config
 from p2p_labeldp.events import Averaged, Outcome
 from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import Refusal, RoundReply
+from p2p_labeldp.updates import public_run
+from p2p_labeldp.updates.public_rows import PublicRows
 
 DAY = 86_400.0
 RUN = manifest(study=False, population=8, round_seconds=5.0)
@@ -124,3 +128,30 @@ def test_a_learner_without_peers_gives_up_after_its_patience(patience, first_rou
     while not learner.over:
         learner.wake(learner.wake_at())
     assert facts_of(learner.effects(), Averaged)[0].at == first_round_ends
+
+
+@pytest.mark.parametrize(
+    ("settings", "of_peers", "of_learner"),
+    [
+        ([], DAY, DAY),
+        (["exchange.patience=86400"], DAY, DAY),
+        (["updates.round_seconds=20"], DAY, 0),
+        (["updates.round_seconds=20", "exchange.patience=600"], 600, 600),
+    ],
+)
+def test_the_configured_patience_is_signed_and_kept(settings, of_peers, of_learner):
+    changes = ["data.peers=8", "updates.sampling_rate=1", *settings]
+    chosen = config.from_mapping({"data": {"name": "any"}}, changes, deployed=True)
+    run = public_run.of_public_rows(
+        chosen, PublicRows.of_arrays(np.eye(2), None, classes=["a", "b"]), given=frozenset({"sampling_rate"})
+    )
+    signed = run.parameters().manifest(run_key=RUN.run_key, opened=0.0)
+    assert run.patience == of_learner
+    assert (b"patience" in msgspec.msgpack.encode(signed)) == (of_peers != DAY)  # version 0.3.0 cannot read this field
+    peer = contributor(of=signed)
+    peer.start(0.0)
+    for now in (0.0, of_peers - 1, of_peers + 50):
+        assert not peer.over
+        [request] = requests_of(peer, now)
+        peer.failed(request.send_id, "timeout", now)
+    assert peer.over
