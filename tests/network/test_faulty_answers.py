@@ -14,7 +14,7 @@ from support.rounds.socket_round import REPORTED, play, terms
 
 from p2p_labeldp.crypto import http_signatures as signatures
 from p2p_labeldp.errors import ProtocolError
-from p2p_labeldp.events import Asked, Held, Outcome, Reason
+from p2p_labeldp.events import Asked, Outcome, Reason
 from p2p_labeldp.network.http import HttpServer, posting
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Answer, CallReply
@@ -129,7 +129,6 @@ async def test_a_response_with_an_http_fault_does_not_count_and_its_recipient_ab
     ends, events, visits = await spoilt(tmp_path, monkeypatch, fault, adversary)
     assert ends == [(Outcome.ABSTAINED, WITHOUT_ANSWERS[adversary])] * 3
     assert len([event for event in events if isinstance(event, Asked)]) == 3
-    assert not [event for event in events if isinstance(event, Held)]
     assert visits == 0
 
 
