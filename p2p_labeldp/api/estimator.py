@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Any
 
 import numpy as np
@@ -29,9 +29,16 @@ _SEEDED = (
 )
 
 
-def _has_probabilities(model: LabelDPClassifier) -> bool:
-    inner = getattr(model, "estimator_", model.estimator)
-    return inner is None or hasattr(inner, "predict_proba")
+def _inner_has(method: str) -> Callable[[LabelDPClassifier], bool]:
+    """Returns a test of whether the inner classifier has ``method``. The default classifier has all of them."""
+
+    def has(model: LabelDPClassifier) -> bool:
+        inner = getattr(model, "estimator_", model.estimator)
+        if isinstance(inner, DummyClassifier) and (model.estimator is None or hasattr(model.estimator, method)):
+            return True  # it replaces the classifier if all released labels are equal
+        return inner is None or hasattr(inner, method)
+
+    return has
 
 
 class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  # scikit-learn has no types
@@ -50,7 +57,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     ``release_labels``. It also warns if ``random_state`` is set, because the seed reveals every flip.
 
     The inner classifier is trained on each released label as it is, which a configuration calls the method ``plain``.
-    Its warnings reach the caller unchanged. For calibrated risks, use ``simulate`` with ``method="risk"``.
+    Its warnings reach the caller unchanged, and ``predict_proba``, ``predict_log_proba`` and ``decision_function``
+    exist if it has them. For calibrated risks, use ``simulate`` with ``method="risk"``.
 
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
@@ -173,14 +181,35 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         predictions: npt.NDArray[Any] = self.estimator_.predict(self._checked(X))
         return predictions
 
-    @available_if(_has_probabilities)  # type: ignore[untyped-decorator]  # scikit-learn has no types
+    @available_if(_inner_has("predict_proba"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns class probabilities of the noisy label, not the true label: shape (n, K), ordered as ``classes_``."""
         check_is_fitted(self)
-        known = self.estimator_.predict_proba(self._checked(X))
-        probabilities = np.zeros((len(known), len(self.classes_)))
-        probabilities[:, np.searchsorted(self.classes_, self.estimator_.classes_)] = known
-        return probabilities
+        return self._by_class(self.estimator_.predict_proba(self._checked(X)), absent=0.0)
+
+    @available_if(_inner_has("predict_log_proba"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
+    def predict_log_proba(self, X: Any) -> npt.NDArray[np.float64]:
+        """Returns the logarithms of ``predict_proba``; minus infinity for a class that no released label has."""
+        check_is_fitted(self)
+        with np.errstate(divide="ignore"):
+            return self._by_class(self.estimator_.predict_log_proba(self._checked(X)), absent=-np.inf)
+
+    @available_if(_inner_has("decision_function"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
+    def decision_function(self, X: Any) -> npt.NDArray[np.float64]:
+        """Returns the inner classifier's scores: shape (n,) for the second of two classes, otherwise (n, K).
+
+        The columns are ordered as ``classes_``. A class that no released label has gets a score below all others.
+        """
+        check_is_fitted(self)
+        inner, checked = self.estimator_, self._checked(X)
+        if not hasattr(inner, "decision_function"):  # all released labels are equal, so all rows get the same score
+            scores = self._by_class(inner.predict_proba(checked), absent=0.0)
+            return scores[:, 1] - scores[:, 0] if len(self.classes_) == 2 else scores
+        known: npt.NDArray[np.float64] = inner.decision_function(checked)
+        if len(inner.classes_) == len(self.classes_):
+            return known
+        columns = np.column_stack([-known, known]) if known.ndim == 1 else known
+        return self._by_class(columns, absent=float(np.finfo(np.float32).min))
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
         """Returns the accuracy on true labels. It reads them, so the result is not private."""
@@ -211,6 +240,12 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             if frame is None:
                 raise
             self._fit_inner(array, None, labels)
+
+    def _by_class(self, known: Any, *, absent: float) -> npt.NDArray[np.float64]:
+        """Adds a column with the value ``absent`` for each class that the inner classifier has not seen."""
+        columns = np.full((len(known), len(self.classes_)), absent, dtype=np.float64)
+        columns[:, np.searchsorted(self.classes_, self.estimator_.classes_)] = known
+        return columns
 
     def _checked(self, X: Any) -> Any:
         array = validate_data(self, X, reset=False)

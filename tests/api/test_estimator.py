@@ -11,8 +11,11 @@ from sklearn.base import clone
 from sklearn.datasets import load_breast_cancer
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import GridSearchCV, KFold, cross_val_score
+from sklearn.naive_bayes import GaussianNB
+from sklearn.neighbors import KNeighborsClassifier
 from sklearn.pipeline import make_pipeline
-from sklearn.preprocessing import MinMaxScaler
+from sklearn.preprocessing import MinMaxScaler, StandardScaler
+from sklearn.svm import LinearSVC
 from sklearn.utils.estimator_checks import check_estimator
 
 from p2p_labeldp import Accountant, LabelDPClassifier, release_labels, simulate
@@ -199,3 +202,32 @@ def test_a_simulation_reads_new_frames_as_it_read_the_first():
     assert (run.predict(frame) == run.predict(encoded)).all()
     with pytest.raises(ConfigurationError, match=r"^X: sex 'other' was not in the training table"):
         run.predict(frame.assign(sex="other"))
+
+
+@pytest.mark.parametrize("method", ["decision_function", "predict_proba", "predict_log_proba"])
+@pytest.mark.parametrize("inner", [LinearSVC(), GaussianNB(), KNeighborsClassifier(), LogisticRegression()], ids=repr)
+def test_the_classifier_has_the_scores_of_its_inner_classifier(inner, method):
+    features, labels = rows()
+    model = LabelDPClassifier(inner)
+    assert hasattr(model, method) == hasattr(inner, method)
+    assert hasattr(model.fit(features, labels), method) == hasattr(inner, method)
+    if hasattr(inner, method):
+        assert (getattr(model, method)(features) == getattr(model.estimator_, method)(features)).all()
+
+
+@pytest.mark.slow
+def test_a_classifier_without_probabilities_has_an_auc():
+    model = LabelDPClassifier(make_pipeline(StandardScaler(), LinearSVC()), epsilon=20.0)
+    assert cross_val_score(model, X, Y, cv=KFold(2), scoring="roc_auc", error_score="raise").min() > 0.8
+
+
+@pytest.mark.parametrize(
+    ("present", "classes"), [([0, 2], [0, 1, 2]), ([0, 1, 3], [0, 1, 2, 3]), ([1], [0, 1]), ([1], [0, 1, 2])]
+)
+def test_scores_have_a_column_for_a_class_that_no_released_label_has(present, classes):
+    features, labels = np.random.default_rng(0).normal(size=(24, 2)), np.resize(present, 24)
+    model = LabelDPClassifier(LinearSVC(), classes=classes, epsilon=50.0, mechanism="uniform_rr")
+    scores = model.fit(features, labels).decision_function(features)
+    assert np.isfinite(scores).all()
+    best = (scores > 0).astype(int) if len(classes) == 2 else scores.argmax(axis=1)
+    assert (model.classes_[best] == model.predict(features)).all()
