@@ -196,7 +196,11 @@ def audit(
         created = central_mechanisms.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
         return _result(cluster.of_stated(created, honest=honest) | {"claim": kind.claim})
     if epsilon is not None:
-        raise ConfigurationError(f"{epsilon} given; this mechanism takes only a flip probability", field="epsilon")
+        raise ConfigurationError(
+            f"{epsilon} given, but this mechanism is audited at a flip probability; give --flip instead, which `plan`"
+            " finds for an epsilon",
+            field="epsilon",
+        )
     if code is not None:
         if has_peers:
             raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from dataclasses import asdict
 from typing import Annotated, Any, Literal
 
@@ -99,8 +100,8 @@ def command(
     from p2p_labeldp.reports.terminal import answers
 
     given: dict[str, Any] = {} if trials is None else {"trials": trials}
-    with refusing("mechanism", "honest", "steps", "pool"):
-        found = audit(
+    with refusing("mechanism", "honest", "steps", "pool", **{"mechanism.target_epsilon": "--epsilon"}):
+        found = inspect.unwrap(audit)(  # its decorator would reword the errors for Python
             cluster_size=cluster_size,
             flip_probability=flip,
             delta=delta,

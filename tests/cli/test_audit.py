@@ -7,8 +7,10 @@ import sys
 from pathlib import Path
 
 import pytest
+from support.commands.printed_output import complaint
 
 import p2p_labeldp
+from p2p_labeldp import ConfigurationError, audit
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options.measuring import progress_lines
@@ -171,3 +173,13 @@ sys.exit(f"imported: {slow}" if slow else 0)
     )
     assert ended.returncode == 0, ended.stderr
     assert "    p2p-labeldp audit --cluster-size 10 --flip 0.1 --trials 100000\n" in ended.stdout
+
+
+def test_an_epsilon_for_resampling_is_refused_with_what_to_give_instead(capsys):
+    assert "give --flip instead, which `plan` finds" in complaint(capsys, "audit", "--epsilon", 0.5)
+    with pytest.raises(ConfigurationError, match=r"epsilon: .* give flip_probability= instead, which `plan` finds"):
+        audit(epsilon=0.5)
+
+
+def test_a_remedy_of_the_command_names_its_option_and_not_the_argument_in_python(capsys):
+    assert complaint(capsys, "audit", "--set", "conditions.leaving=0.1", "--engine", "virtual").endswith("--pool")
