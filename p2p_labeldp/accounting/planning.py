@@ -48,13 +48,15 @@ from p2p_labeldp.accounting import flip_search, pool_search
 from p2p_labeldp.accounting.bisection import doubled, smallest, smallest_integer
 from p2p_labeldp.accounting.five_digits import number, step_of
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
-from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip, check_target
+from p2p_labeldp.accounting.ranges import LEAST_FLIP, check_count, check_delta, check_epsilon, check_flip, check_target
 from p2p_labeldp.accounting.roster_cases import Case, cases
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_of_flags, takes_flags
 from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS, TwoClassRoster, fit_together
 from p2p_labeldp.errors import ClusterTooSmall, check_integer, check_number
+from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
+from p2p_labeldp.plain_values import plain_arguments
 
 MARGIN = 1e-9  # share of delta left unused, so that a peer whose libm differs in the last digit accepts the plan
 KEPT_PLANS = 10_000  # size of the cache in each process; a plan takes a few hundred bytes
@@ -229,6 +231,7 @@ def rosters_fit(
     return [bool(holds) for holds in fits]
 
 
+@plain_arguments
 @takes_flags("late_members", "pool", "calls_all")
 def roster_epsilon(
     size: int,
@@ -284,6 +287,7 @@ def _least_epsilon(roster: TwoClassRoster | ClassRoster, f: float, target: float
     return smallest(holds, low, high, precision=1e-6)
 
 
+@plain_arguments
 @takes_flags("late_members", "pool")
 def plan_roster(
     size: int,
@@ -377,7 +381,7 @@ def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float, rule: Rule) -> l
     size, holding = np.array([key[:2] for key in keys], dtype=np.int64).T
     delta = (1 - MARGIN) / size.astype(np.float64) ** 2
     # At this flip the local epsilon is enough, so it never needs to be larger.
-    local = (1 - delta) / (1 + math.exp(min(epsilon, 700.0)))
+    local = np.maximum((1 - delta) / (1 + factor_of(epsilon)), LEAST_FLIP)  # a smaller one would count as no flip
     most = np.array([next_flip(f) for f in local.tolist()])
     flips = flip_search.least_flips(size, holding, delta=delta, epsilon=epsilon, most=most, rule=rule)
     return [float(flip) for flip in flips]

@@ -34,6 +34,7 @@ from p2p_labeldp.api.saved_account import SavedAccount
 from p2p_labeldp.api.weakest_rule import conditions_of_rounds
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
 from p2p_labeldp.events import Adversary
+from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
 if TYPE_CHECKING:
@@ -73,6 +74,7 @@ class Accountant:
         1.14
     """
 
+    @plain_arguments
     def __init__(self, *, budget: tuple[float, float] | None = None) -> None:
         if budget is not None:
             if _numbers(budget, "budget").shape != (2,):
@@ -196,6 +198,7 @@ class Accountant:
         reports = rounds if reports is None else reports
         self.record(UpdateRounds(models=models, report_epsilon=report_epsilon, reports=reports), peers=peers)
 
+    @plain_arguments
     def compose(self, event: Any, count: int = 1) -> None:
         """Records a ``DpEvent`` of dp-accounting.
 
@@ -224,6 +227,7 @@ class Accountant:
     def epsilon(self, delta: float | None = None, *, view: str = LEARNER) -> float: ...
     @overload
     def epsilon(self, delta: Sequence[float] | Floats, *, view: str = LEARNER) -> Floats: ...
+    @plain_arguments
     def epsilon(self, delta: float | Sequence[float] | Floats | None = None, *, view: str = LEARNER) -> float | Floats:
         """Returns the epsilon of all releases together, at one delta or at several.
 
@@ -242,6 +246,7 @@ class Accountant:
     def delta(self, epsilon: float, *, view: str = LEARNER) -> float: ...
     @overload
     def delta(self, epsilon: Sequence[float] | Floats, *, view: str = LEARNER) -> Floats: ...
+    @plain_arguments
     def delta(self, epsilon: float | Sequence[float] | Floats, *, view: str = LEARNER) -> float | Floats:
         """Returns the delta of all releases together, at one epsilon or at several.
 

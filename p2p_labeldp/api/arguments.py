@@ -16,6 +16,7 @@ from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
+from p2p_labeldp.plain_values import plain_arguments
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -62,7 +63,18 @@ class DefaultText(str):
 
 def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
     """Converts values of a configuration, by their keys, to the texts that ``--set`` takes."""
-    return [f"{key}={'none' if value is None else json.dumps(value)}" for key, value in (settings or {}).items()]
+    if not isinstance(settings, Mapping | None):
+        raise ConfigurationError(f"{reprlib.repr(settings)} given; use {{'data.peers': 200}}, say", field="settings")
+    return [f"{key}={_as_text(key, value)}" for key, value in (settings or {}).items()]
+
+
+def _as_text(key: str, value: object) -> str:
+    try:
+        return "none" if value is None else json.dumps(value, ensure_ascii=False)
+    except (TypeError, ValueError) as exc:
+        raise ConfigurationError(
+            f"{reprlib.repr(value)} given for {key}; a number, a text, a path or a list is needed", field="settings"
+        ) from exc
 
 
 def check_keys(chosen: config.Config, use: Use, given: Given) -> None:
@@ -96,12 +108,12 @@ def in_python(text: str) -> str:
     text = re.sub(r"--engine (processes|virtual|population)", r"engine='\1'", text)
     text = re.sub(r"\(--keep .* if it is not one", "(an array as X keeps it, if it is not one", text)
     text = re.sub(r"--leave-out removes it|remove it with --leave-out|(?<=in, or )--leave-out .*", _LEAVE_OUT, text)
-    text = without_options(text)
+    text = without_options(text).replace("--flip ", "--flip_probability ")
     return re.sub(r"--(\w+)", r"\1=", text)
 
 
 def own_errors(function: Callable[P, T]) -> Callable[P, T]:
-    """Decorator that checks the types of numeric keyword arguments, and makes errors name the function's arguments."""
+    """Decorator that applies ``plain_arguments``, checks numeric keywords, and makes errors name the arguments."""
     numbers = {
         name: parameter.annotation.split(" | ")
         for name, parameter in inspect.signature(function).parameters.items()
@@ -119,7 +131,7 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
             key = (exc.field or "").removeprefix("--")
             raise ConfigurationError(message, field=ARGUMENTS.get(key, key) or None) from exc
 
-    return checked
+    return plain_arguments(checked)
 
 
 def _check_number(name: str, value: object, kind: str, or_none: str = "") -> None:

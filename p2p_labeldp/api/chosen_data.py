@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -26,7 +27,11 @@ _ALWAYS_REPLACED = (
 
 
 def chosen_data(
-    X: Any, y: npt.ArrayLike | None, data: str | None, classes: Sequence[Any] | None, overrides: Sequence[str] = ()
+    X: Any,
+    y: npt.ArrayLike | None,
+    data: str | Path | None,
+    classes: Sequence[Any] | None,
+    overrides: Sequence[str] = (),
 ) -> tuple[Config, UserTable | None]:
     """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``."""
     if (data is None) == (X is None) or (X is None) != (y is None):
@@ -38,7 +43,7 @@ def chosen_data(
     return configs.from_mapping({"data": {"name": user_tables.NAME}}, overrides), table
 
 
-def given_with_arguments(config: Config, data: str | None, overrides: Sequence[str] = ()) -> Given:
+def given_with_arguments(config: Config, data: str | Path | None, overrides: Sequence[str] = ()) -> Given:
     """Returns the keys that a caller of ``simulate`` or ``compare`` gave, for a result of ``with_settings``.
 
     These functions replace values of the file also by arguments that the caller has left out, which can be a surprise.

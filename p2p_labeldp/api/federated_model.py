@@ -20,6 +20,7 @@ from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.data.user_tables.table import cell_text, rows_of
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports import updates_summary
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.updates import given_rows, saved_run
@@ -145,6 +146,7 @@ class FederatedModel(Tabular):
         return float(np.average(predicted == labels, weights=sample_weight))
 
     @own_errors
+    @plain_arguments
     def save(self, directory: str | Path) -> None:
         """Writes a new or empty directory, for ``load`` and the commands ``predict``, ``verify`` and ``report``."""
         with renaming_field({"--out": "directory"}), run_directory.claimed(directory) as claimed:

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from p2p_labeldp import config as configs
@@ -63,7 +64,7 @@ _CENTRAL = "updates.central_epsilon"
 @own_errors
 def federate(
     *,
-    data: str = _DATA,
+    data: str | Path = _DATA,
     engine: str = "population",
     seed: int | None = _SEED,
     settings: Mapping[str, Any] | None = None,
@@ -148,7 +149,7 @@ def federate(
     )
 
 
-def _config_for_rows(data: str, overrides: list[str], *, y: Any, public: Any) -> configs.Config:
+def _config_for_rows(data: str | Path, overrides: list[str], *, y: Any, public: Any) -> configs.Config:
     if y is None:
         raise ConfigurationError("missing; X needs the label of each row", field="y")
     if data != _DATA:

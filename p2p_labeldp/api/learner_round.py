@@ -34,6 +34,7 @@ from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.legacy import signed_rounds
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
+from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.results import run_directory
@@ -86,6 +87,7 @@ class OpenRound:
         return await asyncio.shield(self._task)
 
 
+@plain_arguments
 @asynccontextmanager
 async def open_round(
     features: Any,

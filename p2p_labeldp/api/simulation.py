@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any, Literal, TypeAlias, cast
 
 import msgspec
@@ -205,7 +206,7 @@ def simulate(
     *,
     X: Any = None,
     y: npt.ArrayLike | None = None,
-    data: str | None = None,
+    data: str | Path | None = None,
     classes: Sequence[Any] | None = None,
     epsilon: float = 1.0,
     mechanism: str | object | None = None,

@@ -33,6 +33,7 @@ from p2p_labeldp.network import deployed_peers, options
 from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
+from p2p_labeldp.plain_values import plain, plain_arguments
 from p2p_labeldp.protocol.address import parse_place
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.reports import epsilon_scale
@@ -102,6 +103,7 @@ class PeerOutcome:
     mechanism: str | None = None
 
 
+@plain_arguments
 async def take_part(
     features: npt.ArrayLike,
     label: object,
@@ -216,7 +218,8 @@ async def take_part(
 
     with naming_arguments():
         label_space, row = label_space_of(classes), numbers(features, dimensions=1)
-        index = next((i for i, one in enumerate(classes) if str(one) == str(label) or (one == label) is True), None)
+        same = [str(one) == str(label) or (plain(one) == plain(label)) is True for one in classes]
+        index = same.index(True) if True in same else None
         if index is None:  # the message never has the label
             raise ConfigurationError(f"it must be one of {', '.join(label_space.classes)}", field="label")
         if label_budget is not None:

@@ -31,6 +31,7 @@ from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.network import open_files
+from p2p_labeldp.plain_values import plain
 
 NAME = "p2p-labeldp"
 FAILED, BAD_INPUT, INTERRUPTED = 1, 2, 130
@@ -188,7 +189,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         atexit.register(gc.freeze)
     _accept_any_text()
     open_files.raise_descriptor_limit()  # for the commands that serve; it costs the others nothing
-    words = sys.argv[1:] if arguments is None else list(arguments)
+    words = sys.argv[1:] if arguments is None else [str(word) for word in plain(list(arguments))]
     try:
         _check_installed(words)
         status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)

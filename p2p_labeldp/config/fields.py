@@ -13,6 +13,7 @@ import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.plain_values import plain
 
 
 class Rule(Protocol):
@@ -193,4 +194,6 @@ class Section(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     def __post_init__(self) -> None:
         for name, field in fields(type(self)).items():
             if field.section is None:
-                field.check(dotted(self.PATH, name), getattr(self, name))
+                value = plain(getattr(self, name))  # a program can create a section directly
+                field.check(dotted(self.PATH, name), value)
+                msgspec.structs.force_setattr(self, name, value)

@@ -31,7 +31,7 @@ def asks_for_updates(config: Config, overrides: Sequence[str] = (), *, source: s
     )
 
 
-def given_updates(overrides: Sequence[str] = (), *, source: str | None = None) -> frozenset[str]:
+def given_updates(overrides: Sequence[str] = (), *, source: str | Path | None = None) -> frozenset[str]:
     """Returns the keys of ``updates`` that the user gave. A key that ``--set`` removes is given too: as its default."""
     names = (override.partition("=")[0].strip().partition(".") for override in overrides)
     return given_keys("updates", source) | {key for section, _, key in names if section == "updates"}

@@ -23,6 +23,7 @@ from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN, Kind
+from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.results import gossip_spread, saved_model, statement
 from p2p_labeldp.results.central_mechanisms import AnyMechanism
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
@@ -68,6 +69,7 @@ class Run:
     mechanism: AnyMechanism | None = None
 
 
+@plain_arguments
 def run(
     config: Config,
     *,

@@ -21,12 +21,24 @@ from p2p_labeldp.errors import check_number
 MIN_EPSILON, MAX_EPSILON = 1e-6, 1e5
 """Range of epsilon in which the mechanisms' constants are tested against 50-digit arithmetic."""
 
+MAX_EXPONENT = 700.0
+"""Largest epsilon whose e^epsilon is computed. A double overflows a little above it."""
+
 _STAGE = math.exp(-1.0)
 
 
 def check_epsilon(epsilon: float) -> float:
     """Returns ``epsilon`` if a mechanism can be calibrated to it."""
     return check_number(epsilon, "epsilon", least=MIN_EPSILON, most=MAX_EPSILON)
+
+
+def factor_of(epsilon: float) -> float:
+    """Returns e^epsilon, the factor in the definition of privacy, or e^700 for any larger epsilon.
+
+    Every formula for delta takes its factor from here, so that no epsilon is too large for it. This errs on the safe
+    side, because a guarantee for epsilon = 700 also holds for every larger one.
+    """
+    return math.exp(min(epsilon, MAX_EXPONENT))
 
 
 def just_below(epsilon: float) -> float:

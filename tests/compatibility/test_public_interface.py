@@ -62,7 +62,7 @@ def test_a_new_method_of_a_public_class_is_noticed(monkeypatch):
 
 
 def test_a_changed_argument_is_noticed(monkeypatch):
-    monkeypatch.setattr(p2p_labeldp.load, "__kwdefaults__", None)
+    monkeypatch.setattr(p2p_labeldp.load.__wrapped__, "__kwdefaults__", None)
     assert changes() == [
         "+ :load(name_or_path, overrides=, *, deployed)",
         "- :load(name_or_path, overrides=, *, deployed=)",

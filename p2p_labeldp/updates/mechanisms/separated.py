@@ -18,6 +18,7 @@ from typing import Literal
 import numpy as np
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.updates.mechanisms.direction import Direction
 from p2p_labeldp.updates.mechanisms.norms import Update, Vector
 from p2p_labeldp.updates.mechanisms.privunit import Calibration, PrivUnit2
@@ -47,6 +48,7 @@ class Separated:
     magnitude: GridScalar
 
     @classmethod
+    @plain_arguments
     def calibrated(
         cls,
         *,
@@ -107,12 +109,14 @@ class Separated:
         """Largest norm of a report (maximum norm for PrivUnitInfinity), up to a relative error of 2^-30 sqrt(d)."""
         return self.direction.output_norm * self.magnitude.output_norm
 
+    @plain_arguments
     def second_moment(self, radius: float) -> float:
         """Returns the mean squared Euclidean norm of a report: E|D|^2 (Var S + r^2) for the privatised direction D, the
         privatised length S, and the update's norm ``radius`` clipped to r."""
         r = min(radius, self.magnitude.max_radius)
         return self.direction.second_moment * (self.magnitude.variance(radius) + r * r)
 
+    @plain_arguments
     def variance(self, radius: float) -> float:
         """Returns a report's mean squared Euclidean error for an update w of norm ``radius``, after w is clipped.
 
@@ -122,6 +126,7 @@ class Separated:
         r = min(radius, self.magnitude.max_radius)
         return self.direction.second_moment * self.magnitude.variance(radius) + self.direction.variance * r * r
 
+    @plain_arguments
     def summary(self, radius: float | None = None) -> dict[str, float]:
         """Returns the epsilons, the output norm, and the variance at norm ``radius`` (default: the clipping norm)."""
         r = self.magnitude.max_radius if radius is None else radius

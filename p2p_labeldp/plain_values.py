@@ -1,0 +1,87 @@
+"""Converts the arguments of public functions to Python's own types, so that no code behind them sees any other.
+
+A loop over ``np.arange(1, 5)`` gives NumPy integers, and a file name is often a ``Path``. Neither passes a check such
+as ``type(value) is int``, and neither can be written as JSON or signed. Every public function that takes a number or a
+file name therefore has the decorator ``plain_arguments``. This module does not import NumPy, so it costs no time.
+"""
+
+import functools
+import inspect
+import os
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any, TypeVar, cast
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+_DATA = ("Any", "ArrayLike", "object", "Hashable")
+"""Annotations of arguments that hold the user's data or objects, whose types and column names must be kept."""
+_DEPTH = 8  # no argument is nested more deeply, but a list can contain itself
+
+
+def plain(value: Any, depth: int = _DEPTH) -> Any:
+    """Returns a NumPy scalar as a Python one, an array as a list, and a path as text, also inside of containers.
+
+    A number of low precision becomes the decimal that it prints as, so ``np.float32(0.35)`` means 0.35 and not
+    0.3499999940. Anything else is returned as it is.
+    """
+    if isinstance(value, os.PathLike):
+        return os.fsdecode(value)
+    if not depth:
+        return value
+    if isinstance(value, Mapping):
+        return {plain(key, 1): plain(one, depth - 1) for key, one in value.items()}
+    if type(value) in (list, tuple):
+        return type(value)(plain(one, depth - 1) for one in value)
+    if isinstance(value, type) or not (hasattr(value, "shape") and hasattr(value, "tolist")):
+        return value
+    if getattr(getattr(value, "dtype", None), "kind", None) != "f":
+        return plain(value.tolist(), depth - 1)
+    if value.shape == ():
+        return float(str(value))
+    numbers = value.to_numpy() if hasattr(value, "to_numpy") else value  # pandas would give floats of full precision
+    return [plain(one, depth - 1) for one in numbers]
+
+
+def plain_arguments(function: F) -> F:
+    """Decorator that applies ``plain`` to the arguments of a function or coroutine function.
+
+    It follows the annotations. Data are passed on unchanged, and an argument that takes a ``Path`` gets every path as
+    a ``Path``, because a text could be mistaken for the name of a bundled configuration.
+    """
+    parameters = inspect.signature(function).parameters.values()
+    converters = {one.name: _converter(str(one.annotation)) for one in parameters}
+    positions = [converters[one.name] for one in parameters if one.kind is one.POSITIONAL_OR_KEYWORD]
+
+    def converted(args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+        given = [convert(value) for convert, value in zip(positions, args, strict=False)]
+        named = {name: converters.get(name, _unchanged)(value) for name, value in kwargs.items()}
+        return function(*given, *args[len(given) :], **named)
+
+    def called(*args: Any, **kwargs: Any) -> Any:
+        return converted(args, kwargs)
+
+    async def awaited(*args: Any, **kwargs: Any) -> Any:
+        return await converted(args, kwargs)
+
+    wrapper = functools.wraps(function)(awaited if inspect.iscoroutinefunction(function) else called)
+    vars(wrapper)["has_plain_arguments"] = True
+    return cast("F", wrapper)
+
+
+def _converter(annotation: str) -> Callable[[Any], Any]:
+    if "Mapping" not in annotation and any(word in annotation for word in _DATA):
+        return _text_if_path if annotation.startswith("str") else _unchanged  # a mechanism can be FILE.py:NAME
+    return _path_or_plain if "Path" in annotation else plain
+
+
+def _unchanged(value: Any) -> Any:
+    return value
+
+
+def _text_if_path(value: Any) -> Any:
+    return plain(value) if isinstance(value, os.PathLike) else value
+
+
+def _path_or_plain(value: Any) -> Any:
+    return Path(plain(value)) if isinstance(value, os.PathLike) else plain(value)
