@@ -1,10 +1,8 @@
 """Two small terms of a roster's delta: for the bias of 64-bit random numbers, and for peers that are cut off."""
 
-import math
-
-from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.legacy.cut_off import cut_off_delta
+from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
 
@@ -27,7 +25,7 @@ def added_delta(
     ``draws`` is the number of selections whose bias counts; s if None. The result is added to the delta of ``case``.
     """
     numbers = size * ((size if draws is None else draws) + num_classes - 1)
-    bias = numbers * INDEX_BIAS * (1 + math.exp(min(epsilon, MAX_EXPONENT)))
+    bias = numbers * INDEX_BIAS * (1 + factor_of(epsilon))
     if case is Case.POOL:  # a peer that is cut off does not report, whatever it selected
         return bias
     # legacy: under the rule of 0.2.0, a learner gains by cutting peers off

@@ -42,8 +42,8 @@ def profile(
 ) -> list[Loss]:
     """Returns delta against the learner at each of ``epsilons``, for the worst pair of neighbouring data sets.
 
-    For a roster, use ``planning.roster_profile`` with ``pool=True`` instead. This function assumes that all members
-    take part, so its delta can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_profile`` instead. This function assumes that all members take part, so its
+    delta can be too small for a real round, in which some may be missing.
     """
     cluster = checked_cluster(cluster_size, flip_probability, reports)
     return [loss_at_epsilon(cluster, epsilon) for epsilon in [check_epsilon(epsilon) for epsilon in epsilons]]
@@ -52,8 +52,8 @@ def profile(
 def loss(*, cluster_size: int, flip_probability: float, delta: float, reports: int | None = None) -> Loss:
     """Returns the smallest epsilon against the learner at ``delta``, and the worst-case labels that attain it.
 
-    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. This function assumes that all members
-    take part, so its epsilon can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_epsilon`` instead. This function assumes that all members take part, so its
+    epsilon can be too small for a real round, in which some may be missing.
 
     Epsilon can be infinite only at flip probability 0. A flip probability below 1e-300 counts as 0.
     """
@@ -63,9 +63,8 @@ def loss(*, cluster_size: int, flip_probability: float, delta: float, reports: i
 def epsilon(*, cluster_size: int, flip_probability: float, delta: float, reports: int | None = None) -> float:
     """Returns the smallest eps with delta(eps) <= ``delta`` against the learner; see ``loss``.
 
-    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. This function assumes that all members
-    take part, so its epsilon can be too small for a real round, in which some may be missing. For example, it gives
-    0.94 for 25 members with flip probability 0.057887 at delta 1/625, but a roster that may lose a quarter of them has
-    1.00.
+    For a roster, use ``planning.roster_epsilon`` instead. This function assumes that all members take part, so its
+    epsilon can be too small for a real round, in which some may be missing. For example, it gives 0.94 for 25 members
+    with flip probability 0.057887 at delta 1/625, but a roster that may lose a quarter of them has 1.00.
     """
     return loss(cluster_size=cluster_size, flip_probability=flip_probability, delta=delta, reports=reports).epsilon

@@ -109,8 +109,8 @@ class Coalition:
 def delta(coalition: Coalition, epsilon: float) -> float:
     """Returns delta at ``epsilon`` against the coalition, rounded up. It is a looser bound unless ``is_exact``.
 
-    For a roster, use ``planning.roster_profile`` with ``colluders`` and ``pool=True`` instead. This function assumes
-    that all members take part, so its delta can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_profile`` with ``colluders`` instead. This function assumes that all members
+    take part, so its delta can be too small for a real round, in which some may be missing.
     """
     point = check_epsilon(epsilon)
     local = coalition.members(1, 1).local_delta(point)
@@ -131,8 +131,8 @@ def delta(coalition: Coalition, epsilon: float) -> float:
 def epsilon(coalition: Coalition, delta_target: float) -> float:
     """Returns the smallest eps whose ``delta`` is at most ``delta_target``, to a relative precision of 1e-6.
 
-    For a roster, use ``planning.roster_epsilon`` with ``colluders`` and ``pool=True`` instead. This function assumes
-    that all members take part, so its epsilon can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_epsilon`` with ``colluders`` instead. This function assumes that all members
+    take part, so its epsilon can be too small for a real round, in which some may be missing.
     """
     target = check_delta(delta_target, "delta")
     local = local_epsilon(coalition.flip_probability, coalition.num_classes)

@@ -33,9 +33,10 @@ import numpy as np
 
 from p2p_labeldp.accounting.distributions.binomial import Floats, half_width, likely_range, pmf, pmf_by_share
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
-from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, given_label
+from p2p_labeldp.accounting.distributions.reported_ones import given_label
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.mechanisms.randomized_response import check_classes, local_epsilon
 
 TAIL = 1e-20  # mass that is truncated from a window and added to delta
@@ -77,14 +78,14 @@ class Classes:
 
     def local_delta(self, epsilon: float) -> float:
         """Returns [1 - f - e^eps f/(K-1)]_+, the delta of randomized response without resampling."""
-        return max(0.0, 1 - self.flip_probability - math.exp(min(epsilon, MAX_EXPONENT)) * self.other)
+        return max(0.0, 1 - self.flip_probability - factor_of(epsilon) * self.other)
 
 
 def delta(classes: Classes, epsilon: float) -> float:
     """Returns delta at ``epsilon``: the smallest of the bounds for resampling, for a shuffle and for a flip alone.
 
-    For a roster, use ``planning.roster_profile`` with ``num_classes`` and ``pool=True`` instead. This function assumes
-    that all members take part, so its delta can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_profile`` with ``num_classes`` instead. This function assumes that all members
+    take part, so its delta can be too small for a real round, in which some may be missing.
     """
     point = check_epsilon(epsilon)
     return min(shuffled(classes).delta(point), resampled_bound(classes).delta(point), classes.local_delta(point))
@@ -93,8 +94,8 @@ def delta(classes: Classes, epsilon: float) -> float:
 def epsilon(classes: Classes, delta: float) -> float:
     """Returns epsilon at ``delta``: the smallest of the bounds for resampling, for a shuffle and for a flip alone.
 
-    For a roster, use ``planning.roster_epsilon`` with ``num_classes`` and ``pool=True`` instead. This function assumes
-    that all members take part, so its epsilon can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_epsilon`` with ``num_classes`` instead. This function assumes that all members
+    take part, so its epsilon can be too small for a real round, in which some may be missing.
 
     The bound for a shuffle holds for any number of reports, provided that they all reuse the same flipped labels.
     """
@@ -105,8 +106,8 @@ def epsilon(classes: Classes, delta: float) -> float:
 def inverse(classes: Classes) -> Callable[[float], float]:
     """Returns ``epsilon`` as a function of delta. It computes the distributions only once.
 
-    For a roster, use ``planning.roster_epsilon`` with ``num_classes`` and ``pool=True`` instead. This function assumes
-    that all members take part, so its epsilon can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_epsilon`` with ``num_classes`` instead. This function assumes that all members
+    take part, so its epsilon can be too small for a real round, in which some may be missing.
     """
     local = local_epsilon(classes.flip_probability, classes.num_classes)
     of_shuffle = shuffled(classes).inverse()  # first, because it refuses a cluster that is too large

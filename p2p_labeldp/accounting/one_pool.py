@@ -18,8 +18,8 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 def epsilon(*, cluster_size: int, pool: int, flip_probability: float, delta: float) -> float:
     """Returns the smallest epsilon at ``delta`` against the learner, if ``pool`` of the members form the pool.
 
-    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. A roster must allow for every pool that
-    can form, and the smallest pool is not always the worst.
+    For a roster, use ``planning.roster_epsilon`` instead. A roster must allow for every pool that can form, and the
+    smallest pool is not always the worst.
     """
     check_integer(pool, "pool", least=1, most=check_integer(cluster_size, "cluster_size", least=2, most=LARGEST_BLOCKS))
     check_number(flip_probability, "flip_probability", above=0, most=0.5)

@@ -21,8 +21,8 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 def profile(*, cluster_size: int, flip_probability: float, epsilons: Sequence[float]) -> list[Loss]:
     """Returns the delta of a shuffle at each of ``epsilons``, for the worst true labels; see ``cluster.profile``.
 
-    For a roster, use ``planning.roster_profile`` with ``pool=True`` instead. The peers have no shuffler, so this value
-    serves only for comparison.
+    For a roster, use ``planning.roster_profile`` instead. The peers have no shuffler, so this value serves only for
+    comparison.
     """
     cluster = _cluster(cluster_size, flip_probability)
     return [loss_at_epsilon(cluster, epsilon) for epsilon in [check_epsilon(epsilon) for epsilon in epsilons]]
@@ -31,7 +31,7 @@ def profile(*, cluster_size: int, flip_probability: float, epsilons: Sequence[fl
 def loss(*, cluster_size: int, flip_probability: float, delta: float) -> Loss:
     """Returns the smallest epsilon of a shuffle at ``delta``, and the worst-case labels that attain it.
 
-    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. The peers have no shuffler, so this value
+    For a roster, use ``planning.roster_epsilon`` instead. The peers have no shuffler, so this value
     serves only for comparison.
     """
     return loss_at_delta(_cluster(cluster_size, flip_probability), check_delta(delta))
@@ -40,7 +40,7 @@ def loss(*, cluster_size: int, flip_probability: float, delta: float) -> Loss:
 def epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
     """Returns the smallest epsilon at ``delta`` if a trusted shuffler permutes the cluster's flipped labels.
 
-    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. The peers have no shuffler, so this value
+    For a roster, use ``planning.roster_epsilon`` instead. The peers have no shuffler, so this value
     serves only for comparison.
     """
     return loss(cluster_size=cluster_size, flip_probability=flip_probability, delta=delta).epsilon
@@ -49,7 +49,7 @@ def epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> floa
 def clones_epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
     """Returns the numerical bound of "Hiding among the clones", or the local epsilon if that is smaller.
 
-    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. The peers have no shuffler, so this value
+    For a roster, use ``planning.roster_epsilon`` instead. The peers have no shuffler, so this value
     serves only for comparison.
 
     With local epsilon eps0, each other member is a clone of the victim with probability e^-eps0. A clone outputs a fair
@@ -65,7 +65,7 @@ def clones_epsilon(*, cluster_size: int, flip_probability: float, delta: float) 
 def clones_closed_form(*, cluster_size: int, flip_probability: float, delta: float) -> float:
     """Returns the bound of Theorem 3.1 in "Hiding among the clones", or the local epsilon where it does not apply.
 
-    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. The peers have no shuffler, so this value
+    For a roster, use ``planning.roster_epsilon`` instead. The peers have no shuffler, so this value
     serves only for comparison.
 
     eps <= ln(1 + (e^eps0 - 1)/(e^eps0 + 1) (8 sqrt(e^eps0 ln(4/delta))/sqrt(s) + 8 e^eps0/s)) if

@@ -33,6 +33,7 @@ from p2p_labeldp.auditing.lower_bound import LowerBound
 from p2p_labeldp.auditing.mechanism import Mechanism, ShowsRounds, measured_epsilon
 from p2p_labeldp.auditing.observations import Array, Reals
 from p2p_labeldp.errors import check_integer, check_number
+from p2p_labeldp.mechanisms.log_odds import factor_of
 
 ROUNDING = 1e-9  # allowed error of a stated value, for floating-point rounding
 
@@ -171,7 +172,7 @@ def _channel_observed(mechanism: Mechanism, labels: Array, matrix: Reals, seed: 
 
 
 def _channel_epsilon(matrix: Reals, epsilon: float, delta: float) -> str:
-    factor = math.exp(min(epsilon, 700.0))
+    factor = factor_of(epsilon)
     excess = np.maximum(matrix[:, None, :] - factor * matrix[None, :, :], 0.0).sum(axis=2)
     worst = float(excess.max())
     return f"the channel needs delta {worst:.6g} at epsilon {epsilon:.6g}" if worst > delta + ROUNDING else ""

@@ -62,6 +62,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.mechanisms.log_odds import factor_of
 
 FEW, MORE = 5, 7  # probes of a peer in a cluster of at most LARGE members, and in a larger one
 LARGE = 190
@@ -184,7 +185,7 @@ def cut_off_delta(
     if missing <= 0:
         return 0.0
     other = flip_probability / (num_classes - 1)
-    ratio = math.exp(min(epsilon, 700.0))
+    ratio = factor_of(epsilon)
     cells = _cells(size, holding_minimum)
     reports, holds = (cells.reports[:1], cells.earlier_holds) if case is Case.EARLIER else (cells.reports, cells.holds)
     alone, hidden = 1 - flip_probability - ratio * other, (ratio - 1) * other

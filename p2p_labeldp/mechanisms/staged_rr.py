@@ -25,7 +25,7 @@ from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.cluster_rr import NOISE_SHARE, ClusterRR
 from p2p_labeldp.mechanisms.interface import Labels, Released, draw_words, members_of, summary_of
 from p2p_labeldp.mechanisms.kinds import Kind
-from p2p_labeldp.mechanisms.log_odds import just_below
+from p2p_labeldp.mechanisms.log_odds import MIN_EPSILON, just_below
 from p2p_labeldp.mechanisms.rr_with_prior import RRWithPrior
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 
@@ -59,6 +59,9 @@ class OneStageRR:
         """Returns the mechanism that spends the share ``noise_share`` of ``epsilon``, in (0, 1), on noisy counts."""
         counts = ClusterRR.calibrated(num_classes=num_classes, epsilon=epsilon, floor=0.0, noise_share=noise_share)
         remaining = just_below(epsilon - counts.epsilon_noise)
+        if remaining < MIN_EPSILON:
+            least = MIN_EPSILON / (1 - noise_share)
+            raise ConfigurationError(f"{epsilon} given; it must be more than {least:g}", field="epsilon")
         return cls(counts=counts, told=RRWithPrior(num_classes=num_classes, epsilon=remaining))
 
     @property

@@ -12,6 +12,7 @@ arXiv 0811.2501; Kairouz, Oh and Viswanath, arXiv 1311.0776, section 2).
 import math
 
 from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.adversaries import NAMES, name_of
 from p2p_labeldp.results.result import ViewResult
@@ -58,7 +59,7 @@ def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:
     """Returns the largest true positive rate that (epsilon, delta) allows at false positive rate ``false_alarms``."""
     if math.isinf(epsilon):
         return 1.0
-    rising = math.exp(min(epsilon, 700.0)) * false_alarms + delta
+    rising = factor_of(epsilon) * false_alarms + delta
     falling = 1.0 - math.exp(-epsilon) * max(0.0, 1.0 - false_alarms - delta)
     return min(1.0, rising, falling)
 

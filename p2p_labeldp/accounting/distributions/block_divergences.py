@@ -6,12 +6,11 @@ delta.
 
 from __future__ import annotations
 
-import math
-
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting.distributions.binomial import Floats, log_factorials
+from p2p_labeldp.mechanisms.log_odds import factor_of
 
 Ints = npt.NDArray[np.int64]
 
@@ -61,7 +60,7 @@ def divergences(
     Returns:
         The deltas if this common label is zero, and if it is one. Both are for the victim's label 0 against 1.
     """
-    e = math.exp(epsilon)
+    e = factor_of(epsilon)
     keep, lose = (1 - flip - e * flip)[:, None], (e * (1 - flip) - flip)[:, None]
     start, distribution = _ones(low, unlike, np.maximum(flip, 1e-300), cut)
     # Ones among all flipped labels, the victim's included. A share of 1 has no odds: then all N reports are ones.

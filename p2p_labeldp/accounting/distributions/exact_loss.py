@@ -16,8 +16,9 @@ from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, hal
 from p2p_labeldp.accounting.distributions.branch_and_bound import TIE, Cluster, Worst
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
-from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING
+from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING
 from p2p_labeldp.accounting.ranges import check_count, check_flip
+from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 ADD, REMOVE = "add", "remove"
@@ -59,7 +60,7 @@ def checked_cluster(cluster_size: int, flip_probability: float, reports: int | N
 
 def local_delta(flip_probability: float, epsilon: float) -> float:
     """Returns [1 - f - e^eps f]_+, the delta of the flip alone, which holds against any adversary."""
-    return max(0.0, 1 - flip_probability - math.exp(min(epsilon, MAX_EXPONENT)) * flip_probability)
+    return max(0.0, 1 - flip_probability - factor_of(epsilon) * flip_probability)
 
 
 def accounted(cluster: Cluster, most_variance: float = MOST_VARIANCE) -> Cluster | None:
@@ -106,8 +107,8 @@ def _budget(cluster: Cluster) -> int:
 def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
     """Returns the cluster's delta at ``epsilon``, for the worst pair of neighbouring data sets.
 
-    For a roster, use ``planning.roster_profile`` with ``pool=True`` instead. This function assumes that all members
-    take part, so its delta can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_profile`` instead. This function assumes that all members take part, so its
+    delta can be too small for a real round, in which some may be missing.
     """
     tractable = accounted(cluster)
     if tractable is None:
@@ -138,8 +139,8 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
 def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
     """Returns the smallest epsilon at ``delta`` that holds for all true labels; infinite if there is none.
 
-    For a roster, use ``planning.roster_epsilon`` with ``pool=True`` instead. This function assumes that all members
-    take part, so its epsilon can be too small for a real round, in which some may be missing.
+    For a roster, use ``planning.roster_epsilon`` instead. This function assumes that all members take part, so its
+    epsilon can be too small for a real round, in which some may be missing.
     """
     tractable = accounted(cluster)
     if tractable is None:

@@ -15,7 +15,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from p2p_labeldp.accounting.distributions.binomial import Floats
-from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING
+from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING
+from p2p_labeldp.mechanisms.log_odds import factor_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,7 +35,7 @@ class Pair:
 
     def delta(self, epsilon: float) -> float:
         """Returns the hockey-stick divergence of ``left`` from ``right`` at ``epsilon``, rounded up."""
-        e = math.exp(min(epsilon, MAX_EXPONENT))
+        e = factor_of(epsilon)
         return min(1.0, float(np.maximum(self.left - e * self.right, 0.0).sum()) * (1 + ROUNDING) + self.omitted)
 
     def epsilon(self, delta: float) -> float:

@@ -16,9 +16,10 @@ import numpy as np
 
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, likely_range, pmf_by_share
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
+from p2p_labeldp.mechanisms.log_odds import MAX_EXPONENT as MAX_EXPONENT
+from p2p_labeldp.mechanisms.log_odds import factor_of
 
 ROUNDING = 1e-11  # relative safety margin: sums of a few thousand terms are accurate to about 1e-12
-MAX_EXPONENT = 700.0  # keeps e^eps finite; delta decreases in eps, so its value here also bounds any larger eps
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,7 +70,7 @@ def given_label(zero: Floats, one: Floats, flip_probability: float) -> tuple[Flo
 
 def coefficients(flip_probability: float, epsilon: float) -> tuple[float, float]:
     """Returns the weights (a, b) = (1 - f - e^eps f, e^eps (1-f) - f) in delta = sum_t [a A(t) - b B(t)]_+."""
-    e = math.exp(min(epsilon, MAX_EXPONENT))
+    e = factor_of(epsilon)
     return 1 - flip_probability - e * flip_probability, e * (1 - flip_probability) - flip_probability
 
 

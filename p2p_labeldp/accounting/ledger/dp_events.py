@@ -11,6 +11,7 @@ from p2p_labeldp.accounting.ledger.releases import UNIFORM_RR, NoisySteps, PureR
 from p2p_labeldp.accounting.ledger.sum_of_releases import Counts
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.errors import UnsupportedComposition
+from p2p_labeldp.mechanisms.log_odds import factor_of
 
 
 def releases_of(event: Any, count: int = 1) -> list[NoisySteps | PureRelease]:
@@ -66,7 +67,7 @@ def _event(release: Release, times: int) -> Any:
             dp.PoissonSampledDpEvent(release.sampling_probability, noise), times * release.steps
         )
     if isinstance(release, PureRelease):
-        redrawn = 2 / (1 + math.exp(min(release.level, 700.0)))
+        redrawn = 2 / (1 + factor_of(release.level))
         # Written out, because PLDAccountant of dp-accounting 0.6 counts a self-composed randomized response only once.
         return dp.ComposedDpEvent([dp.RandomizedResponseDpEvent(redrawn, 2)] * (times * release.times))
     raise UnsupportedComposition(f"dp-accounting has no event for: {release.describe()}; use to_pld()")

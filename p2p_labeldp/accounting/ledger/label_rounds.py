@@ -205,7 +205,8 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             all_answer = self._amplified_profile(self._classes(members, members.size, members.size))
             # Equal steps in log(delta) interpolate well.
             levels = np.geomspace(all_answer[0], LEAST_DELTA, ROSTER_POINTS)
-            indices = np.unique([0, *np.searchsorted(-all_answer, -levels), np.count_nonzero(local)])
+            wanted = np.array([0, *np.searchsorted(-all_answer, -levels), np.count_nonzero(local)])
+            indices = np.unique(np.minimum(wanted, len(EPSILONS) - 1))  # the local epsilon can lie beyond the grid
             deltas = [self._delta(members, colluders, float(EPSILONS[index])) for index in indices]
             interpolated: Floats = np.interp(np.exp(EPSILONS), np.exp(EPSILONS[indices]), deltas)
             return interpolated

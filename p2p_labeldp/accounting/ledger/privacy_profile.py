@@ -27,6 +27,7 @@ from p2p_labeldp.accounting.distributions.exact_loss import accounted
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL, mixture_pair
 from p2p_labeldp.accounting.multiclass import Classes
+from p2p_labeldp.mechanisms.log_odds import factor_of
 
 if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
@@ -61,7 +62,7 @@ EPSILONS: Floats = (_STEPS * INTERVAL).astype(np.float64)
 
 def pure(epsilon: float) -> Floats:
     """Returns the privacy profile of randomized response, which bounds that of every ``epsilon``-private release."""
-    wrong = 1 / (1 + math.exp(min(epsilon, 700.0)))
+    wrong = 1 / (1 + factor_of(epsilon))
     profile: Floats = np.maximum(0.0, 1 - wrong - np.exp(EPSILONS) * wrong)
     return profile
 

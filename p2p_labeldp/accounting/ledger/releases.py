@@ -27,6 +27,7 @@ from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.mechanisms.masked_counts import Group
 
 if TYPE_CHECKING:
@@ -138,7 +139,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
     def _responses(self, view: str) -> Pair:
         """Returns a dominating pair: the distributions of the number of flips in ``times`` randomized responses."""
         level = self._epsilon_each(view)
-        flip = 1 / (1 + math.exp(min(level, 700.0)))
+        flip = 1 / (1 + factor_of(level))
         first, last = likely_range(self.times, flip, TAIL)
         left = pmf(self.times, flip, first, last)
         losses = level * (self.times - 2 * np.arange(first, last + 1))
@@ -149,7 +150,10 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         """Returns the privacy loss distribution of ``times`` composed randomized responses."""
         if self.times * self._epsilon_each(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
             return privacy_profile.losses(privacy_profile.of_pair(self._responses(view)))
-        return privacy_profile.losses(privacy_profile.pure(self._epsilon_each(view))).self_compose(self.times)
+        profile = privacy_profile.pure(self._epsilon_each(view))
+        if profile[-1] == 1:  # all losses lie beyond the grid, and dp-accounting cannot compose only infinite ones
+            return privacy_profile.no_privacy()
+        return privacy_profile.losses(profile).self_compose(self.times)
 
     def is_exact(self, view: str) -> bool:
         """Returns True only for a single release by uniform randomized response; other values are upper bounds."""
