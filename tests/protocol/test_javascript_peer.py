@@ -64,6 +64,6 @@ def test_it_checks_its_roster_and_reports_against_a_malicious_learner(node, tmp_
             return
         assert [json.loads(peer.output())["outcome"] for peer in peers] == ["reported"] * 3
         assert json.loads(learner.output())["outcomes"] == {"reported": 4}
-        assert all("even if it breaks the protocol" in peer.said() for peer in peers)
+        assert all("agreed pool, for a malicious learner" in peer.said() for peer in peers)
     features = np.loadtxt(tmp_path / "out" / "noisy.csv", delimiter=",", skiprows=1)[:, :30]
     assert np.isclose(features, json.loads(example.read_text())["features"]).all(axis=1).any()
