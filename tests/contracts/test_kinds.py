@@ -98,7 +98,20 @@ KEYS = [*kinds.table(), "new"]
 SMALL = ["--set", "data.peers=60", "--set", "clusters.count=2", "--quiet"]
 RUN = ["run", "--engine", "population", *SMALL]
 AUDIT = ["audit", "--cluster-size", "4", "--trials", "100", "--steps", "0", "--json"]
-MEASURE = ["measure", "--sizes", "8", "--trials", "100", "--steps", "0", "--out", "rows", "--json", *SMALL]
+MEASURE = [
+    "measure",
+    "--sizes",
+    "8",
+    "--trials",
+    "100",
+    "--steps",
+    "0",
+    "--out",
+    "rows",
+    "--json",
+    *SMALL[:2],
+    "--quiet",
+]
 _rng = np.random.default_rng(0)
 Y = _rng.integers(0, 2, 80)
 X = _rng.normal(size=(80, 3)) + Y[:, None]

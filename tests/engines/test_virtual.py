@@ -117,6 +117,7 @@ def test_only_in_memory_networks_create_transparent_keys():
                 uses.add(path.relative_to(PACKAGE).as_posix())
     assert uses == {
         "engines/fault_simulation/false_pools.py",
+        "engines/fault_simulation/made_up_members.py",
         "engines/virtual.py",
         "engines/fault_simulation/studies/rounds.py",
         "updates/engines/virtual.py",

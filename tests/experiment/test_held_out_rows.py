@@ -60,6 +60,7 @@ def test_a_simulation_without_held_out_rows_predicts():
 def test_a_measurement_without_held_out_rows_has_no_accuracy():
     Path("all.toml").write_text('[data]\nname = "breast-cancer"\ntest_share = 0\n')
     (row,) = p2p_labeldp.measure(data="all.toml", sizes=[8], trials=100, steps=0).frame().to_dict("records")
+    assert row.pop("no_accuracy").startswith("no rows are held out")
     assert {value for name, value in row.items() if "accuracy" in name} == {None}
 
 

@@ -124,6 +124,8 @@ REFUSED = {
     },
     "a short exchange phase": lambda label: joins(label, opened=HURRIED, study=False),
     "a limit for all releases": after_a_sum,
+    "another mechanism": lambda label: joins(label, policy=Policy(mechanism="masked_counts")),
+    "a limit on delta": lambda label: given(signed(), label=label, policy=Policy(delta=1e-6)),
     "open admission": lambda label: joins(label, policy=PINNED),
     "another enrolment key": lambda label: joins(
         label, opened=open_round(**{**LISTED, "enrolment_key": OTHER.peer_id}), policy=PINNED

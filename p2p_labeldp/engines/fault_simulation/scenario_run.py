@@ -113,7 +113,8 @@ class ScenarioRun:
                 self.network.taps.append(self._witness.delivered)  # the last tap, so it sees what really arrives
             for i in range(len(self.study)):
                 self.network.at(joins_at(self.study.seed, i), self._start, i)
-            self.network.run(self._limit + AFTERWARDS)
+            # A lying learner can set a peer's clock back by as much as the round has waited.
+            self.network.run(self._limit + self.study.terms.patience + AFTERWARDS)
         except BUGS as exc:
             raised = [f"raised {type(exc).__name__}: {exc}"]
         reports, broken, shifts = self._check_invariants()

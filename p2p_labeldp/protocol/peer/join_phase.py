@@ -139,7 +139,7 @@ class JoinPhase:
         if reply == Refusal("no_roster") and len(peer.directory.mates) < 2:
             peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)  # the learner signs none for a cluster of one
             return
-        if reply == Refusal("too_late"):  # its cluster has gone on without it
+        if reply == Refusal("too_late") or (reply == Refusal("no_roster") and peer.is_patient):  # no roster will come
             peer.end(Outcome.LATE, None, now)
         if not isinstance(reply, RosterReply):
             return
