@@ -37,8 +37,11 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Ended, Event
 from p2p_labeldp.network import key_state, learner, store
+from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol import stored_events, timetable
+from p2p_labeldp.protocol.effects import Send
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Call
 from p2p_labeldp.protocol.peer.channel import Channel
@@ -217,13 +220,23 @@ class Round:
                 os.kill(os.getpid(), signal.SIGKILL)
             os.write(journal, _journal_entry(event))
 
+        wanting: set[Call] = set()  # on the network, nobody but the called member can tell them from the others
+        send = Host._send_request
+
         def called(self_: Channel, *, wanted: bool) -> Call:
-            if wanted:  # on the network, nobody but the called member can tell
-                os.write(asks, self_._other)
-            return call(self_, wanted=wanted)
+            made = call(self_, wanted=wanted)
+            wanting.update([made] * wanted)
+            return made
+
+        async def sent(self_: Host, machine: StateMachine, request: Send) -> None:
+            # A call is made before the selection is stored, but leaves after that. Only one that leaves counts.
+            if isinstance(request.message, Call) and request.message in wanting:
+                os.write(asks, request.to.peer_id)
+            await send(self_, machine, request)
 
         store.Store.__call__ = stored  # type: ignore[method-assign, assignment]  # the tap
         Channel.call = called  # type: ignore[method-assign, assignment]  # the tap
+        Host._send_request = sent  # type: ignore[method-assign, assignment]  # the tap
 
     def _take_part(self, party: int) -> int:
         address = [f"{self._ids[i]}@127.0.0.1:{self._ports[i]}" for i in range(PEERS + 1)]
