@@ -48,10 +48,10 @@ demo: $(PACKAGE)  ## installs only the package, and runs one round with 455 peer
 	$(BIN)/p2p-labeldp run
 
 docs: install  ## builds the API reference from the docstrings: build/api/index.html
-	$(BIN)/python docs/reference/build.py build/api
+	$(BIN)/python docs/generators/build.py build/api
 
-configuration: $(PACKAGE)  ## writes docs/configuration.md from the docstrings of the keys
-	$(BIN)/python docs/reference/configuration.py docs/configuration.md
+configuration: $(PACKAGE)  ## writes docs/reference/configuration.md from the docstrings of the keys
+	$(BIN)/python docs/generators/configuration.py docs/reference/configuration.md
 
 lint: install  ## style, and who may import whom
 	$(BIN)/ruff check .

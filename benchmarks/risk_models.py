@@ -10,8 +10,8 @@ Claims, at epsilon 1 and as means of 8 seeds:
     python benchmarks/risk_models.py [FOLDER] [--tables NAME ...] [--mechanisms KEY ...] [--seeds 8] [--shuffle]
         [--rows 20000]
 
-FOLDER has real tables as NAME.csv.gz; docs/benchmarks.md names their sources. Those that it lacks are left out. The
-exit status is 1 if a claim fails, apart from the known misses.
+FOLDER has real tables as NAME.csv.gz; docs/reference/benchmarks.md names their sources. Those that it lacks are left
+out. The exit status is 1 if a claim fails, apart from the known misses.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ REAL = {"flchain": "died", "thyroid": "hypothyroid", "bank": "subscribed", "cens
 REAL |= {"nwtco": "relapse", "nafld": "died", "rotterdam": "died", "mgus": "died", "default": "default"}
 OTHERS = ("cancer", "nines", "skewed", "wards", "sharp")
 AUC_LOSS = {"resampling": 0.03, "masked_feature_sums": 0.015}
-KNOWN = {("cancer", "slope"), ("nines", "AUC")}  # misses that docs/benchmarks.md explains
+KNOWN = {("cancer", "slope"), ("nines", "AUC")}  # misses that docs/reference/benchmarks.md explains
 CLUSTER_SIZE, TEST_SHARE = 20, 0.2
 
 

@@ -5,9 +5,9 @@ without privacy, and each run takes less than 30 s.
 
     python benchmarks/updates_on_tables.py FOLDER [--tables NAME ...] [--runs 5]
 
-FOLDER has real tables as NAME.csv.gz; docs/benchmarks.md names their sources. Each run is the whole command `federate`
-on the population engine. It gets a new state directory, and so holds out other rows. The exit status is 1 if the claim
-fails. It is judged by CPU time, because the elapsed time depends on other programs.
+FOLDER has real tables as NAME.csv.gz; docs/reference/benchmarks.md names their sources. Each run is the whole command
+`federate` on the population engine. It gets a new state directory, and so holds out other rows. The exit status is 1 if
+the claim fails. It is judged by CPU time, because the elapsed time depends on other programs.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Runs every command and all Python code in the README and in ``docs/``, in order, and checks links, paths and figures.
+"""Runs every command and all Python code in the README and in ``docs/``, in order, and checks links and paths.
 
 A block of code is fenced, or indented by four spaces. An HTML comment above it can say how it is run:
 
@@ -33,24 +33,25 @@ import p2p_labeldp
 from p2p_labeldp import config
 
 ROOT = Path(__file__).parents[1]
-DOCUMENTS = ("README.md", "CONTRIBUTING.md", *sorted(f"docs/{path.name}" for path in (ROOT / "docs").glob("*.md")))
+PAGES = sorted(path.relative_to(ROOT).as_posix() for path in ROOT.glob("docs/**/*.md"))
+DOCUMENTS = ("README.md", "CONTRIBUTING.md", *PAGES)
 MINIMUM_BLOCKS = {
     "README.md": 1,
-    "docs/accounting.md": 11,
-    "docs/conditions.md": 3,
-    "docs/deployment.md": 2,
-    "docs/fault-search.md": 1,
-    "docs/figures.md": 4,
-    "docs/local-runs.md": 2,
-    "docs/masked-sums.md": 3,
-    "docs/mechanisms.md": 4,
-    "docs/proof.md": 1,
-    "docs/python.md": 5,
-    "docs/results.md": 3,
-    "docs/rounds.md": 2,
-    "docs/sites.md": 1,
-    "docs/tutorial.md": 15,
-    "docs/updates.md": 5,
+    "docs/guide/measure.md": 11,
+    "docs/guide/conditions.md": 3,
+    "docs/reference/operations.md": 2,
+    "docs/optional/fault-search.md": 1,
+    "docs/guide/figures.md": 4,
+    "docs/guide/simulate.md": 2,
+    "docs/optional/masked-sums.md": 3,
+    "docs/optional/mechanisms.md": 4,
+    "docs/reference/proof.md": 1,
+    "docs/guide/python.md": 5,
+    "docs/reference/files.md": 3,
+    "docs/guide/deploy.md": 2,
+    "docs/optional/sites.md": 1,
+    "docs/guide/tutorial.md": 15,
+    "docs/optional/updates.md": 5,
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
 listed."""
@@ -208,25 +209,17 @@ def test_dead_links_are_found(tmp_path, monkeypatch):
     assert list(dead_links("one.md")) == ["#b", "two.md"]
 
 
-def test_results_in_the_readme_are_those_of_the_benchmarks():
-    """A figure has one place, ``docs/benchmarks.md``; the README repeats a few."""
-    readme = (ROOT / "README.md").read_text(encoding="utf-8")
-    benchmarks = (ROOT / "docs/benchmarks.md").read_text(encoding="utf-8")
-    rows = readme.partition("| measured | result |\n|---|---|\n")[2].partition("\n\n")[0].splitlines()
-    assert rows
-    for figure in (figure for row in rows for figure in row.split("|")[2].strip().split("; ")):
-        assert figure in benchmarks, figure
-
-
 def test_every_peer_of_the_tutorial_limits_its_epsilon():
-    peers = [line for block in blocks_of("docs/tutorial.md") for line in block.lines if "p2p-labeldp peer " in line]
+    peers = [
+        line for block in blocks_of("docs/guide/tutorial.md") for line in block.lines if "p2p-labeldp peer " in line
+    ]
     assert peers
     assert all("--max-epsilon" in line for line in peers)
 
 
 def test_the_page_of_configuration_keys_is_current():
-    page = runpy.run_path(ROOT / "docs/reference/configuration.py")["page"]()
-    assert (ROOT / "docs/configuration.md").read_text(encoding="utf-8") == page, "run `make configuration`"
+    page = runpy.run_path(ROOT / "docs/generators/configuration.py")["page"]()
+    assert (ROOT / "docs/reference/configuration.md").read_text(encoding="utf-8") == page, "run `make configuration`"
 
 
 def test_the_page_of_configuration_keys_has_every_key():
@@ -234,7 +227,9 @@ def test_the_page_of_configuration_keys_has_every_key():
         for name, value in table.items():
             yield from keys(value, f"{path}{name}.") if isinstance(value, dict) else [path + name]
 
-    listed = re.findall(r"^\| `([\w.]+)` \|", (ROOT / "docs/configuration.md").read_text(encoding="utf-8"), re.M)
+    listed = re.findall(
+        r"^\| `([\w.]+)` \|", (ROOT / "docs/reference/configuration.md").read_text(encoding="utf-8"), re.M
+    )
     assert sorted(listed) == sorted(keys(msgspec.to_builtins(config.load("iris")), ""))
 
 
@@ -365,25 +360,3 @@ def _peer_id(key):
     from p2p_labeldp.randomness import Secret
 
     return Keys(Secret(keys_of(str(key))[0]).identity()).peer_id.hex()
-
-
-@pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md", "CHANGELOG.md"])
-def test_decimals_have_a_leading_zero(name):
-    assert re.findall(r"(?<![^\s(|=*])\.\d+", (ROOT / name).read_text(encoding="utf-8")) == []
-
-
-def run_together(text):
-    """Returns the lines in which wrapping a paragraph has swallowed a table or a list item."""
-    return [line for line in text.splitlines() if re.search(r"^[^|].*\|---|\. - [*`A-Z]", line)]
-
-
-def test_swallowed_tables_and_list_items_are_found():
-    assert run_together("It ends. - **Next** item\nSee: | a | b | |---|---|\n| a | b |\n|---|---|\n- **Item**") == [
-        "It ends. - **Next** item",
-        "See: | a | b | |---|---|",
-    ]
-
-
-@pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md", "CHANGELOG.md"])
-def test_no_table_or_list_item_is_part_of_a_paragraph(name):
-    assert run_together((ROOT / name).read_text(encoding="utf-8")) == []

@@ -21,9 +21,9 @@ reports is binomial. The guarantee has to hold for every allowed pool and for al
     delta(f, eps) = max over pools p = h..s and label counts k of sum_{r=0..p} P(Bin(p, p/s) = r) delta_{r,p,k}(eps)
 
 must be at most 1/s^2. Here delta_{r,p,k} is the exact delta of r reports from a pool of p members, if k of the others
-have label one (``cluster``). All pools have to be tried, because the smallest is not always the worst. docs/proof.md
-proves that this covers a whole round. A small amount is added to delta, because choices that are made from 64-bit
-random numbers are not exactly uniform (``added_delta``).
+have label one (``cluster``). All pools have to be tried, because the smallest is not always the worst.
+docs/reference/proof.md proves that this covers a whole round. A small amount is added to delta, because choices that
+are made from 64-bit random numbers are not exactly uniform (``added_delta``).
 
 **Colluders.** If t members help the learner, one of them selects the victim with probability 1 - (1 - 1/s)^t. The
 learner then sees the victim's flipped label, and only the flip protects it. Otherwise the learner knows the flipped

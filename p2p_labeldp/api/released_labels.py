@@ -153,7 +153,7 @@ def release_labels(
         y: Private labels, shape (n,).
         epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows.
         mechanism: ``resampling`` (peers exchange flipped labels), ``masked_counts``, or another key of
-            docs/mechanisms.md. The epsilon of your own class or object is recorded as claimed.
+            docs/optional/mechanisms.md. The epsilon of your own class or object is recorded as claimed.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.

@@ -234,7 +234,7 @@ def simulate(
         data: A configuration, by its name or path. Other arguments replace its values.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows.
-        mechanism: A key from docs/mechanisms.md, or your own class or object. Only ``resampling`` and
+        mechanism: A key from docs/optional/mechanisms.md, or your own class or object. Only ``resampling`` and
             ``masked_counts`` run on all engines. Default: as ``data`` says, otherwise ``resampling``.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.

@@ -1,4 +1,4 @@
-"""Audits the ideal experiment of docs/proof.md: a round in which only some members of the roster are in the pool.
+"""Audits the ideal experiment of docs/reference/proof.md, in which only some members of a roster are in the pool.
 
 Each of the m members of the pool selects one of the s members of the roster, and reports only if that one is in the
 pool too. So the learner sees two numbers: R ~ Bin(m, m/s) reports, of which U have label 1. R says nothing about a

@@ -11,7 +11,7 @@ from p2p_labeldp.cli.options.study import SUFFIX, KeyFile, keys_in
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """\
-STUDY is a TOML file with the sites, columns, start rule, learner and relays; docs/sites.md has an example. The
+STUDY is a TOML file with the sites, columns, start rule, learner and relays; docs/optional/sites.md has an example. The
 invitation contains its whole text and no secret. Send it to all parties. Give the study code only by telephone, when a
 site calls you: a code that comes with the file proves nothing.
 

@@ -13,7 +13,7 @@ from p2p_labeldp.reports import adversary_view
 HELP = """\
 RUN is a directory that `run --out` wrote. The adversary is the learner, colluding members (`mates:` with their numbers,
 or with their ids in a deployment), an observer of the network, or several of them together. The output is JSON lines,
-which docs/results.md explains.
+which docs/reference/files.md explains.
 
 Examples:
 

@@ -19,9 +19,9 @@ certificate. Peer A has selected C, so it reports. Peer B has selected E, so it 
 
 A learner gains nothing by sending different pools to different peers. Any two majorities share a member, and a member
 endorses only once, so all cleared peers have the same pool. The learner cannot choose the pool to suit the selections
-either, because until a peer is cleared, nothing that the learner can see depends on its selection. docs/proof.md has
-the theorem. A curious learner follows the protocol and sends everyone the same pool. Its rosters therefore need no
-endorsements, and the pool alone clears a peer.
+either, because until a peer is cleared, nothing that the learner can see depends on its selection.
+docs/reference/proof.md has the theorem. A curious learner follows the protocol and sends everyone the same pool. Its
+rosters therefore need no endorsements, and the pool alone clears a peer.
 
 In the code, a set of members is an integer, in which bit i stands for the member at *place* i of the roster. The pool
 of the example is 0b01111. Messages carry the same integers as little-endian bytes, which are called *bitmaps*.

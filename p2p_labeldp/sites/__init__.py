@@ -1,4 +1,6 @@
-"""A study among organisations that share no network, IT department or schedule. ``docs/sites.md`` shows its use.
+"""A study among organisations that share no network, IT department or schedule.
+
+``docs/optional/sites.md`` shows its use.
 
 An office signs an invitation and admits sites. Sites wait in the learner's lobby and call each other. When enough of
 them reach each other, the learner opens a round. The state machines of ``protocol.sites`` run it: the sites agree on a

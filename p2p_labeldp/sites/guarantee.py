@@ -1,7 +1,7 @@
 """The guarantee of a study: the flip probability that it needs, and sentences for the office, sites and result.
 
-A void round reveals nothing (``docs/proof.md``), so a study has the guarantee of a single round, however many attempts
-it allows.
+A void round reveals nothing (``docs/reference/proof.md``), so a study has the guarantee of a single round, however many
+attempts it allows.
 """
 
 import math

@@ -172,5 +172,6 @@ def _converted(tree: Any, kind: type[T]) -> T:
             tree = tree.get(key, tree) if isinstance(tree, dict) else tree
         given = "" if isinstance(tree, dict) else f"{reprlib.repr(tree)} given; "
         raise ConfigurationError(
-            f"{given}{why[0].lower()}{why[1:200]}; docs/sites.md lists the keys", field=path.rstrip("`") or "study"
+            f"{given}{why[0].lower()}{why[1:200]}; docs/optional/sites.md lists the keys",
+            field=path.rstrip("`") or "study",
         ) from exc

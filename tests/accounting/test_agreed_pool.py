@@ -24,7 +24,7 @@ def name(vector):
 
 
 def summed(size, pool, flip, epsilon, known=0):
-    """Returns the delta of one pool by the sum of docs/proof.md, for the worst labels of its unknown members."""
+    """Returns the delta of one pool by the sum in the proof, for the worst labels of its unknown members."""
     unknown, deltas = max(1, pool - known), []
     keep, lose = 1 - flip - math.exp(epsilon) * flip, math.exp(epsilon) * (1 - flip) - flip
     counts = np.arange(pool + 1)

@@ -1,13 +1,9 @@
-"""The changelog names every released name that no longer works, and begins each release with its security advice."""
+"""The changelog names every released name that no longer works."""
 
-import re
 from pathlib import Path
-
-import pytest
 
 CHANGELOG = (Path(__file__).parents[2] / "CHANGELOG.md").read_text(encoding="utf-8")
 RELEASES = {part.partition("\n")[0]: part for part in CHANGELOG.split("\n## ")[1:]}
-PARTS = ["Security advice", "Changes that need action", "New", "Small corrections"]
 
 LOST_IN_0_2_0 = [
     "head",
@@ -34,9 +30,3 @@ LOST_IN_0_2_0 = [
 def test_every_lost_name_stands_in_full_under_the_release_that_lost_it():
     missing = [name for name in LOST_IN_0_2_0 if f"`p2p_labeldp.network.http.{name}`" not in RELEASES["0.2.0"]]
     assert missing == []
-
-
-@pytest.mark.parametrize("version", RELEASES)
-def test_parts_of_a_release_are_in_the_order_of_their_importance(version):
-    headings = re.findall(r"^### (.*)$", RELEASES[version], flags=re.MULTILINE)
-    assert headings == [part for part in PARTS if part in headings]

@@ -22,7 +22,9 @@ RECORDED = (HERE / "public.txt").read_text().splitlines()
 FOR_CONTRIBUTORS = ("architecture.md",)  # explains the internal modules, and promises nothing about them
 MANUAL = [
     path
-    for path in sorted([ROOT / "README.md", ROOT / "SECURITY.md", *ROOT.glob("docs/*.md"), *ROOT.glob("docs/*.ipynb")])
+    for path in sorted(
+        [ROOT / "README.md", ROOT / "SECURITY.md", *ROOT.glob("docs/**/*.md"), *ROOT.glob("docs/*.ipynb")]
+    )
     if path.name not in FOR_CONTRIBUTORS
 ]
 

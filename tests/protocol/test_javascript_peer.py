@@ -1,4 +1,4 @@
-"""A peer in another language, written from ``docs/protocol.md``, has the same bytes and reports beside our peers."""
+"""A peer in another language, written from the protocol page, has the same bytes and reports beside our peers."""
 
 import json
 import shutil
@@ -17,7 +17,7 @@ from p2p_labeldp.cli.app import main
 pytestmark = pytest.mark.slow
 
 PROGRAMS = Path(__file__).parent / "javascript"
-VECTORS = Path(__file__).parents[2] / "docs" / "protocol-vectors.json"
+VECTORS = Path(__file__).parents[2] / "docs/reference/protocol-vectors.json"
 # Every phase ends when all four peers are done, so these deadlines cost no time.
 UNHURRIED = [f"--set=exchange.deadlines.{phase}=300" for phase in ("join", "exchange", "closing", "report")]
 

@@ -1,4 +1,4 @@
-"""The package gives the results in ``docs/protocol-vectors.json``. Other implementations rely on that file."""
+"""The package gives the results in ``docs/reference/protocol-vectors.json``. Other implementations rely on it."""
 
 import json
 import os
@@ -28,7 +28,7 @@ from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
 
-FILE = Path(__file__).parents[2] / "docs" / "protocol-vectors.json"
+FILE = Path(__file__).parents[2] / "docs/reference/protocol-vectors.json"
 
 
 def in_bytes(value):

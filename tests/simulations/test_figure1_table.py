@@ -11,7 +11,7 @@ from lib.figure1_curves import BOXES, CURVES
 from lib.frame import RESULTS, read_table
 
 PLAN = Plan()
-DOCUMENT = Path(__file__).parents[2] / "docs" / "benchmarks.md"
+DOCUMENT = Path(__file__).parents[2] / "docs/reference/benchmarks.md"
 
 
 @pytest.fixture(scope="module")

@@ -10,7 +10,7 @@ from lib.frame import RESULTS, read_rows
 from masked_counts import CLUSTERS, EPSILONS, Row
 
 TABLE = RESULTS / "masked_counts.csv"
-DOCUMENT = Path(__file__).parents[2] / "docs" / "benchmarks.md"
+DOCUMENT = Path(__file__).parents[2] / "docs/reference/benchmarks.md"
 
 
 @pytest.fixture(scope="module")

@@ -17,7 +17,7 @@ from lib.network_table import Claims, Row, failures, header, of_curve
 from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
 from p2p_labeldp.updates.models.networks import Network
 
-DOCUMENT = Path(__file__).parents[2] / "docs" / "benchmarks.md"
+DOCUMENT = Path(__file__).parents[2] / "docs/reference/benchmarks.md"
 TINY = Network(side=4, channels=1, filters=(2,), dense=(3,), kernel=3)
 PLAN = Plan(
     network=TINY, rounds=6, target=(1.9, 1e-9), population=40, cohort=10.0, images=2, radius=1.0, rate=2.0,

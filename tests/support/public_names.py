@@ -28,7 +28,7 @@ import typer
 import p2p_labeldp
 from p2p_labeldp import config
 
-REFERENCE = Path(__file__).parents[2] / "docs" / "reference"
+REFERENCE = Path(__file__).parents[2] / "docs" / "generators"
 ENTRIES = runpy.run_path(str(REFERENCE / "interface.py"))["ENTRIES"]
 
 

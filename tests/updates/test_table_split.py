@@ -141,7 +141,7 @@ def settings_for(rows, features, *overrides, given=()):
 
 
 def test_settings_follow_from_the_numbers_of_rows_and_features():
-    """The first three are those of docs/updates.md."""
+    """The first three are those of docs/optional/updates.md."""
     assert settings_for(736, 23) == (20, 0.1, 0.12, 18)
     assert settings_for(2530, 25) == (20, 0.1, 0.42, 18)
     assert settings_for(26_048, 48) == (50, 0.04, 1.7, 18)

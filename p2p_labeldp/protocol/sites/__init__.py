@@ -12,7 +12,7 @@ pool are sets of sites.
 5. Votes for one pool by more than half of the sites clear the sites that took this pool, and their rows report or
    abstain. Votes against the round by at least half make it *void*, and the sites may try again in a new round.
 
-``docs/proof.md`` shows that the theorem for peers carries over, and that a void round reveals nothing.
+``docs/reference/proof.md`` shows that the theorem for peers carries over, and that a void round reveals nothing.
 
     rosters.py      what all parties know about the round: its sites, rows and rosters
     votes.py        votes, certificates, and proofs that a round is void

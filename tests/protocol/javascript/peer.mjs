@@ -1,4 +1,4 @@
-// A peer that was written from docs/protocol.md alone. It takes part in one round against a malicious learner.
+// A peer that was written from docs/reference/protocol.md alone. It takes part in one round against a malicious learner.
 //
 //     node peer.mjs EXAMPLE.json LEARNER_ID@HOST:PORT PORT MAX_EPSILON [CONTACT_ID@HOST:PORT]
 //

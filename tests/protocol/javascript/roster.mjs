@@ -1,4 +1,4 @@
-// "The roster check" of docs/protocol.md for two classes and a malicious learner, and the check of a certificate.
+// "The roster check" of docs/reference/protocol.md for two classes and a malicious learner, and the check of a certificate.
 import { hex, sha256, split, verify } from "./wire.mjs";
 
 // The distribution of the sum of `start` and Bin(n, q).

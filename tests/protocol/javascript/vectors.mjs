@@ -1,4 +1,4 @@
-// Checks docs/protocol-vectors.json, whose path is the argument. Prints the names of the parts that it has checked.
+// Checks docs/reference/protocol-vectors.json, whose path is the argument. Prints the names of the parts that it has checked.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { checkRoster, isCertificate, meets, poolDelta, smallestPool } from "./roster.mjs";

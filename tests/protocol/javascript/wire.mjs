@@ -1,4 +1,4 @@
-// The bytes of docs/protocol.md: MessagePack, keys, envelopes, sealed data, gossip ids and signed HTTP.
+// The bytes of docs/reference/protocol.md: MessagePack, keys, envelopes, sealed data, gossip ids and signed HTTP.
 import crypto from "node:crypto";
 
 export const cat = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));

@@ -1,4 +1,4 @@
-"""The divergence of a roster, computed as ``docs/protocol.md`` describes it and without the accountant."""
+"""The divergence of a roster, computed as ``docs/reference/protocol.md`` describes it and without the accountant."""
 
 import math
 

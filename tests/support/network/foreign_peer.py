@@ -1,4 +1,4 @@
-"""The start of a peer that is written from ``docs/protocol.md`` alone. It does not import the package."""
+"""The start of a peer that is written from ``docs/reference/protocol.md`` alone. It does not import the package."""
 
 import base64
 import hashlib

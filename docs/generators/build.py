@@ -1,6 +1,6 @@
 """Builds the API reference from the docstrings: one page with the names in ``interface.py``. It needs no network.
 
-    python docs/reference/build.py DIR
+    python docs/generators/build.py DIR
 
 Internal modules are left out, because a name that the reference documents is public. Commands are left out too, because
 ``--help`` describes them.

@@ -1,6 +1,6 @@
 """Writes the page that lists all keys of a configuration, from the fields of ``p2p_labeldp.config``.
 
-    python docs/reference/configuration.py docs/configuration.md
+    python docs/generators/configuration.py docs/reference/configuration.md
 
 The default and the allowed values of a key are those of its field, and the meaning is the docstring below the field.
 Where the key applies comes from ``config/scopes.py``.
@@ -28,16 +28,16 @@ INTRODUCTION = """\
 # Configuration
 
 This page is for looking up a setting. It lists every key with its default, its meaning and its allowed values.
-[Guarantees](guarantees.md) explains the terms that it uses, such as peer, learner, cluster, epsilon and delta. "The
-paper" is [Label differential privacy via clustering](https://arxiv.org/abs/2110.02159). In the section `[updates]`,
-"the paper" means [Bhowmick et al.](https://arxiv.org/abs/1812.00984) instead.
+[Guarantees](../guide/guarantees.md) explains the terms that it uses, such as peer, learner, cluster, epsilon and delta.
+"The paper" is [Label differential privacy via clustering](https://arxiv.org/abs/2110.02159). In the section
+`[updates]`, "the paper" means [Bhowmick et al.](https://arxiv.org/abs/1812.00984) instead.
 
 A configuration is a TOML file with the sections below, of which only `[data]` is required. A command takes the path of
 such a file, or the name of a built-in configuration; `p2p-labeldp configs` lists these names. An unknown key is an
 error, so that a misspelt privacy setting cannot go unnoticed.
 
-The seed and the [engine](local-runs.md#choose-an-engine), which is the way a round is simulated, are not keys. You
-choose them with the options `--seed` and `--engine`.
+The seed and the [engine](../guide/simulate.md#choose-an-engine), which is the way a round is simulated, are not keys.
+You choose them with the options `--seed` and `--engine`.
 
 To change one key on the command line, add `--set SECTION.KEY=VALUE`, for example `--set clusters.count=10`. The value
 `none` restores the key's default. The one exception is `mechanism.kind`, where `none` is the name of a mechanism.
