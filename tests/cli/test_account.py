@@ -263,13 +263,3 @@ def test_a_line_with_an_epsilon_names_its_adversary(capsys, command, line, adver
     assert main(command.split()) == 0
     first = next(text for text in capsys.readouterr().out.splitlines() if text.startswith(f"{line}  "))
     assert first.partition(", against ")[2].endswith(adversary)
-
-
-@pytest.mark.parametrize(
-    "command", ["resampling", "privunit2", "privunit-inf", "scalar", "scalar-rel", "reconstruction", ""]
-)
-def test_help_has_an_example(capsys, command):
-    assert main(["account", *command.split(), "--help"]) == 0
-    out = capsys.readouterr().out
-    assert "Example" in out
-    assert f"    p2p-labeldp account {command}".rstrip() in out

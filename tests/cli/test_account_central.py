@@ -110,9 +110,3 @@ def test_tables_have_the_same_numbers(capsys):
 )
 def test_bad_input_is_one_line(capsys, arguments, line):
     assert complaint(capsys, "account", *arguments.split()).startswith(line)
-
-
-def test_help_has_an_example(capsys):
-    for command in ("uniform-rr", "cluster-rr", "dp-sgd"):
-        assert main(["account", command, "--help"]) == 0
-        assert f"    p2p-labeldp account {command} " in capsys.readouterr().out

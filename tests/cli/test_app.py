@@ -6,11 +6,12 @@ import sys
 from pathlib import Path
 
 import pytest
+import typer
 from support.commands.printed_output import complaint
 
 import p2p_labeldp
 from p2p_labeldp.cli import main
-from p2p_labeldp.cli.app import COMMANDS
+from p2p_labeldp.cli.app import COMMANDS, app
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.experiment import run_round
 
@@ -127,12 +128,21 @@ def test_defects_raise_their_exception(monkeypatch):
         main(["run", *QUICK])
 
 
-def test_help_has_an_example(capsys):
-    for command in ([], ["run"], ["configs"]):
-        assert main([*command, "--help"]) == 0
+def listed_commands(command, words=()):
+    """Yields the words that start the program, and each command and subcommand that its help lists."""
+    yield words
+    for name, below in getattr(command, "commands", {}).items():
+        if not below.hidden:
+            yield from listed_commands(below, (*words, name))
+
+
+def test_help_of_every_command_has_an_example(capsys):
+    commands = list(listed_commands(typer.main.get_command(app)))
+    assert {(), ("run",), ("account", "dp-sgd")} <= set(commands)
+    for words in commands:
+        assert main([*words, "--help"]) == 0
         out, err = capsys.readouterr()
-        assert f"    p2p-labeldp {' '.join(command)}".rstrip() in out
-        assert "Example" in out
+        assert " ".join(["    p2p-labeldp", *words]) in out.partition("Example")[2], words
         assert err == ""
 
 

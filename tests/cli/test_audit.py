@@ -152,7 +152,7 @@ def test_bad_input_is_one_line_and_status_2(capsys, more, line):
 
 
 @pytest.mark.slow
-def test_help_has_an_example_and_imports_nothing_slow():
+def test_help_and_refusals_import_nothing_slow():
     code = """
 import sys
 from p2p_labeldp.cli import main

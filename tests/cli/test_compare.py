@@ -66,9 +66,3 @@ def test_number_of_clusters_can_be_given(people, capsys):
     _, suggested, notes = asked(capsys, *NAMED, "--trials", "2", "--json")
     assert json.loads(suggested)["cluster_sizes"] != [120, 120]
     assert ("--clusters" in err, "--clusters" in notes) == (False, True)
-
-
-def test_help_has_an_example(capsys):
-    status, out, _ = asked(capsys, "--help")
-    assert status == 0
-    assert "p2p-labeldp compare --csv patients.csv --label diagnosis" in out

@@ -85,12 +85,6 @@ def test_bad_input_is_one_line_and_status_2(capsys, arguments, line):
     assert err.count("\n") == 1
 
 
-def test_help_has_an_example(capsys):
-    for command in ([], ["list"], ["fetch"], ["check"]):
-        out = said(capsys, *command, "--help").out
-        assert "    p2p-labeldp data" in out
-
-
 def test_small_test_files_have_the_published_formats():
     assert set(tiny_images.CONTENTS["mnist"]) == {
         f"{part}-{kind}" for part in ("train", "t10k") for kind in ("images-idx3-ubyte", "labels-idx1-ubyte")

@@ -44,8 +44,3 @@ def test_every_resource_has_a_line(capsys):
 
 def test_zero_peers_are_refused(capsys):
     assert main(["doctor", "--peers", "0"]) == 2
-
-
-def test_help_has_an_example(capsys):
-    assert main(["doctor", "--help"]) == 0
-    assert "p2p-labeldp doctor --peers 1000" in capsys.readouterr().out

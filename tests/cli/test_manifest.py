@@ -265,12 +265,6 @@ def test_impossible_limit_is_named_by_its_option(made, capsys, arguments, text):
     assert text in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("command", [[], ["create"], ["show"], ["check"]])
-def test_help_has_an_example(capsys, command):
-    assert main(["manifest", *command, "--help"]) == 0
-    assert f"    p2p-labeldp manifest {' '.join(command)}".rstrip() in capsys.readouterr().out
-
-
 @pytest.mark.parametrize(
     "command",
     [

@@ -119,8 +119,3 @@ def test_exit_status_says_why_there_is_no_report_if_asked_for(brought):
     for spent, stopped, status in ((False, False, 3), (True, False, 4), (True, True, 143)):
         found, line = peer_ending.of(lost, spent=spent, stopped=stopped)
         assert (found, "Label spent" in line) == (status, spent)
-
-
-def test_help_has_an_example(capsys):
-    assert main(["peer", "--help"]) == 0
-    assert "    p2p-labeldp peer alice.json --key alice.key" in capsys.readouterr().out

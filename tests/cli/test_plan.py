@@ -114,8 +114,3 @@ def test_table_has_the_same_numbers(capsys):
 )
 def test_bad_input_is_one_line_and_status_2(capsys, arguments, line):
     assert complaint(capsys, "plan", *arguments).startswith(line)
-
-
-def test_help_has_an_example(capsys):
-    assert main(["plan", "--help"]) == 0
-    assert "    p2p-labeldp plan --cluster-size 100 --epsilon 1\n" in capsys.readouterr().out

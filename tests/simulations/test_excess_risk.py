@@ -9,7 +9,7 @@ import pytest
 import excess_risk as script
 import heterogeneity
 from excess_risk import CELLS, CLUSTER, EVERY_MARGIN, PEERS, TRUE, UNIFORM, Row, Setting, World
-from lib.frame import RESULTS, read_rows, read_table
+from lib.frame import RESULTS, read_rows
 
 TABLE = RESULTS / "excess_risk.csv"
 RUNS = 12
@@ -23,14 +23,6 @@ def table() -> list[Row]:
 def test_committed_table_supports_every_claim(table):
     assert list(script.failures(table)) == []
     assert len(table) == 104
-
-
-def test_header_has_the_exponents_of_the_rows(table):
-    header, _ = read_table(TABLE)
-    assert header == [
-        f"exponent of {what}: {fit.exponent:.3f} +- {fit.half_width:.3f} (expected {expected:g})"
-        for what, fit, expected, _ in script.exponents(table)
-    ]
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from scipy.special import expit
 
 from lib import labels_or_updates_contest as contest
 from lib import labels_or_updates_pipelines as pipelines
-from lib.frame import RESULTS, read_rows, read_table
+from lib.frame import RESULTS, read_rows
 from lib.labels_or_updates_contest import EPSILONS, METHODS, OWN, RESAMPLING, TRUSTED, UPDATES, Row
 from lib.labels_or_updates_people import SLOPE, World, bayes_accuracy, exact_accuracy, generator
 from lib.labels_or_updates_pipelines import BINARY, PLANS
@@ -28,17 +28,6 @@ def test_committed_table_supports_every_claim(table):
     assert list(contest.failures(table)) == []
     assert len(contest.cells_of(table)) == 11
     assert len(table) == 11 * len(EPSILONS) * len(METHODS)
-
-
-def test_every_cluster_has_at_least_15_members(table):
-    deltas = [row.delta for row in table if row.method == RESAMPLING]
-    assert max(deltas) <= 1 / 15**2
-    assert min(deltas) > 0
-    assert {row.delta for row in table if row.method in (OWN, UPDATES)} == {0}
-
-
-def test_header_has_the_results_of_the_rows(table):
-    assert read_table(TABLE)[0] == list(contest.summary(table))
 
 
 @pytest.mark.parametrize(

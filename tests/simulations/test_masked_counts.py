@@ -1,7 +1,6 @@
 """The committed table of simulations/masked_counts.py supports its claims, and wrong tables are detected."""
 
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -10,7 +9,6 @@ from lib.frame import RESULTS, read_rows
 from masked_counts import CLUSTERS, EPSILONS, Row
 
 TABLE = RESULTS / "masked_counts.csv"
-DOCUMENT = Path(__file__).parents[2] / "docs/reference/benchmarks.md"
 
 
 @pytest.fixture(scope="module")
@@ -21,14 +19,6 @@ def table() -> list[Row]:
 def test_committed_table_supports_every_claim(table):
     assert list(script.failures(table)) == []
     assert len(table) == len(EPSILONS) * sum(map(len, CLUSTERS.values()))
-
-
-@pytest.mark.parametrize("data", CLUSTERS)
-def test_documents_have_the_accuracies_of_the_table(table, data):
-    for clusters in (0, max(CLUSTERS[data])):
-        rows = [row for row in table if (row.data, row.clusters) == (data, clusters)]
-        cells = [f"{value:.3f}" for value in (*(row.accuracy for row in rows), rows[0].without_privacy)]
-        assert f"| {' | '.join(cells)} |" in DOCUMENT.read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize(

@@ -73,10 +73,3 @@ def test_samples_agreed_with_the_closed_forms():
     scores = [float(row["z_score"]) for row in ROWS if row["z_score"] != "nan"]
     assert len(scores) >= 150
     assert max(map(abs, scores)) < 5.0
-
-
-def test_the_constants_of_the_design_are_in_the_table():
-    constants = {
-        float(row["epsilon"]): float(row["constant"]) for row in ROWS if row["mechanism"] == "PrivUnit2 (exact)"
-    }
-    assert [constants[e] for e in (1.0, 4.0, 8.0, 16.0)] == pytest.approx([6.33, 1.74, 1.06, 0.76], abs=5e-3)

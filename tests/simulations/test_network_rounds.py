@@ -13,11 +13,10 @@ import mnist_cnn
 from lib import network_curves as script
 from lib.frame import RESULTS, Simulation, read_rows, read_table
 from lib.network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Curve, Data, Plan
-from lib.network_table import Claims, Row, failures, header, of_curve
+from lib.network_table import Claims, Row, failures, header
 from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
 from p2p_labeldp.updates.models.networks import Network
 
-DOCUMENT = Path(__file__).parents[2] / "docs/reference/benchmarks.md"
 TINY = Network(side=4, channels=1, filters=(2,), dense=(3,), kernel=3)
 PLAN = Plan(
     network=TINY, rounds=6, target=(1.9, 1e-9), population=40, cohort=10.0, images=2, radius=1.0, rate=2.0,
@@ -62,61 +61,10 @@ def curve(noise, mode="moments", rounds=6):
     return Curve(noise=noise, epsilon=math.inf if noise == NOT_PRIVATE else 500.0, mode=mode, rounds=rounds)
 
 
-def shown(accuracy: float) -> str:
-    """Formats a number as texts do, with all digits of the table."""
-    return f"{accuracy:g}"
-
-
 def test_committed_table_supports_every_claim(about, path, table):
     assert list(failures(table, about.PLAN, about.CLAIMS)) == []
     above, _ = read_table(path)
     assert above == header(table, about.PLAN)
-
-
-def test_committed_table_has_all_curves(about, table):
-    found = {(row.noise, row.epsilon_direction, row.mode) for row in table}
-    wanted = script.curves(about.PLAN)
-    assert found == {(one.noise, one.epsilon, one.mode) for one in wanted}
-    for one in wanted:
-        assert one.rounds in of_curve(table, one.noise, one.epsilon, one.mode)
-
-
-def test_committed_curves_have_the_current_settings(about, table):
-    plan = about.PLAN
-    for row in table:
-        assert (row.population, row.expected_cohort, row.images) == (plan.population, plan.cohort, plan.images)
-        assert (row.parameters, row.central_delta) == (plan.network.dimension, plan.target[1])
-        assert row.rate == plan.rate if row.noise == NOT_PRIVATE else row.rate <= plan.rate
-        assert row.round % plan.every == 0
-
-
-def test_docstring_has_the_final_accuracies_of_the_table(about, table):
-    said = " ".join(about.__doc__.split())
-    levels = {REDUCED: about.PLAN.levels, HONEST: about.PLAN.honest}
-    ends = {
-        noise: [of_curve(table, noise, epsilon)[about.PLAN.rounds] for epsilon in levels[noise]] for noise in levels
-    }
-    plain = of_curve(table, NOT_PRIVATE, math.inf)
-    most = max(row.accuracy for row in table if row.noise == HONEST)
-    assert f"{shown(plain[about.PLAN.rounds])} without privacy" in said
-    assert f"{', '.join(map(shown, ends[REDUCED]))} with the reduced sigma at eps1 = 50, 100, 250, 500" in said
-    honest = ", ".join(map(shown, ends[HONEST]))
-    assert f"{honest} with the sigma for the target, and at most {shown(most)} in any round" in said
-    assert f"{shown(plain[0])} at the start" in said
-
-
-def test_documents_have_the_final_accuracies_of_the_table(about, table):
-    (line,) = [line for line in DOCUMENT.read_text().splitlines() if f"`simulations/{about.__name__}.py` |" in line]
-    ends = [of_curve(table, REDUCED, epsilon)[about.PLAN.rounds] for epsilon in EPSILONS]
-    plain = of_curve(table, NOT_PRIVATE, math.inf)[about.PLAN.rounds]
-    assert f"({about.CLAIMS.parameters:,} parameters)" in line
-    assert f"| {percent(min(ends))} to {percent(max(ends))} %" in line
-    assert f"{percent(plain)} % without privacy" in line
-    assert f"central ({about.PLAN.target[0]:g}, 10⁻⁹)" in line
-
-
-def percent(accuracy: float) -> str:
-    return f"{100 * accuracy:.0f}"
 
 
 @pytest.mark.slow

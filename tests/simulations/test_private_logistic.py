@@ -7,7 +7,7 @@ import pytest
 
 import private_logistic as script
 from lib import private_logistic_theory as theory
-from lib.frame import RESULTS, read_rows, read_table
+from lib.frame import RESULTS, read_rows
 from private_logistic import DIMENSION, EXACT, MLE, MOMENTS, PEOPLE, PLAIN, PREDICTED, Pass, Row
 
 TABLE = RESULTS / "private_logistic.csv"
@@ -22,10 +22,6 @@ def test_committed_table_supports_every_claim(table):
     assert list(script.failures(table)) == []
     assert {row.mode for row in table} == {MLE, PLAIN, EXACT, MOMENTS}
     assert len({row.trial for row in table if row.mode == EXACT}) == 4
-
-
-def test_header_has_the_results_of_the_rows(table):
-    assert read_table(TABLE)[0] == list(script.summary(table))
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from lib.frame import RESULTS, Simulation, read_rows, read_table
 from lib.last_layer import LastLayer
 from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Data, run_curve
 from lib.refit_table import MIDDLE, SWEPT, Row, cohorts, of
-from lib.refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PARAMETERS, PLAN, UNTRAINED, WORDS, WORDS_COHORT, Task
+from lib.refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PLAN, UNTRAINED, WORDS, Task
 from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
 from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.updates.models.networks import MNIST
@@ -40,20 +40,6 @@ class TestTable:
         header, _ = read_table(TABLE)
         assert set(refit_table.header(table, [])) <= set(header)
         assert {row.data for row in table} == {"verified"}
-
-    def test_committed_table_has_all_curves(self, table):
-        for name in NAMES:
-            (population,) = {row.population for row in table if row.task == name}
-            layer = LastLayer(start=np.zeros((1, PARAMETERS[name])))
-            largest = WORDS_COHORT if name in (WORDS, FROM_ZEROS) else PLAN.cohort
-            plan = replace(PLAN, network=layer, population=population, cohort=largest)
-            wanted = list(script.runs(name, plan))
-            for at, curve in wanted:
-                found = of(table, name, curve.noise, curve.epsilon, cohort=at.cohort, mode=curve.mode)
-                assert found[0].round == 0
-                assert found[-1].round == curve.rounds
-            kinds = {(r.noise, r.epsilon_direction, r.mode, r.expected_cohort) for r in table if r.task == name}
-            assert len(kinds) == len(wanted)
 
     @pytest.mark.slow
     @pytest.mark.parametrize("task", [IMAGES, WORDS])

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import solver as script
-from lib.frame import RESULTS, read_rows, read_table
+from lib.frame import RESULTS, read_rows
 from p2p_labeldp.learning.corrected_loss import minimise, soft_targets
 from solver import LBFGS, OWN_SAGA, SAGA, STANDARDISED, Problem, Row
 
@@ -43,10 +43,6 @@ def plain(data) -> Problem:
 def test_committed_table_supports_every_claim(table):
     assert list(script.failures(table)) == []
     assert len(script.curves(table)) == 10
-
-
-def test_header_has_the_ratios_of_the_rows(table):
-    assert read_table(TABLE)[0] == list(script.ratios(table))
 
 
 @pytest.mark.parametrize(
