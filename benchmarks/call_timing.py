@@ -176,7 +176,7 @@ def in_memory(count: int, host: Host, peer: Any, channel: Channel) -> dict[str, 
         return wire.encode(channel.call(wanted=wanted))
 
     def select(wanted: bool) -> None:
-        exchange.mate = (third, called)[wanted]
+        exchange.selected = (third, called)[wanted]
 
     def reply(wanted: bool) -> CallReply:
         select(wanted)

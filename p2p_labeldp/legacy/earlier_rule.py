@@ -10,14 +10,15 @@ from p2p_labeldp.legacy.roster_comparison import RosterComparison
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
+from p2p_labeldp.protocol.peer.phase import PeerState, Timer
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer
+from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 
 class EarlierRule:
-    """The rule of 0.2.0 at one peer. ``protocol.peer.state.Rule`` explains the methods."""
+    """The rule of 0.2.0 at one peer. ``protocol.peer.rule.Rule`` explains the methods."""
 
     def __init__(self, *, peer: Participant, gossip: Dissemination, joining: JoinPhase) -> None:
         self._peer = peer
@@ -28,13 +29,14 @@ class EarlierRule:
 
     @property
     def takes_timetable(self) -> bool:
-        return self._peer.state is PeerState.EXCHANGING and self._peer.my.exchange.mate is None
+        return self._peer.state is PeerState.EXCHANGING and self._peer.my.exchange.selected is None
 
     @property
     def needed_until(self) -> float:
         return self._peer.deadlines.closing if self._peer.timetable else 0.0  # they ask for ready records
 
     def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> Part:
+        """Prepares for a roster that was accepted at the time ``since``, perhaps before a restart."""
         peer = self._peer
         self._gossip.closing = closing = ReadyRecords(roster=accepted, keys=peer.keys)
         peer.on_alarm(Timer.GOSSIP, self._on_gossip)
@@ -99,7 +101,8 @@ class EarlierRule:
         self.comparing.take_proof(proof, now)
 
     def erase(self) -> None:
-        """Does nothing, because the peer's exchange holds all sealed labels, and members need the ready records."""
+        """Forgets the report. The peer's exchange holds all sealed labels, and members need the ready records."""
+        self._reporting.erase()
 
     def _on_gossip(self, now: float) -> None:
         if self._peer.state is PeerState.CLOSING:

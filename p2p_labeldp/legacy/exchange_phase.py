@@ -6,7 +6,8 @@ from p2p_labeldp.legacy.probes import Calls
 from p2p_labeldp.legacy.unused_methods import SLOWEST_AGAIN
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
+from p2p_labeldp.protocol.peer.phase import PeerState, Timer, Transition
+from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.stored_events import AnsweredWith, ReadyWith, SealedFor
 
 ASK_SHARES = 0.5, 0.75  # part of the exchange phase in which peers send their first request; all have a roster by then
@@ -79,13 +80,13 @@ class ExchangePhase:
         peer, exchange = self._peer, self._peer.my.exchange
         peer.spend(now)
         if isinstance(message, Probe):
-            if (sealed := exchange.prepare(sender)) is not None:
+            if (sealed := exchange.requests.prepare(sender)) is not None:
                 peer.persist(SealedFor(peer=peer.name, at=now, asker_id=sender, box=sealed))
             return Done()
-        first = not exchange.has_answered(sender)
-        answer = exchange.answer(sender, message)
+        first = not exchange.requests.has_answered(sender)
+        answer = exchange.requests.answer(sender, message)
         if first and isinstance(answer, Answer):
-            asker, given = peer.name_of(sender), answer.box
+            asker, given = peer.context.name_of(sender), answer.box
             peer.persist(
                 AnsweredWith(peer=peer.name, at=now, asker=asker, asker_id=sender, ask_id=message.ask_id, box=given)
             )
@@ -110,17 +111,17 @@ class ExchangePhase:
         if peer.state is PeerState.COMMITTING:
             self._joining.on_no_roster(now)
             return
-        peer.go(Transition.EXCHANGE_DEADLINE)
+        peer.phase.go(Transition.EXCHANGE_DEADLINE)
         peer.clear_alarm(Timer.FIRST_ASK)
         self._calls.end(min(now, peer.deadlines.exchange))
         exchange = peer.my.exchange
-        exchange.deadline()
+        exchange.requests.deadline()
         # Spend the label even if no member requested it. Otherwise, joining the next round would reveal that.
         peer.spend(now)
         if part_of(peer).able_to_answer_all and self._calls.passed:
             silent = tuple(part_of(peer).silent)
-            peer.persist(ReadyWith(peer=peer.name, at=now, holding=exchange.holding, silent=silent))
-            part_of(peer).closing.declare(holding=exchange.holding)
+            peer.persist(ReadyWith(peer=peer.name, at=now, holding=exchange.requests.holding, silent=silent))
+            part_of(peer).closing.declare(holding=exchange.requests.holding)
         self._spread_ready_records(now)
 
     def _spread_ready_records(self, now: float) -> None:
@@ -133,9 +134,9 @@ class ExchangePhase:
     def resume_closing(self, *, holding: bool, now: float) -> None:
         """Restores the closing phase after a restart, with the same ready record."""
         peer = self._peer
-        peer.go(Transition.EXCHANGE_DEADLINE)
+        peer.phase.go(Transition.EXCHANGE_DEADLINE)
         peer.clear_alarm(Timer.EXCHANGE)
         self._calls.draw()
-        peer.my.exchange.deadline()
+        peer.my.exchange.requests.deadline()
         part_of(peer).closing.declare(holding=holding)
         self._spread_ready_records(now)

@@ -14,7 +14,7 @@ import importlib
 import sys
 from importlib.machinery import ModuleSpec, PathFinder
 
-from p2p_labeldp.legacy.old_names import DEFINITIONS, METHODS, MODULES, RENAMED, REPLACED, STARTED
+from p2p_labeldp.legacy.old_names import ATTRIBUTES, DEFINITIONS, METHODS, MODULES, RENAMED, REPLACED, STARTED
 
 TYPE_CHECKING = False  # every import of the package runs this module, and these imports would take 30 ms
 if TYPE_CHECKING:
@@ -49,6 +49,7 @@ _with_old_names = {
     *_definitions,
     *_replaced,
     *METHODS,
+    *ATTRIBUTES,
     *(module for _, *modules in RENAMED.values() for module in modules),
 }
 
@@ -120,6 +121,18 @@ class _OldMethod:
         return function.__get__(instance, owner)
 
 
+def _old_attribute(path: str) -> property:
+    """Returns a property that reads and writes the attribute at ``path``."""
+    *owners, name = path.split(".")
+
+    def owner_of(instance: object) -> object:
+        for owner in owners:
+            instance = getattr(instance, owner)
+        return instance
+
+    return property(lambda self: getattr(owner_of(self), name), lambda self, new: setattr(owner_of(self), name, new))
+
+
 class _WithOldNames(Loader):
     """Loads a module, and keeps its renamed and moved definitions available there under their old names."""
 
@@ -158,6 +171,9 @@ class _WithOldNames(Loader):
         for method in METHODS.get(short, ()):
             owner, name = method.split(".")
             setattr(names[owner], name, _OldMethod(name))
+        for attribute, path in ATTRIBUTES.get(short, {}).items():
+            owner, name = attribute.split(".")
+            setattr(names[owner], name, _old_attribute(path))
 
 
 sys.meta_path.insert(0, _Finder())  # before the usual finder, which would load a moved package's modules twice

@@ -6,12 +6,10 @@ its label once for each member and repeats the same bytes, and it refuses a seco
 """
 
 import hashlib
-from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from enum import Enum, auto
-from typing import Literal
+from typing import Literal, Protocol
 
-from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.protocol.machine import after
 from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
 from p2p_labeldp.protocol.roster import OpenedRoster
@@ -35,25 +33,24 @@ TRANSITIONS = {
 }
 
 
-class LabelRequests(ABC):
-    """The methods of ``protocol.peer.resampling.Exchange`` that only the rule of 0.2.0 uses."""
+class Choices(Protocol):
+    """What the requests need of ``protocol.peer.resampling.Exchange``."""
 
-    box: bytes | None
-    _keys: KeyRing
-    _roster: OpenedRoster
-    _may_select: bool
+    roster: OpenedRoster
+    may_select: bool
 
-    def __init__(self) -> None:
+    def refusal(self, asker: bytes, roster: bytes) -> Refusal | None: ...
+    def seal(self, asker: bytes, *, wanted: bool) -> bytes: ...
+
+
+class LabelRequests:
+    """The request of the peer with the id ``me``, and its answers to others. They wrap the peer's ``exchange``."""
+
+    def __init__(self, exchange: Choices, me: bytes) -> None:
+        self._exchange, self._me = exchange, me
+        self.sealed_label: bytes | None = None  # of the selected member
         self._result: Asking | None = None  # HOLDING or EMPTY, once the peer's own request is over
         self._given: dict[bytes, tuple[bytes, bytes]] = {}  # member -> (id of its request or b"", sealed label)
-
-    @abstractmethod
-    def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
-        """Returns a refusal if ``asker`` must not get an answer."""
-
-    @abstractmethod
-    def seal(self, asker: bytes, *, wanted: bool) -> bytes:
-        """Returns a new sealed label for a member."""
 
     # -- answering -------------------------------------------------------------------------------------------------
 
@@ -63,7 +60,7 @@ class LabelRequests(ABC):
 
     def answer(self, asker: bytes, ask: Ask) -> Answer | Refusal:
         """Answers a label request. The caller must persist the flip before it sends the answer."""
-        refusal = self.refusal(asker, ask.roster)
+        refusal = self._exchange.refusal(asker, ask.roster)
         if refusal is not None:
             return refusal
         self.prepare(asker)
@@ -77,7 +74,7 @@ class LabelRequests(ABC):
         """Seals the flipped label for a member and returns it. Returns None if it was sealed before."""
         if asker in self._given:
             return None
-        sealed = self.seal(asker, wanted=True)
+        sealed = self._exchange.seal(asker, wanted=True)
         self._given[asker] = (b"", sealed)
         return sealed
 
@@ -86,16 +83,16 @@ class LabelRequests(ABC):
     @property
     def state(self) -> Asking:
         """State of the peer's own label request."""
-        return self._result or (Asking.IDLE if self._may_select else Asking.ASKING)
+        return self._result or (Asking.IDLE if self._exchange.may_select else Asking.ASKING)
 
     @state.setter
     def state(self, state: Asking) -> None:
         self._result = None if state in (Asking.IDLE, Asking.ASKING) else state
-        self._may_select = state is Asking.IDLE
+        self._exchange.may_select = state is Asking.IDLE
 
     def _go(self, event: Literal["box", "deadline"]) -> None:
         self._result = after(event, state=self.state, table=TRANSITIONS)
-        self._may_select = False
+        self._exchange.may_select = False
 
     @property
     def holding(self) -> bool:
@@ -104,14 +101,14 @@ class LabelRequests(ABC):
 
     def ask(self) -> Ask:
         """Returns the label request for the selected member. It is the same at each repetition."""
-        round_id, digest = self._roster.roster.round_id, self._roster.digest
-        ask_id = hashlib.sha256(b"p2p-labeldp ask" + round_id + digest + self._keys.peer_id).digest()[:16]
+        round_id, digest = self._exchange.roster.roster.round_id, self._exchange.roster.digest
+        ask_id = hashlib.sha256(b"p2p-labeldp ask" + round_id + digest + self._me).digest()[:16]
         return Ask(round_id, digest, ask_id)
 
     def take(self, answer: Answer) -> None:
         """Keeps the sealed label of the selected member."""
         self._go("box")
-        self.box = answer.box
+        self.sealed_label = answer.box
 
     def deadline(self) -> None:
         """Ends the exchange. Later answers are ignored."""
@@ -119,16 +116,18 @@ class LabelRequests(ABC):
 
     # -- after a restart, and at the end ---------------------------------------------------------------------------
 
-    def _resume_requests(self, sealed_label: bytes | None, given: Mapping[bytes, tuple[bytes, bytes]]) -> None:
-        """Restores the sealed label of the selected member (``box``), if it was stored, and the answers to others.
+    def resume(self, sealed_label: bytes | None, given: Mapping[bytes, tuple[bytes, bytes]]) -> None:
+        """Restores the sealed label of the selected member, if it was stored, and the answers to others.
 
         ``given`` has the request id and sealed label of each answer that was sent, by the id of the requesting member.
         The request id is empty if the answer was only prepared.
         """
         if sealed_label is not None:
             self._go("box")
-            self.box = sealed_label
+            self.sealed_label = sealed_label
         self._given.update(given)
 
-    def _erase_requests(self) -> None:
+    def erase(self) -> None:
+        """Forgets all sealed labels."""
+        self.sealed_label = None
         self._given.clear()

@@ -6,13 +6,13 @@ from p2p_labeldp.events import Reason
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.protocol.messages import Report
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.peer.state import Membership, Participant
+from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 
 @dataclass
-class Part(Membership):
-    """Data of a peer that has accepted a roster."""
+class Part:
+    """Data of a peer that has accepted a roster. It is a ``protocol.peer.rule.Membership``."""
 
     roster: OpenedRoster
     exchange: Exchange

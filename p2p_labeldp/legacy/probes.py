@@ -25,7 +25,8 @@ from p2p_labeldp.legacy.cut_off import number_of_probes, tolerated_silence
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Probe
-from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.peer.phase import PeerState
+from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import AskedFor, HeldBox
@@ -70,16 +71,20 @@ class Calls:
         """Selects the member and sends all calls. A restarted peer repeats them all, even if it holds an answer."""
         peer, roster, exchange = self._peer, self._peer.my.roster, self._peer.my.exchange
         me = peer.keys.peer_id
-        if exchange.mate is None:
+        if exchange.selected is None:
             selected = exchange.draw()
-            peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.name_of(selected), mate_id=selected))
-        own = exchange.answer(me, exchange.ask())  # every peer seals it, so that a peer that needs it is no slower
-        if exchange.mate == me and isinstance(own, Answer):
+            peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.context.name_of(selected), mate_id=selected))
+        own = exchange.requests.answer(
+            me, exchange.requests.ask()
+        )  # every peer seals it, so that a peer that needs it is no slower
+        if exchange.selected == me and isinstance(own, Answer):
             self._answer = own
         part_of(peer).silent = sorted(self.draw())
         peer.randomness.gossip().shuffle(part_of(peer).silent)  # not `peer.rng`: seeded runs keep their gossip
         probe = Probe(roster.roster.round_id, roster.digest)
-        self._open = {member: exchange.ask() if member == exchange.mate else probe for member in part_of(peer).silent}
+        self._open = {
+            member: exchange.requests.ask() if member == exchange.selected else probe for member in part_of(peer).silent
+        }
         self._send(now)
 
     def _send(self, now: float) -> None:
@@ -92,7 +97,7 @@ class Calls:
     def draw(self) -> list[bytes]:
         """Returns the members to call, and notes which of them count as probed."""
         peer, part = self._peer, part_of(self._peer)
-        called = draw(part.roster, me=peer.keys.peer_id, randomness=peer.randomness, selected=part.exchange.mate)
+        called = draw(part.roster, me=peer.keys.peer_id, randomness=peer.randomness, selected=part.exchange.selected)
         part.probed = called[1:]
         return called
 
@@ -125,7 +130,7 @@ class Calls:
 
     def _failed(self, member: bytes, reason: str) -> None:
         part = part_of(self._peer)
-        if member == part.exchange.mate:
+        if member == part.exchange.selected:
             part.last_failure = Reason.MATE_UNREACHABLE if reason == "unreachable" else Reason.MATE_TIMEOUT
 
     def end(self, now: float) -> None:
@@ -137,12 +142,12 @@ class Calls:
         peer, exchange = self._peer, self._peer.my.exchange
         peer.clear_alarm(ALARM)
         answer, self._answer = self._answer, None
-        if answer is None or exchange.holding:
+        if answer is None or exchange.requests.holding:
             return
-        exchange.take(answer)
+        exchange.requests.take(answer)
         peer.spend(now)
         peer.persist(HeldBox(peer=peer.name, at=now, box=answer.box))
-        if exchange.mate == peer.keys.peer_id:
+        if exchange.selected == peer.keys.peer_id:
             peer.observe(Answered(peer=peer.name, at=now, asker=peer.name))
 
     @property

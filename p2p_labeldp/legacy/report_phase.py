@@ -4,13 +4,18 @@ from p2p_labeldp.events import Outcome, Reason, Tallied
 from p2p_labeldp.legacy import probes
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.protocol.messages import Report
+from p2p_labeldp.protocol.peer.phase import PeerState, Timer, Transition
 from p2p_labeldp.protocol.peer.report_delivery import ReportDelivery
-from p2p_labeldp.protocol.peer.state import PeerState, Timer, Transition
+from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.stored_events import Cleared, ReportedAs
 
 
-class ReportPhase(ReportDelivery):
+class ReportPhase:
     """Decides at the closing deadline whether the peer reports, sends the report and checks the receipt."""
+
+    def __init__(self, peer: Participant) -> None:
+        self._peer = peer
+        self._delivery = ReportDelivery(peer, peer.context, peer.schedule, features=peer.example.features, end=peer.end)
 
     def end_closing_early(self, now: float) -> None:
         """Ends the closing phase early if the peer follows a timetable and has the ready record of every member.
@@ -29,7 +34,7 @@ class ReportPhase(ReportDelivery):
         ready, holding = part_of(peer).closing.tally()
         peer.observe(Tallied(peer=peer.name, at=now, ready=ready, holding=holding))
         reason = part_of(peer).closing.verdict(
-            me=peer.keys.peer_id, mate=exchange.mate, holding=exchange.holding, silent=part_of(peer).silent
+            me=peer.keys.peer_id, mate=exchange.selected, holding=exchange.requests.holding, silent=part_of(peer).silent
         )
         not_ready = sum(member not in part_of(peer).closing.records for member in part_of(peer).probed or ())
         if reason is None and not probes.few_enough(peer.my.roster, not_ready):
@@ -37,16 +42,32 @@ class ReportPhase(ReportDelivery):
         if reason is not None:
             peer.end(Outcome.ABSTAINED, part_of(peer).last_failure if reason is Reason.MATE_TIMEOUT else reason, now)
             return
-        peer.go(Transition.MAY_REPORT)
+        peer.phase.go(Transition.MAY_REPORT)
         closing, window = min(now, peer.deadlines.closing), peer.deadlines.report - peer.deadlines.closing
         report_at = closing + window * peer.randomness.report_delay()
         peer.persist(Cleared(peer=peer.name, at=now, report_at=report_at))
         peer.set_alarm(Timer.REPORT, report_at)
 
+    def on_report(self, now: float) -> None:
+        """Sends the report until the learner replies. After a restart, it can exist already."""
+        part = part_of(self._peer)
+        if part.report is None:
+            sealed_label = part.exchange.requests.sealed_label
+            assert sealed_label is not None  # only a peer that holds an answer may report
+            self._delivery.send(sealed_label, part.roster, now)
+            part.report = self._delivery.sent
+        else:
+            self._delivery.send_stored(part.report, now)
+
+    def erase(self) -> None:
+        """Forgets the report."""
+        self._delivery.erase()
+        part_of(self._peer).report = None
+
     def resume(self, cleared: Cleared, reported: ReportedAs | None, now: float) -> None:
         """Restores the phase after a restart. A report that was sent before is sent again unchanged."""
         peer, part = self._peer, part_of(self._peer)
-        peer.go(Transition.MAY_REPORT)
+        peer.phase.go(Transition.MAY_REPORT)
         for alarm in (Timer.GOSSIP, Timer.CLOSING):
             peer.clear_alarm(alarm)
         if reported is not None:

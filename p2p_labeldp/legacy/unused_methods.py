@@ -8,10 +8,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from p2p_labeldp.events import Name
     from p2p_labeldp.network.host import Host
     from p2p_labeldp.protocol.address import Address
     from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
+    from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
+    from p2p_labeldp.protocol.peer.phase import Transition
+    from p2p_labeldp.protocol.peer.resampling import Exchange
+    from p2p_labeldp.protocol.peer.state import Participant
     from p2p_labeldp.protocol.peer.timeouts import RetryingMachine
+    from p2p_labeldp.protocol.retries import Try
+    from p2p_labeldp.protocol.roster import OpenedRoster
 
 # Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
 FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
@@ -44,3 +53,50 @@ def again(self: RetryingMachine, alarm: str, now: float, until: float) -> None:
     at = now + self.repeat_seconds * (FASTEST_AGAIN + (SLOWEST_AGAIN - FASTEST_AGAIN) * self.rng.random())
     if at < until:
         self.set_alarm(alarm, at)
+
+
+def request(self: RetryingMachine, alarm: str, make: Callable[[], Try | None], now: float, until: float) -> None:
+    """Sends the learner a request, and repeats it up to ``until``. ``Retries.add`` explains ``make``."""
+    self.learner_retries(self, alarm, now, until).add(make, now)
+
+
+def go(self: Participant, event: Transition) -> None:
+    """Moves the peer to its next state."""
+    self.phase.go(event)
+
+
+def name_of(self: Participant, peer_id: bytes) -> Name:
+    """Returns the name by which events refer to a member."""
+    return self.context.name_of(peer_id)
+
+
+def place_of(self: Participant, accepted: OpenedRoster) -> dict[str, bytes]:
+    """Returns the round's id and the roster's digest, as keyword arguments for the methods of ``Ledger``."""
+    return {"round_id": self.opened.round_id, "roster": accepted.digest}
+
+
+# -- the label requests of an exchange, which ``LabelRequests`` explains ----------------------------------------------
+
+
+def has_answered(self: Exchange, asker: bytes) -> bool:
+    return self.requests.has_answered(asker)
+
+
+def answer(self: Exchange, asker: bytes, ask: Ask) -> Answer | Refusal:
+    return self.requests.answer(asker, ask)
+
+
+def prepare(self: Exchange, asker: bytes) -> bytes | None:
+    return self.requests.prepare(asker)
+
+
+def ask(self: Exchange) -> Ask:
+    return self.requests.ask()
+
+
+def take(self: Exchange, answer: Answer) -> None:
+    self.requests.take(answer)
+
+
+def deadline(self: Exchange) -> None:
+    self.requests.deadline()

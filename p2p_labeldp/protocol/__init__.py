@@ -10,5 +10,6 @@ manifest.py, roster.py     signed parameters of a round, and of a cluster
 pool.py                    how the members of a roster agree on whose labels can be reported
 report.py, admission.py    sealed reports, and enrolments of peers
 machine.py, effects.py     what all state machines share
+outbox.py                  what a part of a state machine may do
 stored_events.py           events that a restart needs
 """

@@ -8,10 +8,10 @@ from support.rounds.faulty_peers import Scene
 
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, transcript
+from p2p_labeldp.legacy.label_requests import LabelRequests
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.learner import collector
 from p2p_labeldp.protocol.messages import Answer, Ask, GetManifest, GetRoster, Receipt, Refusal, Report
-from p2p_labeldp.protocol.peer.resampling import Exchange
 
 IN_EXCHANGE = 23.0  # all have their roster, and the exchange (16 to 24 s) still runs
 
@@ -156,13 +156,13 @@ def test_a_second_label_request_is_refused_and_logged_and_changes_nothing_else(l
 
 
 def test_if_answers_are_forgotten_a_second_label_request_is_answered(local_run, monkeypatch):
-    remember = Exchange.answer
+    remember = LabelRequests.answer
 
     def forgetful(self, asker, ask):
         self._given.clear()
         return remember(self, asker, ask)
 
-    monkeypatch.setattr(Exchange, "answer", forgetful)
+    monkeypatch.setattr(LabelRequests, "answer", forgetful)
     _, replies = asked_again(local_run)
     assert [type(reply) for reply in replies] == [Answer] * 12
 
@@ -218,6 +218,6 @@ def test_a_request_that_arrives_twice_counts_once_and_gets_the_same_bytes(local_
 
 
 def test_if_answers_are_forgotten_a_repeated_request_counts_twice(local_run, monkeypatch):
-    monkeypatch.setattr(Exchange, "has_answered", lambda *_: False)
+    monkeypatch.setattr(LabelRequests, "has_answered", lambda *_: False)
     scene, _ = doubled(local_run)
     assert len(scene.facts(Answered)) > 12

@@ -182,7 +182,7 @@ def shape(machine):
         machine.outcome,
         machine.wake_at(),
         dict(machine._alarms),
-        part and (part.exchange.state, part.exchange.mate, part.exchange.box, dict(part.exchange._given)),
+        part and (part.exchange.state, part.exchange.mate, part.exchange.box, dict(part.exchange.requests._given)),
         len(machine.directory.mates),
     )
 

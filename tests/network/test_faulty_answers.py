@@ -102,7 +102,7 @@ async def spoilt(directory, monkeypatch, fault, adversary="malicious"):
 
     def another_member(self):  # a peer that selects itself gets no answer over the network
         draw(self)
-        self.mate = next(member for member in self._roster.members if member != self._keys.peer_id)
+        self.mate = next(member for member in self.roster.members if member != self._keys.peer_id)
         return self.mate
 
     draw = Exchange.draw

@@ -461,7 +461,7 @@ def test_a_snapshot_includes_nested_state():
     one, two = little.committed().machine, little.committed().machine
     assert snapshot(one) == snapshot(two)
     for change in (
-        lambda m: m.part.exchange._given.update({b"a": (b"b", b"c")}),
+        lambda m: m.part.exchange.requests._given.update({b"a": (b"b", b"c")}),
         lambda m: m.rng.random(),
         lambda m: m.set_alarm("calls", 1.0),
         lambda m: m.directory.mates._refused.add(b"x"),

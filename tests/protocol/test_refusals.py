@@ -33,7 +33,7 @@ from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Contradiction
-from p2p_labeldp.protocol.peer import join_phase, label_ledger, peer, policy
+from p2p_labeldp.protocol.peer import join_phase, label_ledger, peer, policy, roster_check
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Summed
@@ -230,7 +230,7 @@ def test_every_refusal_message_is_compared():
     said = [event.about for why in REFUSED for event in REFUSED[why](0).facts(Rejected)]
     known = {
         one
-        for module in (policy, peer, join_phase, exchange_phase, roster, label_ledger, admission)
+        for module in (policy, peer, join_phase, roster_check, exchange_phase, roster, label_ledger, admission)
         for one in sentences(module)
     }
     assert len(known) > 20

@@ -152,7 +152,7 @@ def test_a_receipt_ends_the_round_as_reported_and_everything_is_erased():
     receipt = reports.sign_receipt(send.message, keys(1).peer_id, keys=LEARNER)
     hand.answer(send, Receipt(receipt), DEADLINES.report)
     assert hand.end == (Outcome.REPORTED, None)
-    assert (part.report, part.exchange.box, part.exchange.mate, part.exchange._given) == (None, None, None, {})
+    assert (part.report, part.exchange.box, part.exchange.mate, part.exchange.requests._given) == (None, None, None, {})
 
 
 @pytest.mark.parametrize(

@@ -214,13 +214,14 @@ def test_other_selected_members_do_not_change_the_view_of_the_learner(local, mon
 
 def test_the_comparison_detects_reports_in_the_order_of_selected_members(local, monkeypatch):
     """The positive control: the time of a report reveals the selected member."""
-    local, on_report = one_label(local), ReportDelivery.on_report
+    local, send = one_label(local), ReportDelivery.send
 
-    def late(self, now):
-        peer = self._peer
-        peer.set_alarm("report", now + 0.01 * peer.name_of(peer.my.exchange.mate), lambda then: on_report(self, then))
+    def late(self, sealed_label, roster, now):
+        peer = self._out
+        delay = 0.01 * peer.context.name_of(peer.my.exchange.selected)
+        peer.set_alarm("report", now + delay, lambda then: send(self, sealed_label, roster, then))
 
-    monkeypatch.setattr(ReportDelivery, "on_report", late)
+    monkeypatch.setattr(ReportDelivery, "send", late)
     before = played(local)
     drawing_others(monkeypatch)
     assert seen(before, "learner") != seen(played(local), "learner")
@@ -233,7 +234,7 @@ def test_the_comparison_detects_reports_that_name_the_selected_member(local, mon
 
     def draw(self):
         member = before_draws(self)
-        self._keys.leak = self._roster.members.index(member)
+        self._keys.leak = self.roster.members.index(member)
         return member
 
     def leaky(features, box, *, roster, keys, round_key):

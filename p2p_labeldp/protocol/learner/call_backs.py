@@ -11,8 +11,8 @@ from functools import partial
 
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.first_contacts import IDS_A_PLACE, FirstContacts
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Push, Topic
+from p2p_labeldp.protocol.outbox import Outbox
 
 AT_ONCE = 16  # a quarter of the learner's connections
 CALL_SECONDS = 5.0
@@ -22,9 +22,9 @@ class CallBacks:
     """Calls that peers have asked for. ``reached`` is called with the address and ``now`` when a peer has replied."""
 
     def __init__(
-        self, *, machine: StateMachine, round_id: bytes, rng: random.Random, reached: Callable[[Address, float], None]
+        self, *, machine: Outbox, round_id: bytes, rng: random.Random, reached: Callable[[Address, float], None]
     ) -> None:
-        self._machine, self._reached = machine, reached
+        self._out, self._reached = machine, reached
         self._call = Push(round_id, Topic.DIRECTORY, ())  # it changes nothing at the peer
         self._waiting = FirstContacts(rng)
         self._lately: collections.Counter[tuple[str, int]] = collections.Counter()
@@ -47,7 +47,7 @@ class CallBacks:
     def _call_next(self, now: float) -> None:
         for address in self._waiting.take(AT_ONCE - self._open):
             self._open += 1
-            self._machine.send(address, self._call, partial(self._on_reply, address), now, now + CALL_SECONDS)
+            self._out.send(address, self._call, partial(self._on_reply, address), now, now + CALL_SECONDS)
 
     def _on_reply(self, address: Address, reply: AnyMessage | None, _reason: str, now: float) -> None:
         self._open -= 1

@@ -36,8 +36,8 @@ from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool, waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Certified
 
 _RETURNS = 4  # requests of one member that count as news; a member that always crashes must not delay the pool forever
@@ -69,9 +69,9 @@ class Waiting:
 class ClusterPool:
     """Collects the reaches of a cluster's members, fixes their pool, and collects its certificate."""
 
-    def __init__(self, roster: ClusterRoster, waiting: Waiting, *, machine: StateMachine, keys: KeyRing) -> None:
+    def __init__(self, roster: ClusterRoster, waiting: Waiting, *, machine: Outbox, keys: KeyRing) -> None:
         self.waiting = waiting
-        self._roster, self._machine, self._keys = roster, machine, keys
+        self._roster, self._out, self._keys = roster, machine, keys
         self._size, self._malicious = len(roster.members), roster.adversary == "malicious"
         self._places = {member: place for place, member in enumerate(roster.members)}
         self._reaches: dict[int, int] = {}  # the latest claims; a restarted member can claim less than before
@@ -168,7 +168,7 @@ class ClusterPool:
             self._agreed_at = event.at
 
     def _store(self, event: Pooled | Certified) -> None:
-        self._machine.persist(event)  # before any member gets it, so that a restarted learner fixes no second pool
+        self._out.persist(event)  # before any member gets it, so that a restarted learner fixes no second pool
         self.recall(event)
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
@@ -185,7 +185,7 @@ class ClusterPool:
                 field = "endorsement"
                 self._take_endorsement(poll.endorsement, member, now)
         except ProtocolError as exc:
-            return self._machine.refusal_with("malformed", f"GetPool.{field}: {cause(exc)}")
+            return self._out.refusal_with("malformed", f"GetPool.{field}: {cause(exc)}")
         if self._pool and not self.done:
             self._awaited |= 1 << place  # a member outside the pool also needs replies until it can end
         return PoolReply(pause, self._pool, self._certificate)
@@ -213,7 +213,7 @@ class ClusterPool:
         self._endorsements[member] = envelope
         if len(self._endorsements) == pool.majority(self._size):
             endorsements, cluster = tuple(self._endorsements.values()), self._roster.cluster
-            self._store(Certified(peer=self._machine.name, at=now, cluster=cluster, endorsements=endorsements))
+            self._store(Certified(peer=self._out.name, at=now, cluster=cluster, endorsements=endorsements))
 
     def _current_choice(self) -> Choice | None:
         if not self._choice_is_current:
@@ -228,7 +228,7 @@ class ClusterPool:
 
     def _fix(self, choice: Choice, now: float) -> None:
         bits = pool.bitmap(choice.members, self._size)
-        self._store(Pooled(peer=self._machine.name, at=now, cluster=self._roster.cluster, pool=bits))
+        self._store(Pooled(peer=self._out.name, at=now, cluster=self._roster.cluster, pool=bits))
 
     def tick(self, now: float, *, started: float, pause: float) -> None:
         """Stops waiting for missing members when their time is over.
@@ -281,7 +281,7 @@ class ClusterPool:
         else:
             best = 0 if (choice := self._best(1)) is None else choice.members.bit_count()
         return Settled(
-            peer=self._machine.name,
+            peer=self._out.name,
             at=now,
             cluster=self._roster.cluster,
             present=pool.bitmap(self._present, self._size),

@@ -8,8 +8,8 @@ from p2p_labeldp.events import Settled
 from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, Manifest
+from p2p_labeldp.protocol.outbox import Outbox
 
 ALARM = "pools"
 TICK_SECONDS = 0.5
@@ -19,9 +19,9 @@ POLLS_A_SECOND = 200  # half of the requests that the learner's server accepts
 class Pools:
     """Has a ``ClusterPool`` for each roster that names an adversary, by cluster."""
 
-    def __init__(self, *, machine: StateMachine, manifest: Manifest, keys: KeyRing) -> None:
+    def __init__(self, *, machine: Outbox, manifest: Manifest, keys: KeyRing) -> None:
         self.of: dict[int, ClusterPool] = {}
-        self._machine, self._manifest, self._keys = machine, manifest, keys
+        self._out, self._manifest, self._keys = machine, manifest, keys
         self._curious: list[ClusterPool] = []
         self._expected: list[ClusterPool] = []  # without the clusters that are too small for their members
         # Members of those clusters that have not fetched their roster. Only it tells them why they cannot take part.
@@ -46,7 +46,7 @@ class Pools:
             signed_at=signed_at,
             patience=self._manifest.patience,
         )
-        self.of[roster.cluster] = one = ClusterPool(roster, times, machine=self._machine, keys=self._keys)
+        self.of[roster.cluster] = one = ClusterPool(roster, times, machine=self._out, keys=self._keys)
         if roster.adversary == "curious":
             self._curious.append(one)
         if len(roster.members) >= self._manifest.minimum_size:
@@ -58,7 +58,7 @@ class Pools:
         """Applies the earlier deadlines of a timetable. Only the rosters against a curious learner have one."""
         for one in self._curious:
             one.waiting = replace(one.waiting, for_all=timetable.closing, for_most=timetable.closing)
-        self._machine.hasten_alarm(ALARM, timetable.closing)
+        self._out.hasten_alarm(ALARM, timetable.closing)
 
     def start(self, now: float) -> None:
         """Starts the timer, when the rosters are signed or after a restart."""
@@ -79,7 +79,7 @@ class Pools:
             quiet = now - max(self._started, *(one.news_at for one in unfinished))
             rest = waiting.pause_after(quiet - waiting.SLOW_SECONDS, kinds=bool(self._manifest.patience))
             self._next_tick = max(now + max(TICK_SECONDS, rest), due)
-            self._machine.set_alarm(ALARM, self._next_tick, self._on_tick)
+            self._out.set_alarm(ALARM, self._next_tick, self._on_tick)
 
     def awaited(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""

@@ -16,8 +16,8 @@ from collections.abc import Sequence
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import STATE_BYTES, GetManifest
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Introduced
 
 # Anyone can request the manifest, and each request is stored. A round has far fewer peers, and at the server's rate a
@@ -28,9 +28,9 @@ CAPACITY = 300_000
 class RuleChoice:
     """Remembers the state ids of the peers, and which of them insist. ``adversary`` is the configured one."""
 
-    def __init__(self, *, machine: StateMachine, adversary: Adversary | None, tolerated_loss: float) -> None:
+    def __init__(self, *, machine: Outbox, adversary: Adversary | None, tolerated_loss: float) -> None:
         self.adversary = adversary
-        self._machine = machine
+        self._out = machine
         self._tolerated_loss = tolerated_loss
         self._known: dict[bytes, tuple[bytes, bool]] = {}
         self._stored = 0
@@ -40,9 +40,9 @@ class RuleChoice:
         if self.adversary is None or len(request.state) != STATE_BYTES or self._stored >= CAPACITY:
             return
         if self._known.get(sender) != (request.state, request.insist):
-            name = self._machine.name
+            name = self._out.name
             event = Introduced(peer=name, at=now, peer_id=sender, state=request.state, insist=request.insist)
-            self._machine.persist(event)
+            self._out.persist(event)
             self.recall(event)
 
     def recall(self, event: Introduced) -> None:

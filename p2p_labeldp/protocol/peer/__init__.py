@@ -1,1 +1,15 @@
-"""The peer's side of a round."""
+"""The state machine of a peer, and the parts of which it consists.
+
+Only ``peer.Peer`` knows all the parts. A part owns its state, and gets the few things that it needs as arguments, so
+that you can read it alone. Most parts get an ``Outbox`` for timers, messages and events, the read-only ``context``, and
+the deadlines (``timeouts``). Those that may change the peer's state also get its ``phase``, or a function that ends the
+round. Only ``resampling`` uses the label.
+
+    own_record.py        signs the record by which others know the peer
+    join_phase.py        finds the members, and requests the roster
+    roster_check.py      decides whether the peer accepts it, with ``policy`` and ``label_ledger``
+    early_phases.py      takes a roster and a timetable before their deadlines
+    roster_watch.py      asks for a roster that the peer may have missed
+    resampling.py        flips the label, and selects a member
+    pool_rule.py         leads from the roster to the outcome, with ``calls``, ``polls`` and ``report_delivery``
+"""

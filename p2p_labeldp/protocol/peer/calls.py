@@ -35,10 +35,13 @@ from p2p_labeldp.events import SHORT_ID, Answered, Held
 from p2p_labeldp.protocol import pool, waiting
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import AnyMessage, Call, CallReply, Message, Refusal
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.channel import Channel
-from p2p_labeldp.protocol.peer.state import Participant
+from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.timeouts import Timeouts
 from p2p_labeldp.protocol.retries import Retries, Try
-from p2p_labeldp.randomness import probes
+from p2p_labeldp.randomness import Randomness, probes
 
 ALARM = "calls"
 # A peer waits for an eighth of its calls at a time. If all peers of a busy computer sent all calls at once, the last
@@ -52,11 +55,26 @@ SILENCE_SHARE, SINGLE_SILENCE_SHARE = 1 / 4, 1 / 8
 class Calls:
     """Sends and answers the calls of a peer that has accepted a roster and selected a member.
 
+    It owns the channels, the sealed labels that it has received, the reach, and the timer ``ALARM``. From ``exchange``
+    it reads the selection and gets sealed labels, but changes neither choice. It stores nothing, and cannot change the
+    peer's state or end its round.
+
     ``on_answer`` is called with ``now`` when a called member has answered for the first time.
     """
 
-    def __init__(self, peer: Participant, *, on_answer: Callable[[float], None]) -> None:
-        self._peer, self._roster, self._exchange = peer, peer.my.roster, peer.my.exchange
+    def __init__(
+        self,
+        out: Outbox,
+        context: PeerContext,
+        schedule: Timeouts,
+        *,
+        exchange: Exchange,
+        randomness: Randomness,
+        on_answer: Callable[[float], None],
+    ) -> None:
+        self._out, self._context, self._schedule = out, context, schedule
+        self._exchange, self._roster, self._randomness = exchange, exchange.roster, randomness
+        self._me = context.keys.peer_id
         self._on_answer = on_answer
         self._channels: dict[bytes, Channel] = {}
         # Those of all members that have answered are kept, so that handling the wanted one is no slower.
@@ -83,38 +101,38 @@ class Calls:
 
     @property
     def sealed_label(self) -> bytes:
-        """The box of the selected member, or as many zeros if it has not answered."""
-        assert self._exchange.mate is not None
-        return self._sealed_labels.get(self._exchange.mate, bytes(self._sealed_label_length))
+        """The sealed label of the selected member, or as many zeros if it has not answered."""
+        assert self._exchange.selected is not None
+        return self._sealed_labels.get(self._exchange.selected, bytes(self._sealed_label_length))
 
     @property
     def holding(self) -> bool:
         """Whether the selected member has answered."""
-        return self._exchange.mate in self._sealed_labels
+        return self._exchange.selected in self._sealed_labels
 
     @property
     def _sealed_label_length(self) -> int:
-        return len(self._sealed_labels.get(self._peer.keys.peer_id, b""))
+        return len(self._sealed_labels.get(self._me, b""))
 
     def begin(self, now: float) -> None:
         """Sends the first calls. They are repeated until they have a reply, or until ``stop``."""
-        peer, me = self._peer, self._peer.keys.peer_id
-        # Every peer seals its own box now. If it waited until it needs the box, a report of its own label came later.
+        schedule, me = self._schedule, self._me
+        # Every peer seals its own label now. If it waited until it needs it, a report of its own label came later.
         self._sealed_labels[me] = self._exchange.seal(me, wanted=True)
         self._note_answer(me, now)
         called = self._whom_to_call()
         self._unanswered = sum(1 << self._roster.places[member] for member in called)
         share, slowest = SILENCE_SHARE, waiting.PAUSE_SECONDS
         if self._roster.roster.adversary == "curious":  # a member that is ready just in time counts on one more try
-            share, slowest = SINGLE_SILENCE_SHARE, min(slowest, peer.between_tries - waiting.FIRST_PAUSE_SECONDS)
+            share, slowest = SINGLE_SILENCE_SHARE, min(slowest, schedule.between_tries - waiting.FIRST_PAUSE_SECONDS)
         self._retries = Retries(
-            peer,
+            self._out,
             ALARM,
             beat=waiting.FIRST_PAUSE_SECONDS,
-            patience=share * (peer.deadlines.exchange - peer.deadlines.join),
+            patience=share * (schedule.deadlines.exchange - schedule.deadlines.join),
             at_once=max(LEAST_OPEN, math.ceil(OPEN_SHARE * len(self._roster.members))),
             slowest=max(0.0, slowest),
-            kinds=2 * peer.is_patient,  # it polls too
+            kinds=2 * schedule.is_patient,  # it polls too
         )
         for member in called:
             self._hurry[member] = self._retries.add(partial(self._try, member), now)
@@ -132,13 +150,13 @@ class Calls:
 
     def _whom_to_call(self) -> list[bytes]:
         """Returns the members to call, in order. They are the same after a restart."""
-        peer, roster, selected = self._peer, self._roster, self._exchange.mate
+        roster, selected = self._roster, self._exchange.selected
         assert selected is not None
-        if roster.roster.adversary == "curious" and selected != peer.keys.peer_id:
+        if roster.roster.adversary == "curious" and selected != self._me:
             return [selected]
-        others = [member for member in roster.members if member != peer.keys.peer_id]
+        others = [member for member in roster.members if member != self._me]
         number = len(others) if roster.roster.adversary == "malicious" else math.ceil(math.log2(len(roster.members)))
-        return probes(peer.randomness, round_id=roster.roster.round_id, roster=roster.digest).sample(others, number)
+        return probes(self._randomness, round_id=roster.roster.round_id, roster=roster.digest).sample(others, number)
 
     def stop(self) -> None:
         """Stops calling. Later replies are ignored."""
@@ -147,7 +165,7 @@ class Calls:
         self._hurry.clear()
 
     def erase(self) -> None:
-        """Forgets the boxes, the keys of the channels, and who was called."""
+        """Forgets the sealed labels, the keys of the channels, and who was called."""
         self.stop()
         self._sealed_labels.clear()
         self._channels.clear()
@@ -157,16 +175,16 @@ class Calls:
     def _channel(self, member: bytes) -> Channel:
         """Returns the channel to a member. Raises ``ProtocolError`` if it has no usable key."""
         if (channel := self._channels.get(member)) is None:
-            if (entry := self._peer.directory.find(member)) is None:
+            if (entry := self._context.record_of(member)) is None:
                 raise MalformedMessage("the member was excluded for contradictory records")
-            keys, public = cast(MemberKeys, self._peer.keys), entry.content.sealing_key
+            keys, public = cast(MemberKeys, self._context.keys), entry.content.sealing_key
             channel = self._channels[member] = Channel(keys=keys, roster=self._roster, other=member, public=public)
         return channel
 
     def _try(self, member: bytes) -> Try | None:
-        entry = self._peer.directory.find(member)
+        entry = self._context.record_of(member)
         try:
-            call = self._channel(member).call(wanted=member == self._exchange.mate)
+            call = self._channel(member).call(wanted=member == self._exchange.selected)
         except ProtocolError:
             return None
         return None if entry is None else (address_of(entry), call, partial(self._take, member))
@@ -178,7 +196,7 @@ class Calls:
             sealed_label = self._sealed_label_in(reply, member)
         except ProtocolError as exc:
             if self._roster.roster.adversary == "malicious":  # otherwise the call itself shows the selection
-                self._peer.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(exc)}", now)
+                self._out.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(exc)}", now)
             return
         if member in self._sealed_labels:
             return
@@ -188,7 +206,7 @@ class Calls:
         self._on_answer(now)
 
     def _sealed_label_in(self, reply: AnyMessage, member: bytes) -> bytes:
-        """Returns the box in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""
+        """Returns the sealed label in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""
         if not isinstance(reply, CallReply):
             raise MalformedMessage(reply.reason if isinstance(reply, Refusal) else f"it is a {type(reply).__name__}")
         sealed_label = self._channel(member).open_reply(reply)
@@ -200,20 +218,19 @@ class Calls:
         return sealed_label
 
     def _note_answer(self, member: bytes, now: float) -> None:
-        peer = self._peer
-        if peer.seeded and member == self._exchange.mate:
-            peer.observe(Answered(peer=peer.name_of(member), at=now, asker=peer.name))
-            peer.observe(Held(peer=peer.name, at=now))
+        if self._context.seeded and member == self._exchange.selected:
+            self._out.observe(Answered(peer=self._context.name_of(member), at=now, asker=self._out.name))
+            self._out.observe(Held(peer=self._out.name, at=now))
 
     def reply(self, call: Call, sender: bytes, now: float) -> Message:
-        """Answers a call with a new box: of the flipped label if it is wanted, otherwise of 0."""
+        """Answers a call with a newly sealed label: the flipped one if it is wanted, otherwise 0."""
         if (refusal := self._exchange.refusal(sender, call.roster)) is not None:
             return refusal
         try:
             channel = self._channel(sender)
             wanted = channel.open_call(call)
         except ProtocolError as exc:
-            return self._peer.refusal_with("malformed", f"Call.wanted: {cause(exc)}")
+            return self._out.refusal_with("malformed", f"Call.wanted: {cause(exc)}")
         self._callers.add(sender)
         if sender in self._hurry:  # it has its roster now, so a call to it that was too early need not wait longer
             self._hurry[sender](now)

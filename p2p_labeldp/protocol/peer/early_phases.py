@@ -14,9 +14,11 @@ request's sender would otherwise learn when other members were asked.
 
 from __future__ import annotations
 
+from typing import Protocol
+
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Reason
-from p2p_labeldp.protocol import roster, timetable, waiting
+from p2p_labeldp.protocol import timetable, waiting
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -34,10 +36,12 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer
+from p2p_labeldp.protocol.peer.join_phase import JoinPhase, Newcomer
+from p2p_labeldp.protocol.peer.phase import PeerState, Timer
+from p2p_labeldp.protocol.peer.rule import Membership, Rule
 from p2p_labeldp.protocol.peer.timeouts import LEAST_TIMED_SECONDS, exchange_is_shorter
 from p2p_labeldp.protocol.retries import Try
+from p2p_labeldp.protocol.roster import open_roster
 from p2p_labeldp.protocol.stored_events import TimedBy
 
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
@@ -47,8 +51,19 @@ MAX_ASK_TIMES = 16  # each further pause is twice as long, up to this multiple o
 ALARM, RECORD_ALARM = "timetable", "own record"
 
 
+class RosterHolder(Newcomer, Protocol):
+    """A peer that may have accepted its roster by now."""
+
+    @property
+    def part(self) -> Membership | None: ...
+    @property
+    def rule(self) -> Rule | None: ...
+
+
 class EarlyPhases:
     """Accepts a roster that the learner sends before the join deadline, and then a timetable with earlier deadlines.
+
+    It is the only part that changes the peer's schedule, after which it lets the rule set its timers again.
 
     ``exchanging`` and ``comparing`` are arguments of version 0.2.0. These parts now belong to the peer's rule.
     """
@@ -56,13 +71,14 @@ class EarlyPhases:
     def __init__(
         self,
         *,
-        peer: Participant,
+        peer: RosterHolder,
         gossip: PeerGossip,
         joining: JoinPhase,
         exchanging: object = None,
         comparing: object = None,
     ) -> None:
-        self._peer = peer
+        self._peer, self._context, self._phase, self._schedule = peer, peer.context, peer.phase, peer.schedule
+        self._manifest = peer.context.opened.manifest
         self._gossip = gossip
         self._joining = joining
         self._pause = 0.0  # until the next request for the timetable
@@ -73,7 +89,7 @@ class EarlyPhases:
 
         A silent request is not repeated: the learner is busy, or it fetches the record by itself.
         """
-        peer, wanted = self._peer, True
+        wanted = True
 
         def replied(_reply: AnyMessage | None, reason: str, _now: float) -> None:
             nonlocal wanted
@@ -81,58 +97,57 @@ class EarlyPhases:
 
         def make() -> Try | None:
             nonlocal wanted
-            own = peer.directory.find(peer.keys.peer_id)
-            if not wanted or own is None or peer.state is not PeerState.JOINING:
+            own = self._context.record_of(self._context.keys.peer_id)
+            if not wanted or own is None or self._phase.state is not PeerState.JOINING:
                 return None
             wanted = False
-            return peer.learner, Push(peer.opened.round_id, Topic.DIRECTORY, (own.envelope,)), replied
+            return self._context.learner, Push(self._context.opened.round_id, Topic.DIRECTORY, (own.envelope,)), replied
 
-        peer.request(RECORD_ALARM, make, now, peer.deadlines.join)
+        self._schedule.learner_retries(self._peer, RECORD_ALARM, now, self._schedule.deadlines.join).add(make, now)
 
     def note_survey(self, digest: Digest, sender: bytes, reply: Message, now: float) -> None:
         """Adapts the pace of gossip if the learner's digest shows whether this peer has all records of its cluster.
 
         Only a round with a quorum allows that, because there the learner could end gossip with the roster anyway.
         """
-        peer = self._peer
-        surveyed = sender == peer.learner.peer_id and digest.root and digest.cluster == peer.cluster
-        if surveyed and isinstance(reply, Offer) and peer.opened.manifest.quorum and peer.state is PeerState.JOINING:
+        surveyed = sender == self._context.learner.peer_id and digest.root and digest.cluster == self._context.cluster
+        if surveyed and isinstance(reply, Offer) and self._manifest.quorum and self._phase.state is PeerState.JOINING:
             self._gossip.compared(now, complete=not reply.differs)
 
     def take_roster(self, message: RosterReply | Refusal, now: float) -> Message:
         """Handles an early roster from the learner, or its notice that this peer is alone in its cluster."""
-        peer = self._peer
-        if not peer.opened.manifest.quorum:
+        if not self._manifest.quorum:
             return Refusal("not_for_a_peer")
-        if peer.rule is not None:
-            if isinstance(message, RosterReply) and message.roster != peer.my.roster.envelope:
+        if self._peer.rule is not None and self._peer.part is not None:
+            if isinstance(message, RosterReply) and message.roster != self._peer.part.roster.envelope:
                 if len(message.roster) <= MAX_ENVELOPE_BYTES // 2:  # both must fit into one message
-                    peer.rule.take_proof(Contradiction(peer.my.roster.envelope, message.roster), now)
+                    self._peer.rule.take_proof(Contradiction(self._peer.part.roster.envelope, message.roster), now)
                 return Refusal("second_roster")
             return Done()
-        if peer.state is PeerState.JOINING:
+        if self._phase.state is PeerState.JOINING:
             refusal = self._too_early(message, now)
             if refusal is not None:
                 return refusal
             self._joining.end_early(now)
         if not self._joining.waits_for_records:
             self._joining.take_roster(message, "", now)
-            peer.hasten_alarm(Timer.GOSSIP, now)  # if a record is missing, any member should have it
-        if peer.state is PeerState.COMMITTING:
+            self._peer.hasten_alarm(Timer.GOSSIP, now)  # if a record is missing, any member should have it
+        if self._phase.state is PeerState.COMMITTING:
             return Refusal("not_yet", retry=True)
-        return Refusal("refused") if peer.over else Done()
+        return Refusal("refused") if self._peer.over else Done()
 
     def _too_early(self, message: RosterReply | Refusal, now: float) -> Refusal | None:
         """Returns why this peer does not take a roster yet, or None if it does."""
-        peer, manifest = self._peer, self._peer.opened.manifest
+        context = self._context
         if isinstance(message, Refusal):  # a peer that knows others fetches its roster at the join deadline
-            return Refusal("not_alone") if len(peer.directory.mates) > 1 else None
+            return Refusal("not_alone") if len(self._peer.directory.mates) > 1 else None
         try:
-            found = roster.open_roster(message.roster, keys=peer.keys, opened=peer.opened, cluster=peer.cluster)
+            found = open_roster(message.roster, keys=context.keys, opened=context.opened, cluster=context.cluster)
         except ProtocolError:
             return None  # the join phase refuses it
-        if peer.opened.clustering.count == 1 and len(found.members) < manifest.quorum:
-            peer.refuse(Reason.ROSTER_MISMATCH, "roster: signed early, and has fewer members than the quorum", now)
+        if context.opened.clustering.count == 1 and len(found.members) < self._manifest.quorum:
+            about = "roster: signed early, and has fewer members than the quorum"
+            self._peer.refuse(Reason.ROSTER_MISMATCH, about, now)
             return Refusal("refused")
         missing = min(TOLD_BY, len(found.members) - 1) - len(self._gossip.told_by)
         if missing > 0:
@@ -142,29 +157,26 @@ class EarlyPhases:
 
     @property
     def _awaits_timetable(self) -> bool:
-        peer = self._peer
-        return not peer.timetable and peer.rule is not None and peer.rule.takes_timetable
+        return not self._schedule.timetable and self._peer.rule is not None and self._peer.rule.takes_timetable
 
     def took_roster(self, now: float) -> None:
         """Called when the roster is accepted. If the round can end early, schedules a request for the timetable."""
-        peer = self._peer
-        if peer.opened.manifest.quorum and self._awaits_timetable and now < peer.opened.manifest.deadlines.join:
-            self._pause, self._roster_at = max(ASK_SECONDS, peer.period), now
-            peer.set_alarm(ALARM, now + self._pause)
+        if self._manifest.quorum and self._awaits_timetable and now < self._manifest.deadlines.join:
+            self._pause, self._roster_at = max(ASK_SECONDS, self._schedule.period), now
+            self._peer.set_alarm(ALARM, now + self._pause)
 
     def on_ask(self, now: float) -> None:
         """Asks a random member for the timetable, until this peer calls a member."""
-        peer = self._peer
         if not self._awaits_timetable:
             return
-        patience = max(ASK_SECONDS, peer.period)
+        patience = max(ASK_SECONDS, self._schedule.period)
         self._pause = min(2 * self._pause, MAX_ASK_TIMES * patience)
-        rest = waiting.pause_after(now - self._roster_at, kinds=peer.is_patient)
-        peer.set_alarm(ALARM, now + max(self._pause, rest))
-        entry = peer.directory.mates.any_but(peer.keys.peer_id, peer.rng)
+        rest = waiting.pause_after(now - self._roster_at, kinds=self._schedule.is_patient)
+        self._peer.set_alarm(ALARM, now + max(self._pause, rest))
+        entry = self._peer.directory.mates.any_but(self._context.keys.peer_id, self._peer.rng)
         if entry is not None:
-            request = GetRoster(peer.opened.round_id, peer.cluster)
-            peer.send(address_of(entry), request, self._on_member_reply, now, now + patience)
+            request = GetRoster(self._context.opened.round_id, self._context.cluster)
+            self._peer.send(address_of(entry), request, self._on_member_reply, now, now + patience)
 
     def _on_member_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if isinstance(reply, RosterReply) and reply.timetable:
@@ -176,48 +188,46 @@ class EarlyPhases:
         Refuses it if this peer has already called a member, or too little of the exchange phase would remain,
         or that phase is too short (see ``timeouts``).
         """
-        peer = self._peer
-        if peer.timetable and peer.rule is not None:
-            if envelope == peer.timetable:
+        if self._schedule.timetable and self._peer.rule is not None:
+            if envelope == self._schedule.timetable:
                 return Done()
-            peer.rule.take_proof(Contradiction(peer.timetable, envelope), now)
+            self._peer.rule.take_proof(Contradiction(self._schedule.timetable, envelope), now)
             return Refusal("second_timetable")
-        if peer.state in (PeerState.JOINING, PeerState.COMMITTING):
+        if self._phase.state in (PeerState.JOINING, PeerState.COMMITTING):
             return Refusal("not_ready", retry=True)
-        if peer.rule is None or not peer.rule.takes_timetable:
+        if self._peer.rule is None or not self._peer.rule.takes_timetable:
             return Refusal("too_late")
         try:
-            ends = timetable.open_timetable(envelope, keys=peer.keys, opened=peer.opened)
+            ends = timetable.open_timetable(envelope, keys=self._context.keys, opened=self._context.opened)
         except ProtocolError as exc:
-            peer.mistrust(exc, now)
-            return peer.refusal_with("malformed", f"Begin.timetable: {cause(exc)}")
+            self._peer.reject(cause(exc), now)
+            return self._peer.refusal_with("malformed", f"Begin.timetable: {cause(exc)}")
         if now > ends.exchange - LEAST_SECONDS:
             return Refusal("too_late")
         if exchange_is_shorter(ends, LEAST_TIMED_SECONDS):
             return Refusal("too_short")
-        peer.persist(TimedBy(peer=peer.name, at=now, timetable=envelope))
+        self._peer.persist(TimedBy(peer=self._peer.name, at=now, timetable=envelope))
         self.follow(envelope, ends)
-        peer.rule.begin(now)
+        self._peer.rule.begin(now)
         return Done()
 
     def resume(self, timed: TimedBy) -> None:
         """Follows the stored timetable after a restart."""
-        peer = self._peer
-        self.follow(timed.timetable, timetable.open_timetable(timed.timetable, keys=peer.keys, opened=peer.opened))
+        keys, opened = self._context.keys, self._context.opened
+        self.follow(timed.timetable, timetable.open_timetable(timed.timetable, keys=keys, opened=opened))
 
     def follow(self, envelope: bytes, ends: Deadlines) -> None:
         """Sets the deadlines to those of the timetable."""
-        peer = self._peer
-        peer.timetable, peer.deadlines = envelope, ends
-        peer.clear_alarm(ALARM)
-        if peer.rule is not None:
-            peer.rule.follow_timetable()
+        self._schedule.follow(envelope, ends)
+        self._peer.clear_alarm(ALARM)
+        if self._peer.rule is not None:
+            self._peer.rule.follow_timetable()
 
 
-def shown_roster(peer: Participant, message: GetRoster) -> Message:
+def shown_roster(peer: RosterHolder, message: GetRoster) -> Message:
     """Returns a peer's reply to a member that asks for its roster and its timetable."""
-    if message.round_id != peer.opened.round_id:
+    if message.round_id != peer.context.opened.round_id:
         return Refusal("another_round")
-    if peer.part is None or message.cluster != peer.cluster:
+    if peer.part is None or message.cluster != peer.context.cluster:
         return Refusal("no_roster", retry=True)
-    return RosterReply(peer.part.roster.envelope, timetable=peer.timetable)
+    return RosterReply(peer.part.roster.envelope, timetable=peer.schedule.timetable)

@@ -13,16 +13,14 @@ In a patient round, the pauses grow further while nothing happens (``protocol.wa
 import math
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from p2p_labeldp.protocol import waiting
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import AnyMessage, GetPool, PoolReply, Refusal
-from p2p_labeldp.protocol.peer.state import Participant
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.retries import GROWTH, WAIT_SECONDS
 from p2p_labeldp.protocol.waiting import FIRST_PAUSE_SECONDS
-
-if TYPE_CHECKING:
-    from p2p_labeldp.protocol.sites.site import SiteMachine
 
 ALARM = "poll"
 OVERDUE = 3.0  # multiple of the time of the last reply, after which a poll is probably lost
@@ -32,24 +30,28 @@ LEAST_SILENCE_SECONDS = 1.25
 class Polls:
     """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
 
+    It owns the pauses and the timer ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
+
     In a patient round, ``kinds`` returns the number of kinds of requests that the peer repeats. ``on_return`` is called
     with ``now`` when the learner replies after a long gap, in which the peer may have been frozen or cut off.
     """
 
     def __init__(
         self,
-        peer: "Participant | SiteMachine",
+        out: Outbox,
+        learner: Address,
+        ends: Deadlines,
         *,
+        reply_seconds: Callable[[], float],
         request: Callable[[], GetPool],
         on_reply: Callable[[PoolReply | Refusal, float], None],
         kinds: Callable[[], int] = lambda: 0,
         on_return: Callable[[float], None] = lambda _now: None,
     ) -> None:
-        self._peer = peer
+        self._out, self._learner, self._reply_seconds = out, learner, reply_seconds
         self._request = request
         self._on_reply = on_reply
         self._kinds, self._on_return = kinds, on_return
-        ends = peer.opened.manifest.deadlines
         fitting = (ends.report - ends.closing) / waiting.POLLS_LEFT
         self._longest = max(FIRST_PAUSE_SECONDS, min(waiting.PAUSE_SECONDS, fitting))
         self._pause = FIRST_PAUSE_SECONDS
@@ -63,7 +65,7 @@ class Polls:
     def begin(self, now: float) -> None:
         """Sends the first poll after a pause."""
         self._progress_at = self._reply_due = now
-        self._peer.set_alarm(ALARM, now + max(self._pause, self._peer.learner_seconds), self._send)
+        self._out.set_alarm(ALARM, now + max(self._pause, self._reply_seconds()), self._send)
 
     def at_once(self, now: float) -> None:
         """Polls now, and starts the pauses again."""
@@ -74,7 +76,7 @@ class Polls:
     def note_progress(self, now: float) -> None:
         """Ends a grown pause, because the peer has news that can wait for the next usual poll."""
         if self._rest(now):
-            self._peer.hasten_alarm(ALARM, now + max(self._longest, self._asked_pause))
+            self._out.hasten_alarm(ALARM, now + max(self._longest, self._asked_pause))
         self._progress_at = now
 
     def _rest(self, now: float) -> float:
@@ -83,15 +85,14 @@ class Polls:
     def stop(self) -> None:
         """Stops polling. Later replies are ignored."""
         self._stopped = True
-        self._peer.clear_alarm(ALARM)
+        self._out.clear_alarm(ALARM)
 
     def _send(self, now: float) -> None:
-        peer = self._peer
         grown = min(GROWTH * self._silence, max(waiting.PAUSE_SECONDS, self._asked_pause))
-        self._silence = max(LEAST_SILENCE_SECONDS, grown, min(OVERDUE * peer.learner_seconds, WAIT_SECONDS))
-        peer.set_alarm(ALARM, now + max(self._silence, self._rest(now)), self._send)
+        self._silence = max(LEAST_SILENCE_SECONDS, grown, min(OVERDUE * self._reply_seconds(), WAIT_SECONDS))
+        self._out.set_alarm(ALARM, now + max(self._silence, self._rest(now)), self._send)
         self._latest = poll = self._request()
-        peer.send(peer.learner, poll, partial(self._take, poll), now, now + WAIT_SECONDS, WAIT_SECONDS)
+        self._out.send(self._learner, poll, partial(self._take, poll), now, now + WAIT_SECONDS, WAIT_SECONDS)
 
     def _take(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self._stopped:
@@ -101,12 +102,12 @@ class Polls:
             self._on_return(now)
         if isinstance(reply, PoolReply) and poll != self._latest:
             # This reply does not show that the learner has the newer poll, so it must not start a long pause.
-            self._peer.hasten_alarm(ALARM, now + max(LEAST_SILENCE_SECONDS, self._silence))
+            self._out.hasten_alarm(ALARM, now + max(LEAST_SILENCE_SECONDS, self._silence))
             self._on_reply(reply, now)
         elif isinstance(reply, PoolReply):
             self._asked_pause, self._silence = reply.pause, 0.0
-            self._reply_due = now + max(self._pause, reply.pause, self._peer.learner_seconds, self._rest(now))
-            self._peer.set_alarm(ALARM, self._reply_due)
+            self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), self._rest(now))
+            self._out.set_alarm(ALARM, self._reply_due)
             self._pause = min(2 * self._pause, self._longest)
             self._on_reply(reply, now)
         elif isinstance(reply, Refusal) and not reply.retry:

@@ -25,9 +25,11 @@ learner could then send it a pool without some member, and see from its reaction
 the selection is first compared with the pool in ``_on_cleared``, when the learner can no longer change the pool.
 """
 
-from p2p_labeldp.errors import ProtocolError
-from p2p_labeldp.events import Outcome, Reason
-from p2p_labeldp.legacy import earlier_events
+import random
+from collections.abc import Callable
+
+from p2p_labeldp.errors import ProtocolError, cause
+from p2p_labeldp.events import Outcome, Ready, Reason, Tallied
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -41,15 +43,19 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     Report,
 )
+from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.protocol.peer import report_delivery
 from p2p_labeldp.protocol.peer.calls import Calls
+from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.phase import EndRound, PeerPhase, PeerState, Timer, Transition
 from p2p_labeldp.protocol.peer.polls import Polls
 from p2p_labeldp.protocol.peer.report_delivery import ReportDelivery
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.peer.state import Membership, Participant, PeerState, Timer, Transition
+from p2p_labeldp.protocol.peer.timeouts import Timeouts
 from p2p_labeldp.protocol.retries import is_final
-from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
+from p2p_labeldp.randomness import Randomness
 
 # Parts of the exchange phase in which peers begin to call against a curious learner. Without a timetable, the members
 # fetch their rosters in its first half. A timetable is signed when they have them.
@@ -57,36 +63,72 @@ CALL_SHARES, TIMED_CALL_SHARES = (0.5, 0.75), (0.0, 0.25)
 
 
 class PoolRule:
-    """Calls members, agrees with them on a pool, and reports. ``state.Rule`` explains the public methods."""
+    """Calls members, agrees with them on a pool, and reports. ``rule.Rule`` explains the public methods.
+
+    It owns the pool, the endorsement, and its three parts for calls, polls and the report. It also takes over the
+    peer's timers ``FIRST_ASK``, ``LAST_QUARTER``, ``EXCHANGE`` and ``END``. It only reads ``context`` and ``schedule``.
+
+    Args:
+        phase: The rule moves it from EXCHANGING to CLOSING and to REPORTING.
+        exchange: The rule makes it select a member, or restores the selection after a restart.
+        rng: Draws the time of the first call against a curious learner.
+        since: When the roster was accepted, perhaps before a restart.
+        reply_seconds: Returns the time that the learner's last reply took.
+        spend: Flips the label and stores its release, unless that was done before.
+        end: Ends the round for the peer, which then calls ``erase``.
+    """
 
     needed_until = 0.0  # when any member is cleared, the pool is fixed and later calls are of no use
 
-    def __init__(self, peer: Participant) -> None:
-        self._peer = peer
-        self._delivery = ReportDelivery(peer)
+    def __init__(
+        self,
+        out: Outbox,
+        context: PeerContext,
+        schedule: Timeouts,
+        *,
+        phase: PeerPhase,
+        exchange: Exchange,
+        features: tuple[float, ...],
+        randomness: Randomness,
+        rng: random.Random,
+        since: float,
+        reply_seconds: Callable[[], float],
+        spend: Callable[[float], None],
+        end: EndRound,
+    ) -> None:
+        self._out, self._context, self._schedule, self._phase = out, context, schedule, phase
+        self._rng, self._spend, self._end = rng, spend, end
+        self.exchange, self.roster = exchange, exchange.roster
+        self._size, self._malicious = len(self.roster.members), self.roster.roster.adversary == "malicious"
+        self.calls = Calls(out, context, schedule, exchange=exchange, randomness=randomness, on_answer=self._on_answer)
+        self._delivery = ReportDelivery(out, context, schedule, features=features, end=end)
         self._polls = Polls(
-            peer, request=self._poll, on_reply=self._on_pool_reply, kinds=self._kinds, on_return=self._on_return
+            out,
+            context.learner,
+            context.opened.manifest.deadlines,
+            reply_seconds=reply_seconds,
+            request=self._poll,
+            on_reply=self._on_pool_reply,
+            kinds=self._kinds,
+            on_return=self._on_return,
         )
+        self._since = since  # from when the peer has answered calls without a break
+        self._suspended = False
         self._took: TookPool | None = None
         self._endorsement = b""
         self._saw_invalid = False  # whether the learner has sent an invalid certificate
         self._decided: Reason | None = None  # why a cleared peer abstains
+        out.clear_alarm(Timer.EXCHANGE)
+        out.set_alarm(Timer.END, context.opened.manifest.limit, self._on_end)
 
-    def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> Membership:
-        peer = self._peer
-        self._roster, self._size = accepted, len(accepted.members)
-        self._malicious = accepted.roster.adversary == "malicious"
-        self._since = since  # from when the peer has answered calls without a break
-        self._suspended = False
-        peer.part = Membership(accepted, exchange)
-        self.calls = Calls(peer, on_answer=self._on_answer)
-        peer.clear_alarm(Timer.EXCHANGE)
-        peer.set_alarm(Timer.END, peer.opened.manifest.limit, self._on_end)
-        return peer.part
+    @property
+    def report(self) -> Report | None:
+        """The peer's report, from the moment when it is sent."""
+        return self._delivery.sent
 
     @property
     def takes_timetable(self) -> bool:
-        return not self._malicious and not self.calls.begun and self._peer.state is PeerState.EXCHANGING
+        return not self._malicious and not self.calls.begun and self._phase.state is PeerState.EXCHANGING
 
     def follow_timetable(self) -> None:
         """Does nothing, because ``begin`` follows, and sets all timers from the new deadlines."""
@@ -101,28 +143,28 @@ class PoolRule:
 
     def begin(self, now: float) -> None:
         self._spend_and_select(now)
-        peer, ends = self._peer, self._peer.deadlines
+        ends = self._schedule.deadlines
         if self._malicious:
             self.calls.begin(now)
             self._polls.begin(now)
             return
-        span, (first, last) = ends.exchange - ends.join, TIMED_CALL_SHARES if peer.timetable else CALL_SHARES
-        call_at = ends.join + span * (first + (last - first) * peer.rng.random())
-        peer.set_alarm(Timer.FIRST_ASK, max(now, call_at), self.calls.begin)
-        peer.set_alarm(Timer.LAST_QUARTER, ends.exchange - peer.patience, self._on_last_quarter)
-        peer.set_alarm(Timer.EXCHANGE, max(now, ends.exchange), self._polls.at_once)
+        span, (first, last) = ends.exchange - ends.join, TIMED_CALL_SHARES if self._schedule.timetable else CALL_SHARES
+        call_at = ends.join + span * (first + (last - first) * self._rng.random())
+        self._out.set_alarm(Timer.FIRST_ASK, max(now, call_at), self.calls.begin)
+        self._out.set_alarm(Timer.LAST_QUARTER, ends.exchange - self._schedule.patience, self._on_last_quarter)
+        self._out.set_alarm(Timer.EXCHANGE, max(now, ends.exchange), self._polls.at_once)
 
     def _spend_and_select(self, now: float) -> None:
         """Stores the flipped label and the selection, unless that was done before."""
-        peer, exchange = self._peer, self._peer.my.exchange
-        peer.spend(now)
-        if exchange.mate is None:
-            selected = exchange.draw()
-            peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.name_of(selected), mate_id=selected))
+        self._spend(now)
+        if self.exchange.selected is None:
+            selected = self.exchange.draw()
+            name = self._context.name_of(selected)
+            self._out.persist(AskedFor(peer=self._out.name, at=now, mate=name, mate_id=selected))
 
     def _on_last_quarter(self, now: float) -> None:
         """Detects a suspended process: all members have called by now, and the timer fires only after the exchange."""
-        self._suspended = now > self._peer.deadlines.exchange
+        self._suspended = now > self._schedule.deadlines.exchange
 
     def _on_answer(self, now: float) -> None:
         if not self._malicious:  # the time of the next poll would show how long the selected member took
@@ -142,17 +184,16 @@ class PoolRule:
         Against a curious learner, the calls always count, because the polls must not show whether they were answered.
         """
         calling = self._took is None and not (self._malicious and self.calls.complete)
-        return (1 + calling) * self._peer.is_patient
+        return (1 + calling) * self._schedule.is_patient
 
     def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
         if not isinstance(message, Call):  # the reply to an ``Ask`` is not encrypted, so the learner could open it
             return Refusal("roster_mismatch")
-        return Refusal("too_late") if self._peer.over else self.calls.reply(message, sender, now)
+        return Refusal("too_late") if self._out.over else self.calls.reply(message, sender, now)
 
     def resume(self, past: Past, now: float) -> None:
-        peer = self._peer
         self._since = now
-        peer.my.exchange.resume(mate=None if past.asked is None else past.asked.mate_id, box=None, given={})
+        self.exchange.resume(mate=None if past.asked is None else past.asked.mate_id)
         if past.took is None:
             self.begin(now)
             return
@@ -160,100 +201,100 @@ class PoolRule:
         if past.reported is None:
             self._polls.at_once(now)
         else:
-            peer.go(Transition.MAY_REPORT)
-            peer.my.report = Report(peer.opened.round_id, self._roster.digest, past.reported.sealed)
-            self._delivery.on_report(now)
+            self._phase.go(Transition.MAY_REPORT)
+            stored = Report(self._context.opened.round_id, self.roster.digest, past.reported.sealed)
+            self._delivery.send_stored(stored, now)
 
     # -- the pool --------------------------------------------------------------------------------------------------
 
     @property
     def _ready(self) -> bool:
-        return self.calls.begun and not self._suspended and self._since <= self._peer.able_until
+        return self.calls.begun and not self._suspended and self._since <= self._schedule.able_until
 
     def _poll(self) -> GetPool:
         if not self._malicious:
             reach = pool.bitmap(pool.everyone(self._size) if self._ready else 0, self._size)
         else:
             reach = pool.bitmap(self.calls.reach, self._size) if self._took is None else self._took.reach
-        return GetPool(self._roster.digest, reach, self._endorsement)
+        return GetPool(self.roster.digest, reach, self._endorsement)
 
     def _on_pool_reply(self, reply: PoolReply | Refusal, now: float) -> None:
-        peer, is_new = self._peer, self._took is None
+        is_new = self._took is None
         if isinstance(reply, Refusal):
-            peer.end(Outcome.ABSTAINED, Reason.NO_POOL, now)
+            self._end(Outcome.ABSTAINED, Reason.NO_POOL, now)
             return
         if is_new and reply.pool:
             self._take(reply.pool, now)
         if self._took is None:
             return
         if not self._malicious or pool.is_certificate(
-            reply.endorsements, self._roster, self._took.pool, keys=peer.keys
+            reply.endorsements, self.roster, self._took.pool, keys=self._context.keys
         ):
             self._on_cleared(self._took, now)
             return
         if reply.endorsements and not self._saw_invalid:
             self._saw_invalid = True  # said once, because every later poll can get the same list
-            peer.reject("PoolReply.endorsements: they are no certificate of this peer's pool", now)
+            self._out.reject("PoolReply.endorsements: they are no certificate of this peer's pool", now)
         if is_new:
             self._polls.at_once(now)
 
     def _take(self, bits: bytes, now: float) -> None:
         """Stores the first pool, whatever it contains. A peer that judged pools would show which ones suit it."""
-        peer, calls = self._peer, self.calls
+        out, calls = self._out, self.calls
         try:
             pool.members_of(bits, self._size)
         except ProtocolError as exc:
-            peer.mistrust(exc, now)
+            out.reject(cause(exc), now)
             return
         reach = pool.bitmap(calls.reach if self._malicious or self._ready else 0, self._size)
-        took = TookPool(peer=peer.name, at=now, pool=bits, reach=reach, sealed_label=calls.sealed_label)
-        peer.persist(took)
-        if peer.seeded:  # legacy: programs expect these events in a seeded run
-            for event in earlier_events.at_the_pool(peer.name, now, pool=bits, holding=calls.holding):
-                peer.observe(event)
+        took = TookPool(peer=out.name, at=now, pool=bits, reach=reach, sealed_label=calls.sealed_label)
+        out.persist(took)
+        if self._context.seeded:  # programs expect these events in a seeded run; the peer counts its pool's members
+            out.observe(Ready(peer=out.name, at=now, holding=calls.holding))
+            out.observe(Tallied(peer=out.name, at=now, ready=bits, holding=bits))
         self._hold(took)
 
     def _hold(self, took: TookPool) -> None:
-        peer = self._peer
-        peer.go(Transition.POOL_TAKEN)
+        self._phase.go(Transition.POOL_TAKEN)
         self.calls.stop()
         self._took = took
         if self._malicious:
-            self._endorsement = pool.endorse(self._roster.digest, took.pool, keys=peer.keys)
+            self._endorsement = pool.endorse(self.roster.digest, took.pool, keys=self._context.keys)
 
     # -- the report ------------------------------------------------------------------------------------------------
 
     def _on_cleared(self, took: TookPool, now: float) -> None:
-        peer, roster, exchange = self._peer, self._roster, self._peer.my.exchange
-        assert exchange.mate is not None
-        peer.go(Transition.MAY_REPORT)
+        roster, selected = self.roster, self.exchange.selected
+        assert selected is not None
+        self._phase.go(Transition.MAY_REPORT)
         self._polls.stop()
         members, minimum = pool.members_of(took.pool, self._size), roster.roster.holding_minimum
         if pool.may_report(
             pool=members,
             reach=pool.members_of(took.reach, self._size),
-            me=roster.places[peer.keys.peer_id],
-            selected=roster.places[exchange.mate],
+            me=roster.places[self._context.keys.peer_id],
+            selected=roster.places[selected],
             minimum=minimum,
         ):
-            exchange.box = took.sealed_label
-            self._delivery.on_report(now)
+            self._delivery.send(took.sealed_label, roster, now)
             return
         self._decided = Reason.NOT_IN_POOL if members.bit_count() >= minimum else Reason.NO_POOL
-        notice = peer.learner, Report(peer.opened.round_id, roster.digest, b""), self._on_abstained
-        peer.request("report again", lambda: notice, now, peer.opened.manifest.limit)
+        notice = self._context.learner, Report(self._context.opened.round_id, roster.digest, b""), self._on_abstained
+        until = self._context.opened.manifest.limit
+        self._schedule.learner_retries(self._out, report_delivery.ALARM, now, until).add(lambda: notice, now)
 
     def _on_abstained(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        if is_final(reply) and not self._peer.over:
+        if is_final(reply) and not self._out.over:
             self._on_end(now)
 
     def _on_end(self, now: float) -> None:
-        if self._peer.my.report is not None:
-            self._peer.end(Outcome.FAILED, Reason.NO_RECEIPT, now)
+        if self.report is not None:
+            self._end(Outcome.FAILED, Reason.NO_RECEIPT, now)
         else:
-            self._peer.end(Outcome.ABSTAINED, self._decided or Reason.NO_POOL, now)
+            self._end(Outcome.ABSTAINED, self._decided or Reason.NO_POOL, now)
 
     def erase(self) -> None:
         self._polls.stop()
         self.calls.erase()
+        self._delivery.erase()
         self._took = None

@@ -13,50 +13,65 @@ The learner's reply decides the peer's outcome:
   without a reply. The learner may have read the report in all these cases.
 """
 
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal
-from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal, Report
+from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.phase import EndRound
+from p2p_labeldp.protocol.peer.timeouts import Timeouts
+from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import ReportedAs
+
+ALARM = "report again"
 
 
 class ReportDelivery:
-    """Seals and stores a peer's report, and repeats it until the learner's reply ends the round for the peer."""
+    """Seals and stores a peer's report, and repeats it until the learner's reply ends the round for the peer.
 
-    def __init__(self, peer: Participant) -> None:
-        self._peer = peer
+    Its only state is ``sent``. Outside itself it sets the timer ``ALARM``, stores ``ReportedAs``, and calls ``end``.
+    """
 
-    def on_report(self, now: float) -> None:
-        """Sends the report until the learner replies. After a restart, it can exist already."""
-        peer, part = self._peer, self._peer.my
-        if part.report is None:
-            assert part.exchange.box is not None  # only a peer that holds an answer may report
-            part.report = report.make(
-                peer.example.features,
-                part.exchange.box,
-                roster=part.roster,
-                keys=peer.keys,
-                round_key=peer.opened.manifest.round_key,
-            )
-            peer.persist(ReportedAs(peer=peer.name, at=now, sealed=part.report.sealed))
-        sent = peer.learner, part.report, self._take_receipt
-        peer.request("report again", lambda: sent, now, peer.opened.manifest.limit)  # whatever a timetable says
+    def __init__(
+        self, out: Outbox, context: PeerContext, timeouts: Timeouts, *, features: tuple[float, ...], end: EndRound
+    ) -> None:
+        self._out, self._context, self._timeouts = out, context, timeouts
+        self._features, self._end = features, end
+        self.sent: Report | None = None
+
+    def send(self, sealed_label: bytes, roster: OpenedRoster, now: float) -> None:
+        """Makes the report from the peer's features and its selected member's sealed label, stores it and sends it."""
+        keys, round_key = self._context.keys, self._context.opened.manifest.round_key
+        made = report.make(self._features, sealed_label, roster=roster, keys=keys, round_key=round_key)
+        self._out.persist(ReportedAs(peer=self._out.name, at=now, sealed=made.sealed))
+        self.send_stored(made, now)
+
+    def send_stored(self, stored: Report, now: float) -> None:
+        """Sends a report that is stored already, perhaps before a restart, until the learner replies."""
+        self.sent = stored
+        request = self._context.learner, stored, self._take_receipt
+        until = self._context.opened.manifest.limit  # whatever a timetable says
+        self._timeouts.learner_retries(self._out, ALARM, now, until).add(lambda: request, now)
+
+    def erase(self) -> None:
+        """Forgets the report, because the peer has its outcome. Later replies are ignored."""
+        self.sent = None
 
     def _take_receipt(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        peer, sent = self._peer, self._peer.my.report
-        if peer.state is not PeerState.REPORTING or sent is None:
+        if self.sent is None:
             return
         match reply:
             case Receipt():
+                keys, learner = self._context.keys, self._context.opened.learner
                 try:
-                    report.check_receipt(reply.receipt, sent, keys=peer.keys, learner=peer.opened.learner)
+                    report.check_receipt(reply.receipt, self.sent, keys=keys, learner=learner)
                 except ProtocolError as exc:
-                    peer.mistrust(exc, now)
-                    peer.end(Outcome.FAILED, Reason.NO_RECEIPT, now)
+                    self._out.reject(cause(exc), now)
+                    self._end(Outcome.FAILED, Reason.NO_RECEIPT, now)
                 else:
-                    peer.end(Outcome.REPORTED, None, now, receipt=reply.receipt)
+                    self._end(Outcome.REPORTED, None, now, receipt=reply.receipt)
             case Refusal(reason="bad_box"):
-                peer.end(Outcome.INVALID, Reason.BAD_BOX, now)
+                self._end(Outcome.INVALID, Reason.BAD_BOX, now)
             case Refusal(retry=False):
-                peer.end(Outcome.FAILED, Reason.NO_RECEIPT, now)
+                self._end(Outcome.FAILED, Reason.NO_RECEIPT, now)

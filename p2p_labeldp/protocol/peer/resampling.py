@@ -22,20 +22,23 @@ Algorithm 2.
 """
 
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Flipped, Name
-from p2p_labeldp.legacy.label_requests import LabelRequests
 from p2p_labeldp.mechanisms import randomized_response, resampling
 from p2p_labeldp.protocol.messages import Refusal
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.randomness import Randomness, unforeseeable
 
+if TYPE_CHECKING:
+    from p2p_labeldp.legacy.label_requests import LabelRequests
 
-class Exchange(LabelRequests):  # legacy: the base class adds the messages of the rule of 0.2.0
+
+class Exchange:
     """Exchange of labels from the view of one peer.
 
     Args:
@@ -54,22 +57,30 @@ class Exchange(LabelRequests):  # legacy: the base class adds the messages of th
         round_key: bytes,
         flipped: int | None = None,
     ) -> None:
-        super().__init__()
-        self.box: bytes | None = None
-        self.mate: bytes | None = None
-        self._roster = roster
+        self.selected: bytes | None = None
+        self.may_select = True  # unlike ``selected``, it is not reset at the end of the round
+        self.roster = roster
         self._example = example
         self._num_classes = num_classes
         self._keys = keys
         self._randomness = randomness
         self._round_key = round_key
         self._flipped = flipped
-        self._may_select = True  # unlike ``mate``, it is not reset at the end of the round
+        self._requests: LabelRequests | None = None
+
+    @property
+    def requests(self) -> "LabelRequests":
+        """The label requests and answers of the rule of 0.2.0, which take the place of calls."""
+        if self._requests is None:
+            from p2p_labeldp.legacy.label_requests import LabelRequests  # legacy: only that rule uses them
+
+            self._requests = LabelRequests(self, self._keys.peer_id)
+        return self._requests
 
     def flip(self) -> int:
         """Returns the flipped label. The first call draws it, and later calls return the same."""
         if self._flipped is None:
-            probability = self._roster.roster.flip_probability
+            probability = self.roster.roster.flip_probability
             word = self._randomness.flip_word(label_id=self._example.label_id, flip_probability=probability)
             self._flipped = randomized_response.flip(
                 self._example.label,
@@ -85,10 +96,10 @@ class Exchange(LabelRequests):  # legacy: the base class adds the messages of th
             peer=peer,
             at=now,
             label_id=self._example.label_id,
-            flip_probability=self._roster.roster.flip_probability,
+            flip_probability=self.roster.roster.flip_probability,
             flipped_label=self.flip(),
-            round_id=self._roster.roster.round_id.hex(),
-            roster=self._roster.digest.hex(),
+            round_id=self.roster.roster.round_id.hex(),
+            roster=self.roster.digest.hex(),
             label_space=label_space,
         )
 
@@ -99,16 +110,16 @@ class Exchange(LabelRequests):  # legacy: the base class adds the messages of th
 
     def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
         """Returns a refusal if ``asker`` is not a member or names another roster's digest, otherwise None."""
-        if asker not in self._roster.member_set:
+        if asker not in self.roster.member_set:
             return Refusal("not_in_roster")
-        if roster != self._roster.digest:
+        if roster != self.roster.digest:
             return Refusal("roster_mismatch")
         return None
 
     def seal(self, asker: bytes, *, wanted: bool) -> bytes:
-        """Returns a new box for a member: of the flipped label if it is ``wanted``, otherwise of 0. Both take the same
-        work. The caller must persist the flip before it sends the box."""
-        info = answer_info(self._roster.roster.round_id, self._roster.digest, asker)
+        """Seals a label anew for a member: the flipped one if it is ``wanted``, otherwise 0. Both take the same work.
+        The caller must persist the flip before it sends the result."""
+        info = answer_info(self.roster.roster.round_id, self.roster.digest, asker)
         return self._keys.seal(self._round_key, bytes([self.flip() * wanted]), info=info)
 
     def draw(self) -> bytes:
@@ -119,25 +130,29 @@ class Exchange(LabelRequests):  # legacy: the base class adds the messages of th
         the roster names the peer's state file. A peer that has lost that file refuses such a roster, and cannot select
         twice. It cannot recognise any other roster, so there its key decides, and it repeats its selection.
         """
-        members, signed = self._roster.members, self._roster.roster
+        members, signed = self.roster.members, self.roster.roster
         choices = unforeseeable(self._randomness) if signed.states else self._randomness
-        word = choices.mate_word(label_id=self._example.label_id, round_id=signed.round_id, roster=self._roster.digest)
+        word = choices.mate_word(label_id=self._example.label_id, round_id=signed.round_id, roster=self.roster.digest)
         selected = members[resampling.mate_index(word, len(members))]
         self._select(selected)
         return selected
 
     def _select(self, member: bytes) -> None:
-        if not self._may_select:
+        if not self.may_select:
             raise LocalProtocolError("a peer selects only one member in a round")
-        self._may_select, self.mate = False, member
+        self.may_select, self.selected = False, member
 
-    def resume(self, *, mate: bytes | None, box: bytes | None, given: Mapping[bytes, tuple[bytes, bytes]]) -> None:
+    def resume(
+        self, *, mate: bytes | None, box: bytes | None = None, given: Mapping[bytes, tuple[bytes, bytes]] | None = None
+    ) -> None:
         """Restores the selected member after a restart, if it was stored. ``LabelRequests`` explains the rest."""
         if mate is not None:
             self._select(mate)
-        self._resume_requests(box, given)
+        if box is not None or given:
+            self.requests.resume(box, given or {})
 
     def erase(self) -> None:
         """Erases the selected member's id, the flipped label and all sealed labels at the end of the round."""
-        self.box = self.mate = self._flipped = None
-        self._erase_requests()
+        self.selected = self._flipped = None
+        if self._requests is not None:
+            self._requests.erase()

@@ -15,7 +15,9 @@ from collections.abc import Callable
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Message, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.phase import EndRound, PeerPhase, PeerState
 from p2p_labeldp.protocol.retries import WAIT_SECONDS
 
 ALARM = "roster watch"
@@ -24,36 +26,43 @@ ALARM = "roster watch"
 class RosterWatch:
     """Requests the roster before the join deadline. ``take`` handles it as if the learner had sent it unasked."""
 
-    def __init__(self, *, peer: Participant, take: Callable[[RosterReply | Refusal, float], Message]) -> None:
-        self._peer, self._take = peer, take
+    def __init__(
+        self,
+        out: Outbox,
+        context: PeerContext,
+        phase: PeerPhase,
+        *,
+        take: Callable[[RosterReply | Refusal, float], Message],
+        end: EndRound,
+    ) -> None:
+        self._out, self._context, self._phase, self._take, self._end = out, context, phase, take, end
         self._signed_at = math.inf  # when this peer first learned that there is a roster
 
     def begin(self, now: float, *, restarted: bool = False) -> None:
         """Starts to watch. A round without faults has its rosters before the first request."""
-        if self._peer.is_patient and self._peer.opened.manifest.quorum:
-            self._peer.set_alarm(ALARM, now if restarted else now + waiting.QUIET_SECONDS, self._ask)
+        if self._context.opened.manifest.patience and self._context.opened.manifest.quorum:
+            self._out.set_alarm(ALARM, now if restarted else now + waiting.QUIET_SECONDS, self._ask)
 
     def on_call(self, now: float) -> None:
         """Asks soon, but not at once: the first calls often arrive a moment before the learner's message."""
         self._signed_at = min(self._signed_at, now)
-        self._peer.hasten_alarm(ALARM, now + self._pause(now))
+        self._out.hasten_alarm(ALARM, now + self._pause(now))
 
     def _pause(self, now: float) -> float:
         waited = now - self._signed_at if now >= self._signed_at else math.inf
         return max(waiting.PAUSE_SECONDS, waiting.pause_after(waited, kinds=2))  # it gossips too
 
     def _ask(self, now: float) -> None:
-        peer = self._peer
-        if peer.state is PeerState.JOINING:
-            peer.set_alarm(ALARM, now + self._pause(now))
-            request = GetRoster(peer.opened.round_id, peer.cluster)
-            peer.send(peer.learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+        if self._phase.state is PeerState.JOINING:
+            self._out.set_alarm(ALARM, now + self._pause(now))
+            request = GetRoster(self._context.opened.round_id, self._context.cluster)
+            self._out.send(self._context.learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        if self._peer.state is not PeerState.JOINING:
+        if self._phase.state is not PeerState.JOINING:
             return
         if reply == Refusal("too_late"):  # its cluster has gone on without it
-            self._peer.end(Outcome.LATE, None, now)
+            self._end(Outcome.LATE, None, now)
         elif isinstance(reply, RosterReply | Refusal) and reply != Refusal("not_yet", retry=True):
             self.on_call(now)
             self._take(reply, now)

@@ -1,11 +1,11 @@
 """The times of a peer's requests, as shares of the exchange phase. ``protocol.retries`` has the rule for repeating."""
 
 import random
-from collections.abc import Callable
 
 from p2p_labeldp.protocol.machine import StateMachine
-from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.retries import Retries, Try
+from p2p_labeldp.protocol.manifest import Deadlines, Manifest
+from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.protocol.retries import Retries
 
 ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
@@ -26,13 +26,12 @@ def exchange_is_shorter(deadlines: Deadlines, least_seconds: float) -> bool:
     return deadlines.exchange - deadlines.join < least_seconds - 1e-9
 
 
-class RetryingMachine(StateMachine):
-    """A state machine whose timeouts and retries fit the deadlines of its round."""
+class Timeouts:
+    """Timeouts and retries that fit the deadlines of a round."""
 
     deadlines: Deadlines
     timetable: bytes  # the learner's signed earlier deadlines; empty if those of the manifest apply
     period: float  # seconds between gossip exchanges
-    rng: random.Random
     is_patient = False  # whether the round can outlast its deadlines (``protocol.waiting``)
 
     @property
@@ -61,8 +60,26 @@ class RetryingMachine(StateMachine):
         """Latest time at which a peer can accept its roster and still get a try of every call to it."""
         return min(self.deadlines.exchange - self.repeat_seconds, self.last_try - self.between_tries)
 
-    def request(self, alarm: str, make: Callable[[], Try | None], now: float, until: float) -> None:
-        """Sends the learner a request, and repeats it up to ``until``. ``Retries.add`` explains ``make``."""
+    def learner_retries(self, out: Outbox, alarm: str, now: float, until: float) -> Retries:
+        """Returns the retries of a request to the learner, which go on up to ``until``."""
         patience = max(_LEARNER_SECONDS, (until - now) / _LEARNER_TRIES)
         beat, kinds = self.repeat_seconds / 2, int(self.is_patient)
-        Retries(self, alarm, beat=beat, patience=patience, until=until, kinds=kinds).add(make, now)
+        return Retries(out, alarm, beat=beat, patience=patience, until=until, kinds=kinds)
+
+
+class PeerSchedule(Timeouts):
+    """The deadlines that a peer follows. All its parts read them, and only ``early_phases`` calls ``follow``."""
+
+    def __init__(self, manifest: Manifest) -> None:
+        self.deadlines, self.timetable = manifest.deadlines, b""
+        self.period, self.is_patient = manifest.gossip_period, manifest.patience > 0
+
+    def follow(self, timetable: bytes, deadlines: Deadlines) -> None:
+        """Replaces the manifest's deadlines by those of a verified timetable."""
+        self.timetable, self.deadlines = timetable, deadlines
+
+
+class RetryingMachine(Timeouts, StateMachine):
+    """A state machine with these timeouts. The rule of 0.2.0 reads them from the peer, and so can old programs."""
+
+    rng: random.Random

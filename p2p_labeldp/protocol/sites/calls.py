@@ -17,8 +17,8 @@ from p2p_labeldp.crypto.keys import MemberKeys
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Message, Refusal, SiteCall, SiteCallReply
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.channel import PrivateChannel
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.retries import Retries, Try, is_final
@@ -47,7 +47,7 @@ class SiteCalls:
 
     def __init__(
         self,
-        machine: StateMachine,
+        machine: Outbox,
         rosters: SiteRosters,
         *,
         keys: MemberKeys,
@@ -55,7 +55,7 @@ class SiteCalls:
         selected: Sequence[tuple[int, int]],
         on_complete: Callable[[float], None],
     ) -> None:
-        self._machine, self._rosters, self._keys = machine, rosters, keys
+        self._out, self._rosters, self._keys = machine, rosters, keys
         self._selected, self._on_complete = selected, on_complete
         # By cluster, the label for each byte of a call. It is 0 for a row of another cluster, as for ``NOBODY``.
         self._labels = {cluster: bytearray(NOBODY + 1) for cluster in rosters.rosters}
@@ -96,7 +96,7 @@ class SiteCalls:
         """Stops calling. Later replies are ignored."""
         self._retries.stop()
         for place in self._hurry:
-            self._machine.clear_alarm(f"call {place}")
+            self._out.clear_alarm(f"call {place}")
 
     def _wanted(self, site: int) -> bytes:
         return bytes((NOBODY, row)[place == site] for place, row in self._selected)
@@ -128,11 +128,11 @@ class SiteCalls:
                 sealed_labels = self._channel(place).decrypt("answer", reply.nonce, reply.sealed_labels)
         if len(sealed_labels) != len(self._sealed_labels[self._me]):
             if is_final(reply):  # the call or its reply may have been changed on the way, so the site tries again
-                self._machine.set_alarm(f"call {place}", now + AGAIN_SECONDS, partial(self._call, place))
+                self._out.set_alarm(f"call {place}", now + AGAIN_SECONDS, partial(self._call, place))
             return
         # All boxes are stored, and not only the wanted ones, so that the write does not show how many were wanted.
-        self._machine.persist(
-            answer := GotSealedLabels(peer=self._machine.name, at=now, site=place, sealed_labels=sealed_labels)
+        self._out.persist(
+            answer := GotSealedLabels(peer=self._out.name, at=now, site=place, sealed_labels=sealed_labels)
         )
         self.recall(answer)
         if self.reach == pool.everyone(len(self._rosters.sites)):
@@ -147,9 +147,9 @@ class SiteCalls:
         try:
             wanted = self._channel(place).decrypt("call", call.nonce, call.wanted)
         except ProtocolError:
-            return self._machine.refusal_with("malformed", "wanted cannot be decrypted")
+            return self._out.refusal_with("malformed", "wanted cannot be decrypted")
         if len(wanted) != len(self._rosters.rows[place]):
-            return self._machine.refusal_with("malformed", "wanted needs one byte for each row of the sender")
+            return self._out.refusal_with("malformed", "wanted needs one byte for each row of the sender")
         if place in self._hurry:  # it has entered the round now, so a call to it that was too early need not wait
             self._hurry[place](now)
         return SiteCallReply(*self._channel(place).encrypt("answer", self._seal(place, wanted)))

@@ -98,7 +98,14 @@ class SiteMachine(StateMachine):
         self._me, self._size = rosters.places[keys.peer_id], len(rosters.sites)
         own = {row.keys.peer_id: row for row in rows}
         self._members = [RowMember(own[row], rosters.roster_of[row], self.opened) for row in rosters.rows[self._me]]
-        self._polls = Polls(self, request=self._poll, on_reply=self._on_pool_reply)
+        self._polls = Polls(
+            self,
+            self.learner,
+            self.opened.manifest.deadlines,
+            reply_seconds=lambda: self.learner_seconds,
+            request=self._poll,
+            on_reply=self._on_pool_reply,
+        )
         self._sealed: Sequence[bytes] = [b""] * len(self._members)
 
     @property

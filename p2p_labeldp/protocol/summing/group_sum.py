@@ -16,8 +16,8 @@ from itertools import pairwise
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import waiting, wire
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Refusal
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing.adder import Adder, Step
@@ -44,7 +44,7 @@ class GroupSum:
         self,
         adder: Adder,
         *,
-        machine: StateMachine,
+        machine: Outbox,
         group: int,
         addresses: Mapping[bytes, Address],
         deadlines: Sequence[float],
@@ -53,7 +53,7 @@ class GroupSum:
         patient: bool = False,
     ) -> None:
         self.adder = adder
-        self._machine = machine
+        self._out = machine
         self._group = group
         self._addresses = addresses
         self._deadlines = deadlines
@@ -78,7 +78,7 @@ class GroupSum:
         """Ends the current step of the sum if it is complete or overdue, and begins the next one."""
         adder = self.adder
         if adder.step is not Step.ENDED and (not adder.waiting or self._is_overdue(now)):
-            self._machine.persist(StepEnded(peer=self._machine.name, at=now, group=self._group))
+            self._out.persist(StepEnded(peer=self._out.name, at=now, group=self._group))
             adder.end_step()
             if self._retries is not None:
                 self._retries.stop()
@@ -117,7 +117,7 @@ class GroupSum:
 
     def _try(self, place: int) -> Try:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
-            if reply is not None and is_final(reply) and not self._machine.over:
+            if reply is not None and is_final(reply) and not self._out.over:
                 self._take(place, reply, now)
                 if not self.adder.waiting:
                     self.tick(now)
@@ -125,7 +125,7 @@ class GroupSum:
         return self._addresses[self.adder.terms.members[place]], self.adder.request(place), on_reply
 
     def _take(self, place: int, reply: AnyMessage, now: float) -> None:
-        machine, self._news_at = self._machine, now
+        machine, self._news_at = self._out, now
         try:
             self.adder.take(place, reply)
         except ProtocolError as exc:

@@ -33,10 +33,10 @@ from p2p_labeldp.protocol.messages import (
     Report,
     Summands,
 )
-from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Spent, total
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.roster_check import Approval, Objection, RosterCheck
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import ReportedAs, Summed, TookList
 from p2p_labeldp.protocol.summing import counts
@@ -45,35 +45,34 @@ from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 Request = GetDeal | Dealers | Summands | Confirmations | Receipt | NoSum
 
 
-class JoiningGroup(JoinPhase):
-    """Join phase of a round of masked counts: checks the roster against the parameters of a masked sum."""
+class GroupCheck(RosterCheck):
+    """Checks the roster of a round of masked counts against the parameters of a masked sum."""
 
     def _check_guarantee(self, pending: OpenedRoster) -> None:
-        group = counts.terms_of(self._peer.opened, roster=pending.digest, members=pending.members).group
+        group = counts.terms_of(self._opened, roster=pending.digest, members=pending.members).group
         if not pending.roster.is_for_sum or pending.roster.holding_minimum != group.minimum:
             raise PrivacyError("the roster's parameters are not those of a masked sum")
 
-    def _check_limits(self, pending: OpenedRoster, now: float) -> None:
-        peer, mechanism = self._peer, counts.mechanism_of(self._peer.opened)
-        group = counts.terms_of(peer.opened, roster=pending.digest, members=pending.members).group
-        if about := peer.policy.against_sum(mechanism, group):
-            peer.refuse(Reason.POLICY, about, now)
-            return
-        assert peer.opened.manifest.target_epsilon is not None
+    def _check_limits(self, pending: OpenedRoster) -> Approval | Objection:
+        opened, mechanism = self._opened, counts.mechanism_of(self._opened)
+        group = counts.terms_of(opened, roster=pending.digest, members=pending.members).group
+        if about := self._policy.against_sum(mechanism, group):
+            return Objection(Reason.POLICY, about)
+        assert opened.manifest.target_epsilon is not None
         local = masked_sums.local_epsilon(mechanism, group)
-        before = peer.ledger.spent(peer.example.label_id, num_classes=len(peer.opened.label_space))
+        before = self._ledger.spent(self._label_id, num_classes=len(opened.label_space))
         spent = Spent(
             releases=before.releases + 1,
-            epsilon=total(before.epsilon, peer.opened.manifest.target_epsilon),
+            epsilon=total(before.epsilon, opened.manifest.target_epsilon),
             local_epsilon=total(before.local_epsilon, local),
         )
-        self._accept_within_total(pending, spent, now, local_epsilon=local, colluders=group.colluders)
+        return self._within_total(Approval(spent, local, group.colluders))
 
 
 class SummingPeer(Peer):
     """One peer in one round of masked counts. It takes the arguments of ``Peer``."""
 
-    JOINING = JoiningGroup
+    CHECK = GroupCheck
     _member: Member | None = None
     _report: Report | None = None
 

@@ -123,9 +123,9 @@ def test_all_labels_are_erased_after_the_round():
     one = exchange()
     one.draw()
     one.take(one.answer(keys(2).peer_id, ask(2)))
-    assert (one.box, one.mate, one._given, one._flipped) != (None, None, {}, None)
+    assert (one.box, one.mate, one.requests._given, one._flipped) != (None, None, {}, None)
     one.erase()
-    assert (one.box, one.mate, one._given, one._flipped) == (None, None, {}, None)
+    assert (one.box, one.mate, one.requests._given, one._flipped) == (None, None, {}, None)
 
 
 STEPS = {

@@ -78,7 +78,7 @@ def gives_up_on_a_pool_without_its_member(patch):
 
     def hold(self, took):
         usual(self, took)
-        if not int.from_bytes(took.pool, "little") >> self._roster.places[self._peer.my.exchange.mate] & 1:
+        if not int.from_bytes(took.pool, "little") >> self.roster.places[self.exchange.selected] & 1:
             self._endorsement = b""
 
     patch.setattr(PoolRule, "_hold", hold)

@@ -127,7 +127,7 @@ def with_liar(monkeypatch, reach):
 
     def poll(self):
         honest = usual(self)
-        return GetPool(honest.roster, bytes([reach])) if self._peer.keys.peer_id == IDS[LAST] else honest
+        return GetPool(honest.roster, bytes([reach])) if self._context.keys.peer_id == IDS[LAST] else honest
 
     monkeypatch.setattr(PoolRule, "_poll", poll)
     return Cluster(selections=SELF).play()

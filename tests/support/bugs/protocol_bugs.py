@@ -12,6 +12,7 @@ from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Pooled, Reason
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
+from p2p_labeldp.legacy.label_requests import LabelRequests
 from p2p_labeldp.legacy.probes import Calls
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.legacy.report_phase import ReportPhase
@@ -75,9 +76,9 @@ def second_mate_on_retry(patch):
     def again(self, member):
         exchange = self._peer.my.exchange
         to, message, then = next_try(self, member) or (None, None, None)
-        if member == exchange.mate and self in tried:
+        if member == exchange.selected and self in tried:
             to = address_of(randomness.choice(list(self._peer.directory.mates)))
-        elif member == exchange.mate:
+        elif member == exchange.selected:
             tried.add(self)
         return message and (to, message, then)
 
@@ -97,7 +98,7 @@ def old_round_accepted(patch):
 @bug
 def other_roster_answered(patch):
     refusal = Exchange.refusal
-    patch.setattr(Exchange, "refusal", lambda self, asker, _roster: refusal(self, asker, self._roster.digest))
+    patch.setattr(Exchange, "refusal", lambda self, asker, _roster: refusal(self, asker, self.roster.digest))
 
 
 @bug
@@ -167,7 +168,7 @@ def receipt_not_checked(patch):
 def restart_forgets_the_ask(patch):
     resume = Exchange.resume
 
-    def forgetful(self, *, mate, box, given):
+    def forgetful(self, *, mate, box=None, given=None):
         resume(self, mate=None, box=None, given=given)
 
     patch.setattr(Exchange, "resume", forgetful)
@@ -213,7 +214,7 @@ def stopped_and_ready(patch):
 
 @bug
 def second_ask_answered(patch):
-    answer = Exchange.answer
+    answer = LabelRequests.answer
 
     def obliging(self, asker, ask):
         known = self._given.get(asker)
@@ -221,7 +222,7 @@ def second_ask_answered(patch):
             del self._given[asker]
         return answer(self, asker, ask)
 
-    patch.setattr(Exchange, "answer", obliging)
+    patch.setattr(LabelRequests, "answer", obliging)
 
 
 @bug
@@ -285,10 +286,10 @@ def mate_is_never_oneself(patch):
 
     def others(self):
         member = draw(self)
-        members = self._roster.members
+        members = self.roster.members
         if member == self._keys.peer_id:
-            self.mate = members[(members.index(member) + 1) % len(members)]
-        return self.mate
+            self.selected = members[(members.index(member) + 1) % len(members)]
+        return self.selected
 
     patch.setattr(Exchange, "draw", others)
 
@@ -362,7 +363,7 @@ def second_pool_taken(patch):
 
     def takes_the_latest(self, reply, now):
         if isinstance(reply, PoolReply) and reply.pool and self._took is not None and reply.pool != self._took.pool:
-            self._took, self._peer.state = None, PeerState.EXCHANGING
+            self._took, self._phase.state = None, PeerState.EXCHANGING
         on_reply(self, reply, now)
 
     patch.setattr(PoolRule, "_on_pool_reply", takes_the_latest)
@@ -442,9 +443,7 @@ def call_for_another_roster_answered(patch):
 @pool_bug("without also calling random members", adversary="curious")
 def no_stand_ins(patch):
     whom = calls.Calls._whom_to_call
-    patch.setattr(
-        calls.Calls, "_whom_to_call", lambda self: [] if self._exchange.mate == self._peer.keys.peer_id else whom(self)
-    )
+    patch.setattr(calls.Calls, "_whom_to_call", lambda self: [] if self._exchange.selected == self._me else whom(self))
 
 
 @pool_bug("without an answer that it needs", first=31, adversary="curious")

@@ -48,13 +48,13 @@ def sealed_for_the_asker():
     from p2p_labeldp.legacy.exchange_phase import ExchangePhase
     from p2p_labeldp.protocol.peer.calls import Calls
 
-    for answering in (Calls, ExchangePhase):
-        answering.reply = _for_the_asker(answering.reply)
+    Calls.reply = _for_the_asker(Calls.reply, lambda calls: calls._out)
+    ExchangePhase.reply = _for_the_asker(ExchangePhase.reply, lambda phase: phase._peer)
 
 
-def _for_the_asker(reply):
+def _for_the_asker(reply, peer_of):
     def leaky(self, message, sender, *now):
-        peer = self._peer
+        peer = peer_of(self)
         if peer.part is not None:
             peer.part.exchange._round_key = peer.directory.find(sender).content.sealing_key
         return reply(self, message, sender, *now)

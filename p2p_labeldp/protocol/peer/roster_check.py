@@ -1,0 +1,132 @@
+"""Decides whether a peer accepts the roster that the learner has signed for its cluster.
+
+A peer accepts a roster under these conditions:
+
+* The roster lists the peer itself, and all members that it knew half a gossip period before the join deadline.
+* The peer has a valid record of every member.
+* A roster against a malicious learner lists the id of the peer's present state file.
+* The guarantee, computed again by the peer, is the one of the manifest.
+* The peer's own limits and its ledger allow it.
+"""
+
+from typing import NamedTuple
+
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError
+from p2p_labeldp.events import Guaranteed, Name, Reason
+from p2p_labeldp.mechanisms import randomized_response
+from p2p_labeldp.protocol import admission, roster
+from p2p_labeldp.protocol.gossip.directory import PeerRecord
+from p2p_labeldp.protocol.gossip.record_set import GossipSet
+from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.label_ledger import Ledger, Spent
+from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.roster import OpenedRoster
+
+
+class Objection(NamedTuple):
+    """Why a peer does not accept a roster. ``about`` says it in words."""
+
+    reason: Reason
+    about: str
+
+
+class Approval(NamedTuple):
+    """What a roster costs a peer that accepts it. ``spent`` is this release together with all earlier ones."""
+
+    spent: Spent
+    local_epsilon: float
+    colluders: int = 0
+
+
+class RosterCheck:
+    """The conditions of one peer. It changes nothing, and knows only the id of the label."""
+
+    def __init__(self, context: PeerContext, *, policy: Policy, ledger: Ledger, label_id: str, state_id: bytes) -> None:
+        self._opened, self._me = context.opened, context.keys.peer_id
+        self._policy, self._ledger, self._label_id, self._state_id = policy, ledger, label_id, state_id
+
+    def verdict(
+        self, pending: OpenedRoster, *, known: GossipSet[PeerRecord], must_list: frozenset[bytes]
+    ) -> Approval | Objection | None:
+        """Checks a signed roster against the ``known`` records. Returns None while that of a member is missing."""
+        if self._me not in pending.member_set:
+            return Objection(Reason.ROSTER_MISMATCH, "roster: this peer is not in it")
+        if pending.roster.states and pending.state_of(self._me) != self._state_id:
+            # With its old state file, this peer may have endorsed a pool. It must not endorse a second one.
+            return Objection(Reason.ROSTER_MISMATCH, "roster: it was signed for another state file of this peer")
+        if not all(map(known.has_struck, must_list - pending.member_set)):
+            return Objection(Reason.ROSTER_MISMATCH, "roster: a member that this peer knew in time is not in it")
+        entries = [entry for member in pending.members if (entry := known.get(member)) is not None]
+        if len(entries) < len(pending.members):
+            return None
+        order = [entry.content.sort_key(entry.signer) for entry in entries]
+        if order != sorted(order):
+            return Objection(Reason.ROSTER_MISMATCH, "roster: its members are out of order")
+        try:
+            self._check_guarantee(pending)
+        except ClusterTooSmall as exc:
+            return Objection(Reason.CLUSTER_TOO_SMALL, str(exc))
+        except (PrivacyError, ConfigurationError) as exc:
+            return Objection(Reason.POLICY, f"policy: {exc}")
+        return self._check_limits(pending)
+
+    def _check_guarantee(self, pending: OpenedRoster) -> None:
+        roster.check_guarantee(pending.roster, len(pending.members), self._opened)
+
+    def _check_limits(self, pending: OpenedRoster) -> Approval | Objection:
+        """Checks the roster against the peer's privacy limits and the earlier releases of its label."""
+        ledger, label_id, signed = self._ledger, self._label_id, pending.roster
+        place = {"round_id": self._opened.round_id, "roster": pending.digest}
+        flip, classes = signed.flip_probability, len(self._opened.label_space)
+        about = self._policy.against_roster(
+            size=len(pending.members),
+            holding_minimum=signed.holding_minimum,
+            flip_probability=flip,
+            num_classes=classes,
+            again=ledger.elsewhere(label_id, **place),
+            adversary=signed.adversary,
+        )
+        if about is not None:
+            return Objection(Reason.POLICY, about)
+        about = ledger.against_roster(label_id, flip_probability=flip, num_classes=classes, **place)
+        if signed.adversary is not None and ledger.has_roster(pending.digest):
+            # A restart resumes a stored roster without this check. So the log is gone, and with it the endorsed pool.
+            # An endorsement names no label, so it does not matter with which label the peer was in the roster.
+            about = "label spent: this peer has been in the same roster before"
+        if about is not None:
+            return Objection(Reason.LABEL_SPENT, about)
+        unrecorded = None if ledger.holds(label_id, **place) else flip
+        spent = ledger.spent(label_id, num_classes=classes, flip_probability=unrecorded)
+        return self._within_total(Approval(spent, randomized_response.local_epsilon(flip, classes)))
+
+    def _within_total(self, approval: Approval) -> Approval | Objection:
+        """Returns the approval, unless this release together with all earlier ones exceeds a limit."""
+        spent = approval.spent
+        if spent.releases > 1 and (about := self._policy.against_all_releases(spent.local_epsilon)) is not None:
+            return Objection(Reason.POLICY, about)
+        return approval
+
+    def guarantee(self, accepted: OpenedRoster, approval: Approval, *, peer: Name, now: float) -> Guaranteed:
+        """Returns the event that tells the peer's user which guarantee the accepted roster gives."""
+        opened, signed, epsilon = self._opened, accepted.roster, self._opened.manifest.target_epsilon
+        if signed.adversary is None and not signed.is_for_sum:
+            from p2p_labeldp.legacy.first_release import met_target  # legacy: a roster of 0.1.0 can miss its target
+
+            epsilon = met_target(accepted, opened)
+        return Guaranteed(
+            peer=peer,
+            at=now,
+            size=len(accepted.members),
+            holding_minimum=signed.holding_minimum,
+            num_classes=len(opened.label_space),
+            flip_probability=None if signed.is_for_sum else signed.flip_probability,
+            epsilon=epsilon,
+            delta=signed.delta,
+            local_epsilon=approval.local_epsilon,
+            colluders=approval.colluders,
+            open_to_all=admission.is_open_to_all(opened.manifest.enrolment_key, learner=opened.learner),
+            releases=approval.spent.releases,
+            total_epsilon=approval.spent.epsilon,
+            total_local_epsilon=approval.spent.local_epsilon,
+            adversary=signed.adversary,
+        )
