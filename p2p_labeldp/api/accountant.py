@@ -36,6 +36,7 @@ from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -336,7 +337,7 @@ class Accountant:
         if not self.parts:
             return "Accountant: nothing was released"
         count, most = len(self.parts), max(map(len, self._history.subsets))
-        text = f"Accountant: {count} release{'s' * (count > 1)}"
+        text = f"Accountant: {counted(count, 'release')}"
         if most < count:
             text += f", each label in at most {most}"
         delta = self._history.default_delta or USUAL_DELTA

@@ -44,6 +44,7 @@ from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
+from p2p_labeldp.wording import counted
 
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
@@ -178,7 +179,7 @@ class Simulated(Tabular):
         text = f"{reported} of {self.result.peers} peers reported"
         if self.result.views:
             text += (
-                f", in {len(sizes)} cluster{'s' * (len(sizes) != 1)} of {min(sizes)} to {max(sizes)}\n"
+                f", in {counted(len(sizes), 'cluster')} of {min(sizes)} to {max(sizes)}\n"
                 f"epsilon {places_up(self.epsilon)} at"
                 f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
             )

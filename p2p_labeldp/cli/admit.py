@@ -35,9 +35,9 @@ def command(
     import asyncio
 
     from p2p_labeldp.sites import codes, invitation, office
-    from p2p_labeldp.sites.endings import counted
     from p2p_labeldp.sites.services import ServiceClient
     from p2p_labeldp.sites.site_list import SiteList
+    from p2p_labeldp.wording import counted
 
     invited = invitation.read(file)
     study, keys = invited.study, keys_in(key, role="office", ids=[invited.office])

@@ -28,10 +28,10 @@ from typer.core import TyperCommand, TyperGroup
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.options.dashboard import Watchable
-from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.network import open_files
 from p2p_labeldp.plain_values import plain
+from p2p_labeldp.wording import printable
 
 NAME = "p2p-labeldp"
 FAILED, BAD_INPUT, INTERRUPTED = 1, 2, 130

@@ -3,6 +3,7 @@
 import typer
 
 from p2p_labeldp import config
+from p2p_labeldp.wording import counted
 
 HELP = """\
 `run` and `federate` accept these names.
@@ -35,5 +36,5 @@ def _described(chosen: config.Config) -> str:
         if mechanism.target_epsilon is None
         else f"epsilon {mechanism.target_epsilon:g} at delta = 1/size^2"
     )
-    count = f"{clusters.count} cluster{'s' * (clusters.count != 1)}"
+    count = counted(clusters.count, "cluster")
     return f"{chosen.data.name}, {peers}; {count}, merged until each has {clusters.minimum_size} members; {noise}"

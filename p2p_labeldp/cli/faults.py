@@ -8,6 +8,7 @@ import typer
 
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.errors import ConfigurationError, check_integer, renaming_field
+from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.fault_simulation.scenario import ScenarioResult
@@ -147,7 +148,7 @@ def _indices(text: str) -> list[int]:
 
 
 def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
-    clusters = f"{verdict.clusters} cluster{'s' * (verdict.clusters != 1)}"
+    clusters = counted(verdict.clusters, "cluster")
     members = f"{verdict.peers} peers" if verdict.sites is None else f"{verdict.sites} sites with {verdict.peers} rows"
     lines = [
         f"seed        {verdict.seed}: {members} in {clusters}",

@@ -22,6 +22,7 @@ from p2p_labeldp.engines import table as engines
 from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.events import Averaged, Event
+from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.updates.engines.interface import Trained
@@ -248,7 +249,7 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
         noise += f", reduced: epsilon {central.target_epsilon:g} takes {central.honest_sigma:.4g}"
     adversary = "anyone who sees only the models"
     if done.masks is not None:
-        adversary = f"the learner and {done.masks.colluders} malicious peer{'s' * (done.masks.colluders != 1)}"
+        adversary = f"the learner and {counted(done.masks.colluders, 'malicious peer')}"
     at_delta = f"at delta {small(central.delta)}"
     rows = {"central": f"epsilon {places_up(central.epsilon)} {at_delta}, against {adversary} ({noise})"}
     if central.sigma:

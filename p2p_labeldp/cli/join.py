@@ -87,9 +87,10 @@ def command(
     from p2p_labeldp.protocol.peer.policy import check_delta
     from p2p_labeldp.reports.epsilon_scale import delta_warning
     from p2p_labeldp.sites import guarantee, invitation, site_state
-    from p2p_labeldp.sites.endings import Ending, Exit, counted
+    from p2p_labeldp.sites.endings import Ending, Exit
     from p2p_labeldp.sites.site import take_part
     from p2p_labeldp.sites.table import read_examples
+    from p2p_labeldp.wording import counted
 
     check_delta(max_delta, field="--max-delta")
     invited, lines = invitation.read(file), Lines(as_json=as_json)

@@ -20,11 +20,11 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn_without_limit
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
-from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.cli.peer import label_space_of
 from p2p_labeldp.errors import ConfigurationError, cause, check_integer, refusing_path
 from p2p_labeldp.network.options import bytes_of, peer_id
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES
+from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.events import Adversary

@@ -19,7 +19,7 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.network.options import address_of, bind_of, keys_of
-from p2p_labeldp.times import clock_time
+from p2p_labeldp.wording import clock_time
 
 if TYPE_CHECKING:
     from contextlib import AbstractContextManager

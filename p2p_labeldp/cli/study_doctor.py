@@ -6,7 +6,6 @@ import os
 import time
 from pathlib import Path
 
-from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.sites import codes, site_state
 from p2p_labeldp.sites.invitation import Invitation, read
@@ -14,6 +13,7 @@ from p2p_labeldp.sites.lobby import wrong_clock
 from p2p_labeldp.sites.messages import Hello, Listed, Status
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
 from p2p_labeldp.sites.site_list import SiteList
+from p2p_labeldp.wording import printable
 
 
 def passes(file: str, state: str | None, *, as_json: bool) -> bool:

@@ -19,9 +19,10 @@ from p2p_labeldp.reports import summary
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.sites import guarantee, result
-from p2p_labeldp.sites.endings import Ending, Exit, counted, first_of
+from p2p_labeldp.sites.endings import Ending, Exit, first_of
 from p2p_labeldp.sites.invitation import Invitation, read
 from p2p_labeldp.sites.learner import AnyRound, Learner
+from p2p_labeldp.wording import counted
 
 
 def start(

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.output.answers import printable, refuse_given
+from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.network.options import peer_id
+from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.results.statement.content import Statement

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
@@ -16,7 +17,7 @@ from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.address import Address, authority
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.times import clock_time, duration
+from p2p_labeldp.wording import clock_time, counted, duration
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.host import Host
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 _SECONDS_BETWEEN_LOOKS = 2.0  # so that thousands of reports do not cause thousands of lines
 _MOST_SILENT_SECONDS = 15.0
 _NAMED = 10  # clusters with a line of their own, and hosts in such a line
+_number = partial(counted, separators=True)
 
 
 class LearnerStatus:
@@ -139,7 +141,3 @@ def _places(collector: Collector, members: list[bytes]) -> str:
         for host, there in sorted(by_host.items())
     ]
     return ", ".join(named[:_NAMED]) + (f", and others at {len(named) - _NAMED} hosts" if named[_NAMED:] else "")
-
-
-def _number(count: int, noun: str) -> str:
-    return f"{count:,} {noun}{'s' * (count != 1)}"

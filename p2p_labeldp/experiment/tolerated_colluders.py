@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts, colluders_among
+from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.experiment.preparation import PreparedRun
@@ -87,6 +88,6 @@ def announcement(masking: Masking, epsilon: float | None) -> str:
             " mechanism.colluders sets a number that does not depend on who comes"
         )
     return (
-        f"the noise allows for {masking.colluders} malicious member{'s' * (masking.colluders > 1)} in a group; peers"
+        f"the noise allows for {counted(masking.colluders, 'malicious member')} in a group; peers"
         f" can insist on this with --colluders {masking.colluders} --max-colluder-epsilon {epsilon}"
     )

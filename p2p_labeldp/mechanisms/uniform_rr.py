@@ -20,12 +20,12 @@ import numpy.typing as npt
 from p2p_labeldp.errors import check_number
 from p2p_labeldp.mechanisms.interface import Labels, Released, Words, draw_words, members_of, summary_of
 from p2p_labeldp.mechanisms.kinds import Kind
-from p2p_labeldp.mechanisms.log_odds import just_below
+from p2p_labeldp.mechanisms.log_odds import MAX_EXPONENT, just_below
 from p2p_labeldp.mechanisms.probability_floor import uniform
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 from p2p_labeldp.mechanisms.redraw import Redraw, redraw_for
 
-MIN_EPSILON, MAX_EPSILON = 1e-6, 700.0
+MIN_EPSILON, MAX_EPSILON = 1e-6, MAX_EXPONENT
 """Range of epsilon for calibration. Above 700, e^eps is too large for a double."""
 
 

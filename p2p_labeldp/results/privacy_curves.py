@@ -9,7 +9,7 @@ from p2p_labeldp.accounting import cluster as resampling
 from p2p_labeldp.accounting import multiclass, planning, shuffle
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.mechanisms.log_odds import factor_of
+from p2p_labeldp.mechanisms.log_odds import MAX_EXPONENT, factor_of
 from p2p_labeldp.results.adversaries import SITE
 from p2p_labeldp.results.result import ClusterResult
 from p2p_labeldp.results.round_guarantees import shuffled_epsilon
@@ -72,7 +72,7 @@ def pure(epsilon: float, at: float) -> float:
     It is that of randomized response with two classes, which dominates every such mechanism (Kairouz, Oh and Viswanath,
     arXiv 1311.0776).
     """
-    return max(0.0, (math.exp(epsilon) - factor_of(at)) / (1 + math.exp(epsilon))) if epsilon < 700 else 1.0
+    return max(0.0, (math.exp(epsilon) - factor_of(at)) / (1 + math.exp(epsilon))) if epsilon < MAX_EXPONENT else 1.0
 
 
 def _implied_delta(epsilon: float, delta: float, at: float) -> float:

@@ -39,11 +39,6 @@ class RoundEnd(msgspec.Struct, frozen=True):
     why: str
 
 
-def counted(number: int, thing: str) -> str:
-    """Returns a number with its noun in singular or plural, such as ``1 row`` or ``2 rows``."""
-    return f"{number} {thing}{'' if number == 1 else 's'}"
-
-
 class Changes:
     """Shows a group of lines only when it differs from the last one, so that days of waiting give a short log."""
 

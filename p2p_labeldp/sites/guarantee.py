@@ -15,9 +15,9 @@ from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results.adversaries import rule_of
-from p2p_labeldp.sites.endings import counted
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.study import Study
+from p2p_labeldp.wording import counted
 
 _LADDER = 1.15
 _BETWEEN = 1.02  # margin for the sizes between two steps of the ladder

@@ -15,7 +15,7 @@ from p2p_labeldp.legacy.sites.site_vote import VotingSite
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.sites import opening
-from p2p_labeldp.sites.endings import Ending, Exit, RoundEnd, Say, counted, first_of
+from p2p_labeldp.sites.endings import Ending, Exit, RoundEnd, Say, first_of
 from p2p_labeldp.sites.messages import Data, Leave, No, Ping, Record
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
@@ -23,6 +23,7 @@ from p2p_labeldp.sites.site_host import SiteHost
 from p2p_labeldp.sites.site_list import Application
 from p2p_labeldp.sites.site_lobby import SiteLobby
 from p2p_labeldp.sites.site_state import SiteState
+from p2p_labeldp.wording import counted
 
 
 async def take_part(

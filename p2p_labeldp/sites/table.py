@@ -21,8 +21,8 @@ from p2p_labeldp.data.user_tables.label_column import labelled_rows
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.sites.endings import counted
 from p2p_labeldp.sites.study import Study
+from p2p_labeldp.wording import counted
 
 _REMEDY = "the study asks for it, so talk to the office before you take part"
 

@@ -22,6 +22,7 @@ import math
 import numpy as np
 
 from p2p_labeldp.accounting.distributions.binomial import Floats
+from p2p_labeldp.mechanisms.log_odds import MAX_EXPONENT
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 TAIL = 1e-20
@@ -41,7 +42,7 @@ def deltas(size: int, flip_probability: float, epsilons: Floats) -> Floats:
     """Returns an upper bound on a cluster's delta against the learner, for each of ``epsilons``."""
     from scipy import special
 
-    ratio = np.exp(np.minimum(epsilons, 700.0))
+    ratio = np.exp(np.minimum(epsilons, MAX_EXPONENT))
     keep = np.maximum(0.0, 1 - flip_probability - ratio * flip_probability)
     mean = (size - 1) * 2 * flip_probability
     # Chernoff: P(C < mean - x) <= exp(-x^2/(2 mean))

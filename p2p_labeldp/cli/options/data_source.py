@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import options_of, printable, refuse_given
+from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.config import Config, from_mapping, load, unused_keys
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Choices

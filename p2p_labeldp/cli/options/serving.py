@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
-from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.network.options import bind_of as bind_of
 from p2p_labeldp.network.options import tls_of as tls_of
+from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.tls import Tls

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
-from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.options import keys_of
+from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
     import ssl

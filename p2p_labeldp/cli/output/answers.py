@@ -104,11 +104,6 @@ def check_colluders(colluders: int, size: int) -> int:
     return check_integer(colluders, "colluders", least=0, most=size - 1)
 
 
-def printable(line: str) -> str:
-    """Replaces control characters by "?", so that text from another party cannot control the terminal."""
-    return "".join(character if character.isprintable() else "?" for character in line)
-
-
 def to_json(record: Mapping[str, Any]) -> str:
     """Returns the record as one line of JSON. Infinity becomes the string ``inf``, and NaN raises an error."""
     return json_text.dumps(record)

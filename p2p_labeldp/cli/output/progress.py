@@ -17,6 +17,7 @@ from typing import IO, TYPE_CHECKING
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Event, Listening, Ready, Reported, Took
+from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.experiment.run_round import Progress
@@ -64,7 +65,7 @@ class ProgressLine:
         clock = f", with the {pace.clock} clock" if table.named(engine).has_processes else ""
         self._peers = peers
         self._updated = self.clock()
-        self.say(f"{peers} peers in {clusters} cluster{'' if clusters == 1 else 's'}, on the {engine} engine{clock}")
+        self.say(f"{peers} peers in {counted(clusters, 'cluster')}, on the {engine} engine{clock}")
 
     def happened(self, fact: Event) -> None:
         """Counts an event, and prints the phases that are over."""

@@ -14,6 +14,7 @@ from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable,
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment.suggested_clusters import Suggestion, suggest
 from p2p_labeldp.learning import convergence
+from p2p_labeldp.wording import counted
 
 LOCAL = "on this screen only (computed from the labels, so it is not private; it is not saved)"
 _FEW_NOTES = 2
@@ -118,7 +119,7 @@ def sentence(found: Suggestion, *, noise: bool) -> str:
     flips = " to ".join(f"{flip:.5g}" for flip in sorted(set(found.flips)))
     text = (
         f"suggestion, made without looking at labels: --clusters {found.count}; merging small ones leaves"
-        f" {len(found.sizes)} cluster{'s' * (len(found.sizes) != 1)} of {members} members"
+        f" {counted(len(found.sizes), 'cluster')} of {members} members"
     )
     if not noise:
         return text

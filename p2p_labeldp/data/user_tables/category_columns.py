@@ -9,6 +9,7 @@ from p2p_labeldp.data.user_tables.column_readings import CategoryColumn
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.spellings import abbreviated, is_slip, merged, mistyped
+from p2p_labeldp.wording import counted
 
 MAX_CATEGORIES = 20
 _MOST_SLIPS = 5  # rows of a text that can be a typing error
@@ -74,7 +75,7 @@ def _spelling_notes(column: Column, ambiguous: list[tuple[str, str]], counts: di
     for text, meant in mistyped(counts):
         if counts[text] <= _MOST_SLIPS and text not in column.choice.texts:
             answer = list(column.read_as(f"{text}={meant}"))
-            found = f"{column.name!r}: {text!r} in {counts[text]} row{'s' * (counts[text] > 1)}"
+            found = f"{column.name!r}: {text!r} in {counted(counts[text], 'row')}"
             asked = f"{found}, did you mean {meant!r}? Then {quoted(answer)}"
             findings.append(column.note(asked, *(answer if is_slip(text, meant) else ()), kind="typing error"))
     return findings

@@ -13,6 +13,7 @@ from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.column_readings import ColumnReading, Floats, missing_texts
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.wording import counted
 
 Mask: TypeAlias = npt.NDArray[np.bool_]
 
@@ -58,8 +59,7 @@ class Column:
 
     def how_often(self, codes: list[int]) -> str:
         """Returns a phrase such as "3 rows" for the rows whose text has an index in ``codes``."""
-        number = int(self.counts[codes].sum())
-        return "1 row" if number == 1 else f"{number} rows"
+        return counted(int(self.counts[codes].sum()), "row")
 
     def note(self, text: str, *answer: str, open: bool = False, saved: str = "", kind: str = "") -> Finding:
         """Returns a note or question about this column.

@@ -19,6 +19,7 @@ from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_b
 from p2p_labeldp.data.user_tables.missing_codes import missing_codes
 from p2p_labeldp.data.user_tables.number_formats import Number, number, unit_of
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.wording import counted
 
 _Forms: TypeAlias = dict[int, Number | None]
 _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
@@ -71,7 +72,7 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Fo
             options = f"{quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
             notes.append(column.note(f"{text}; {options}", kind="identifier"))
     if gaps:
-        text = f"{name!r}: the median fills {gaps} gap{'s' if gaps > 1 else ''}, and an extra feature marks such rows"
+        text = f"{name!r}: the median fills {counted(gaps, 'gap')}, and an extra feature marks such rows"
         notes.append(column.note(text, kind="gaps"))
     by_row = values[column.cells.codes]
     reading = msgspec.structs.replace(
@@ -166,7 +167,7 @@ def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:
 def _question(column: Column, words: list[int]) -> Decision:
     """Leaves out a numeric column that also contains words, with a question to the user."""
     name, text = column.name, column.cells.texts[words[0]]
-    more = "" if len(words) == 1 else f" and {len(words) - 1} other text{'s' * (len(words) > 2)}"
+    more = "" if len(words) == 1 else f" and {counted(len(words) - 1, 'other text')}"
     few = int(column.present.sum()) <= MAX_CODES
     categories = f", {column.say_read('category')}" if few else ""
     texts = sorted(column.cells.texts[code] for code in words[:MAX_CODES])
@@ -233,7 +234,7 @@ def _limits(column: Column, values: Floats, unusual: _Forms) -> list[Finding]:
     if not codes:
         return []
     text = column.cells.texts[codes[0]]
-    more = "" if len(codes) == 1 else f", and {len(codes) - 1} other text{'s' * (len(codes) > 2)} alike"
+    more = "" if len(codes) == 1 else f", and {counted(len(codes) - 1, 'other text')} alike"
     found = f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more}"
     saved = f"a limit or estimate is read as its number in {column.how_often(codes)}"
     return [column.note(f"{found}; {column.say_read(f'{text}=')} reads it as missing", saved=saved, kind="limit")]

@@ -39,6 +39,7 @@ from p2p_labeldp.data.user_tables.table_layout import unique
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.randomness import Stream
+from p2p_labeldp.wording import counted
 
 NAME = "own data"
 MIN_ROWS = 10
@@ -187,7 +188,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
     space = about_labels.space
     if space is not None and labelled < MIN_ROWS:
         raise table_error(
-            f"{labelled} row{'s' if labelled > 1 else ''} with a label; {MIN_ROWS} or more are needed, and a useful "
+            f"{counted(labelled, 'row')} with a label; {MIN_ROWS} or more are needed, and a useful "
             "model needs several hundred"
         )
     found = _features(rows, taking_part, kept, label=label, choices=choices)

@@ -19,6 +19,7 @@ from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.other_lines import real_rows
 from p2p_labeldp.data.user_tables.records import Part, Record, Records, check_size, collected
 from p2p_labeldp.data.user_tables.spellings import folded
+from p2p_labeldp.wording import counted
 
 SAMPLE = 200  # lines by which separator and header are found
 MOST_ABOVE = 20  # records above the header, at most
@@ -193,7 +194,7 @@ def _footers(found: Records, width: int, separator: str) -> list[str]:
         more = f" ({len(wrong) - 1} other lines have the same problem)" if len(wrong) > 1 else ""
         remedy = f"put quotes around a field that holds a {separator}" if len(record) > width else "add what is missing"
         raise table_error(
-            f"line {line} has {len(record)} field{'s' if len(record) > 1 else ''} and the header {width}{more}; "
+            f"line {line} has {counted(len(record), 'field')} and the header {width}{more}; "
             f"{remedy}, or remove the line"
         )
     line, record = found.ragged[0]

@@ -10,12 +10,13 @@ from p2p_labeldp.legacy.sites.votes import Vote
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal
 from p2p_labeldp.sites import messages
-from p2p_labeldp.sites.endings import Changes, RoundEnd, Say, counted
+from p2p_labeldp.sites.endings import Changes, RoundEnd, Say
 from p2p_labeldp.sites.messages import Data, No, Record
 from p2p_labeldp.sites.opening import Round
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
 from p2p_labeldp.sites.site_state import SiteState
+from p2p_labeldp.wording import counted
 
 
 class VotingSite:
