@@ -16,8 +16,9 @@ from collections.abc import Callable
 from itertools import product
 from typing import Any
 
-from p2p_labeldp.accounting import cluster, planning, repeated_rounds
+from p2p_labeldp.accounting import cluster, planning
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.legacy.research import bounds
 
 
 def timed(question: Callable[..., Any], *arguments: Any, **named: Any) -> tuple[Any, float]:
@@ -27,7 +28,7 @@ def timed(question: Callable[..., Any], *arguments: Any, **named: Any) -> tuple[
 
 
 def generic_epsilon(size: int, flip: float) -> float:
-    losses = repeated_rounds.loss_distribution(cluster_size=size, flip_probability=flip, ones=0)
+    losses = bounds.loss_distribution(cluster_size=size, flip_probability=flip, ones=0)
     return float(losses.get_epsilon_for_delta(1 / size**2))
 
 

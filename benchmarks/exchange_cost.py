@@ -38,7 +38,7 @@ from p2p_labeldp.engines.interface import LocalRound, of_study, peer_specs
 from p2p_labeldp.engines.processes import loopback_addresses, parent_death
 from p2p_labeldp.events import Accepted, Ended, Event, Opened
 from p2p_labeldp.legacy.exchange_phase import ASK_SHARES
-from p2p_labeldp.network.learner import serve
+from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines

@@ -24,13 +24,13 @@ Entry points:
 - ``remaining_pool``: how many members report if some leave, and the tolerated loss that this needs
 - ``targets``: the smallest flip probability for several targets; the smallest cluster for a flip probability
 - ``cluster``: exact epsilon and delta of one cluster against the learner
-- ``shuffle``: the same with a trusted shuffler, exact and by published bounds
+- ``shuffle``: the same with a trusted shuffler
 - ``coalition``: the learner with members that follow the protocol
 - ``multiclass``: a certified bound for more than two classes
 - ``repeated_rounds``: several rounds with fresh flips, through dp-accounting
 - ``ledger``: different releases of the same labels added up: label rounds, DP-SGD, updates
 - ``dp_sgd``: training with Gaussian noise
-- ``published_bounds``: formulas of papers, for comparison only
+- ``published_bounds``: the formula of the paper, for comparison only
 
 Used by ``planning``:
 

@@ -18,11 +18,6 @@ T_a = M_a, and the bound is attained for K >= 3, where all others have a third l
 For large clusters, n and N are grouped into cells. A cell is bounded by its smallest n (fewer others hide less) and its
 largest N (leaving reports out is post-processing). N has the distribution of the cell's largest n, because N grows with
 n and delta grows with N.
-
-The three-category distribution is what the learner sees when all others have a third label and labels other than a, b
-are taken together. Unlike in the bound, the learner sees neither n nor whether the victim output a or b. For K = 3 this
-is the learner's whole view, and the worst data in all enumerated cases (s <= 16). Both statements fail for K >= 4. So
-this distribution is only shown beside the bound.
 """
 
 import math
@@ -174,32 +169,6 @@ def resampled_bound(classes: Classes) -> Pair:
     return Pair(left=left, right=right, omitted=6 * TAIL)
 
 
-def three_categories(classes: Classes) -> Pair:
-    """Returns the distributions of the reports if the victim's label is a or b and all others have a third label.
-
-    An outcome is (N, T_a): N reports have label a or b, and T_a have label a. All other labels are merged into one
-    category, which is exact for three classes.
-    """
-    s, q, flip, mass = classes.cluster_size, classes.other, classes.pair_flip, classes.pair_mass
-    r = s if classes.reports is None else classes.reports
-    hiding = min(1.0, 2 * q)
-    first, last = likely_range(s - 1, hiding, TAIL)
-    distribution = np.zeros((2, r + 1, r + 1))
-    for n, weight in zip(range(first, last + 1), pmf(s - 1, hiding, first, last), strict=True):
-        cells = _report_cells(r, (n + 1) / s, 1)
-        given_bit = _reported_ones(n, [reports for reports, _ in cells])
-        for (reports, probability), (zero, one) in zip(cells, given_bit, strict=True):
-            distribution[:, reports, : reports + 1] += (
-                weight * probability * mass * np.array(given_label(zero, one, flip))
-            )
-        if mass < 1:  # the victim output a third label, so only the n others output a or b
-            for reports, probability in _report_cells(r, n / s, 1):
-                distribution[:, reports, : reports + 1] += (
-                    weight * probability * (1 - mass) * _without_victim(n, reports)
-                )
-    return Pair(left=distribution[0], right=distribution[1], omitted=6 * TAIL)
-
-
 def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
     """Yields the distribution of the number of ones in N draws from ``n`` fair bits and the victim's bit.
 
@@ -220,13 +189,6 @@ def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]
             table[:, :done] *= 1 - share
             table[:, 1 : done + 1] += hit
         yield bits @ table[:-1, : top + 1], bits @ table[1:, : top + 1]
-
-
-def _without_victim(n: int, reports: int) -> Floats:
-    if n == 0:
-        return np.ones(1)
-    distribution: Floats = pmf(n, 0.5, 0, n) @ pmf_by_share(reports, n, (0, n), (0, reports))
-    return distribution
 
 
 def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:

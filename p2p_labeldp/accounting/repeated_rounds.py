@@ -22,17 +22,16 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from p2p_labeldp.accounting.distributions import branch_and_bound
-from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.distributions.exact_loss import checked_cluster, loss_at_delta
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL, mixture_pair
 from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ranges import check_count, check_delta
-from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 if TYPE_CHECKING:
-    from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
+    pass
 
 INTERVAL = 1e-4  # step of the loss grid for eps of order 1; proportionally finer for smaller losses
 MAX_LOSS = 3000.0  # total over all rounds; the loss grid then takes a gigabyte
@@ -89,49 +88,6 @@ def fresh_rounds_epsilon(
 
     worst = branch_and_bound.worst_count(cluster.pool, evaluate, lambda best: 1e-4 * best)
     return min(basic, worst.value)
-
-
-def loss_distribution(
-    *, cluster_size: int, flip_probability: float, ones: int, reports: int | None = None, interval: float = INTERVAL
-) -> PrivacyLossDistribution:
-    """Returns the privacy loss distribution of one round with given true labels, for composition in dp-accounting.
-
-    For rosters, use ``Accountant.labels`` with ``adversary`` instead, once for each round. This function assumes that
-    all members take part, so it can understate the loss of real rounds, in which some may be missing.
-
-    Args:
-        ones: k, the number of ones among the labels of the s - 1 other members.
-        interval: Spacing of the grid to which privacy losses are rounded up.
-
-    Raises:
-        UnsupportedComposition: ``ones`` is not between 0 and s - 1.
-    """
-    cluster = checked_cluster(cluster_size, flip_probability, reports)
-    if not 0 <= ones < cluster.pool:
-        raise UnsupportedComposition(
-            f"ones={ones} given; the number of other members with label 1 must be 0 to {cluster.pool - 1}"
-        )
-    pair = mixture_pair(cluster.block(ones, ones, 0.0)[0])
-    from dp_accounting.pld import privacy_loss_distribution as pld
-
-    return pld.from_two_probability_mass_functions(
-        _log_masses(pair.right, pair.omitted),
-        _log_masses(pair.left, pair.omitted),
-        value_discretization_interval=interval,
-        symmetric=False,
-    )
-
-
-def _log_masses(distribution: Floats, omitted: float) -> dict[Any, float]:
-    """Returns the log probability of each outcome.
-
-    The truncated mass becomes an extra outcome with infinite loss, so that the probabilities sum to 1.
-    """
-    masses: dict[Any, float] = {t: math.log(mass) for t, mass in enumerate(distribution) if mass > 0}
-    missing = max(1.0 - float(distribution.sum()), omitted)
-    if missing > 0:
-        masses[id(distribution)] = math.log(missing)
-    return masses
 
 
 def _losses(pair: Pair, interval: float) -> Any:

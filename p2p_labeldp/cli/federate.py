@@ -239,8 +239,7 @@ def watching(file: IO[str], *, rounds: int) -> Iterator[Callable[[Event], None]]
 
 def told(done: FederatedResult, *, title: str) -> list[str]:
     """Formats a training result as lines: accuracy, and the central and local guarantees, rounded up."""
-    from p2p_labeldp.reports.rounding import places_up
-    from p2p_labeldp.reports.terminal.answers import small
+    from p2p_labeldp.reports.rounding import digits_up, places_up
     from p2p_labeldp.updates.guarantees import compared_rows
 
     accuracy, central, local = done.accuracy, done.central, done.local
@@ -250,7 +249,7 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
     adversary = "anyone who sees only the models"
     if done.masks is not None:
         adversary = f"the learner and {counted(done.masks.colluders, 'malicious peer')}"
-    at_delta = f"at delta {small(central.delta)}"
+    at_delta = f"at delta {digits_up(central.delta)}"
     rows = {"central": f"epsilon {places_up(central.epsilon)} {at_delta}, against {adversary} ({noise})"}
     if central.sigma:
         rows["central"] += f"; {compared_rows(central.epsilon_changed_row)}"

@@ -15,7 +15,7 @@ from ipaddress import IPv4Network
 
 from msgspec.structs import replace
 
-from p2p_labeldp import config, experiment
+from p2p_labeldp import experiment
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX
@@ -308,11 +308,6 @@ def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[
         f"network.gossip_period={pace.gossip_period}",
     )
     return (*settings, *deadlines), longest
-
-
-def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:
-    """Loads a configuration, applies the overrides in ``settings``, and sets ``data.peers``."""
-    return config.load(configuration, [*settings, f"data.peers={peers}"], deployed=True)
 
 
 def _last_of_each(settings: Sequence[str]) -> tuple[str, ...]:

@@ -15,16 +15,7 @@ sizes only.
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind
-from p2p_labeldp.experiment.deployed_learner import learn_from_peers
-from p2p_labeldp.experiment.preparation import (
-    PUBLIC_SEED,
-    PreparedRun,
-    fit_clusters,
-    minimum_size,
-    own_table,
-    prepare,
-    split_of,
-)
+from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun, minimum_size, own_table, prepare, split_of
 from p2p_labeldp.experiment.run_experiment import Run, accuracy, run, save_run, versions
 from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
 from p2p_labeldp.experiment.training import baseline_accuracies
@@ -40,9 +31,7 @@ __all__ = [
     "NoProgress",
     "accuracy",
     "check_engine",
-    "fit_clusters",
     "save_run",
-    "learn_from_peers",
     "minimum_size",
     "own_table",
     "prepare",

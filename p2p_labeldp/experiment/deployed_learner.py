@@ -9,9 +9,8 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
@@ -30,13 +29,10 @@ from p2p_labeldp.experiment.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.legacy import signed_rounds
-from p2p_labeldp.network import event_loop
-from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.randomness import Secret
 from p2p_labeldp.results.run_directory import RunDirectory
 
 if TYPE_CHECKING:
@@ -45,16 +41,6 @@ if TYPE_CHECKING:
 _log = logging.getLogger(__name__)
 
 _RETRY_SECONDS = 1.0  # between attempts to save a result
-
-
-def learn(
-    config: Config, setup: LearnerSetup, *, say: Callable[[str], None], stopping: Stopping, progress: Progress | None
-) -> Run:
-    """Runs ``lead`` for a configuration, in an event loop of its own, until the round's end or a signal."""
-    work = partial(lead, prepared_for(config, setup, say), setup, say=say, progress=progress)
-    done = event_loop.run(stopping.around(work))
-    assert done is not None
-    return done
 
 
 async def lead(
@@ -229,23 +215,3 @@ def prepared_for(
     signed, planned = learner.signed_manifest(setup), prepare_deployed(config)
     # legacy: an earlier version may have begun this round
     return signed_rounds.as_signed(planned, config, signed, loss_is_given=loss_is_given, say=say)
-
-
-def learn_from_peers(
-    config: Config,
-    *,
-    coins: Secret,
-    say: Callable[[str], None],
-    stopping: Stopping,
-    on_fact: Callable[[Event], None] | None = None,
-    progress: Progress | None = None,
-    **setup: Any,
-) -> Run:
-    """Runs ``learn`` for the learner with the secret ``coins``.
-
-    ``setup`` has ``host``, ``port`` and further fields of ``LearnerSetup``. ``on_fact`` is its ``sink``.
-    """
-    from p2p_labeldp.network.learner import LearnerSetup
-
-    learner = LearnerSetup(keys=Keys(coins.identity()), sink=on_fact, **setup)
-    return learn(config, learner, say=say, stopping=stopping, progress=progress)

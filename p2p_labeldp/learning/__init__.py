@@ -8,5 +8,4 @@
 - ``corrected_logistic``: the same as a scikit-learn classifier (importing it imports scikit-learn)
 - ``from_sums``: logistic regression from noisy sums of features, without labels
 - ``dp_sgd``: private training by a curator, with clipped gradients of random batches
-- ``projected_sgd``: private training in one pass over bounded features, for amplification by iteration
 """

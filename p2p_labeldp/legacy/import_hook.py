@@ -163,6 +163,8 @@ class _WithOldNames(Loader):
         self._loader.exec_module(module)
         names = vars(module)
         names.setdefault("__getattr__", find)
+        if "__all__" in names:  # `import *` gives only what this list has
+            names["__all__"] = list(dict.fromkeys([*names["__all__"], *_definitions.get(short, ())]))
         for new, (old, *modules) in RENAMED.items():  # set now, because `import *` sees only what is there
             if short in modules:
                 names[old] = names[new]

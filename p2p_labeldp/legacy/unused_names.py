@@ -11,7 +11,7 @@ import numpy.typing as npt
 from p2p_labeldp.errors import check_integer, check_number
 from p2p_labeldp.mechanisms import staged_rr
 
-TRIED_ROWS = 20_000  # has no effect
+MANY, TRIED_ROWS = 1000, 20_000  # have no effect
 OPEN_FILES = 1 << 20  # maximum open files of a process, unless fs.nr_open was raised
 Prior = npt.NDArray[np.float64]
 STAGED = {

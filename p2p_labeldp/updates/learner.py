@@ -19,7 +19,7 @@ from p2p_labeldp.network.stop_signals import first_of
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
 from p2p_labeldp.randomness import RoundRandomness
-from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, FederationTerms, TrainedModel, model_of, trained
+from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, FederationTerms, model_of
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.updates.protocol.manifest import open_federation, open_round, sign_manifest
 
@@ -67,19 +67,6 @@ async def served(
         await host.released(lambda: until)
     host.stop()
     return aggregator
-
-
-async def serve(
-    terms: FederationTerms,
-    *,
-    keys: Keys,
-    coins: RoundRandomness,
-    host: Host,
-    stopped: asyncio.Event,
-    store: Store | None = None,
-) -> TrainedModel:
-    """Like ``served``, but returns only the model and the counts of updates."""
-    return trained(await served(terms, keys=keys, coins=coins, host=host, stopped=stopped, store=store))
 
 
 def saved_run(log: list[Event]) -> RunClosed | RunOpened | None:

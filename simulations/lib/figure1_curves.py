@@ -27,13 +27,14 @@ from lib.figure1_data import Rows
 from lib.finished import Value
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import planning
-from p2p_labeldp.accounting.dp_sgd import gaussian, subsampled_gaussian
+from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.accounting.dp_sgd.iteration import Iteration
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.engines import population
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise, scores, soft_targets
 from p2p_labeldp.learning.dp_sgd import DPSGD, predict
-from p2p_labeldp.learning.projected_sgd import ProjectedSGD
+from p2p_labeldp.legacy.research import bounds
+from p2p_labeldp.legacy.research.projected_sgd import ProjectedSGD
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsilon
@@ -339,7 +340,7 @@ class FlipCell:
 def noise(cell: NoiseCell) -> Value:
     """Returns the noise multiplier."""
     return {
-        "noise": subsampled_gaussian.noise_for(
+        "noise": bounds.noise_for(
             epsilon=cell.epsilon,
             delta=cell.delta,
             sampling_probability=cell.sampling_probability,

@@ -10,6 +10,7 @@ from support.exact.exact_values import K_CLASSES
 from p2p_labeldp.accounting import cluster, multiclass
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.research import bounds
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
@@ -18,7 +19,7 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 def test_exact_values_are_met(num_classes, size, flip_probability, point, worst, third, bound):
     classes = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip_probability)
     assert multiclass.resampled_bound(classes).delta(point) == pytest.approx(bound, abs=1e-10)
-    law = multiclass.three_categories(classes)
+    law = bounds.three_categories(classes)
     found = max(law.delta(point), law.reversed().delta(point))
     if num_classes == 3:
         assert found == pytest.approx(third, abs=1e-10)
@@ -36,7 +37,7 @@ def test_enumeration_of_all_data_finds_nothing_worse_than_the_bound(num_classes,
         published = multiclass.delta(classes, math.log(exp_epsilon))
         assert worst <= published * (1 + 1e-9) + 1e-15
         if num_classes == 3:
-            law = multiclass.three_categories(classes)
+            law = bounds.three_categories(classes)
             third = max(law.delta(math.log(exp_epsilon)), law.reversed().delta(math.log(exp_epsilon)))
             assert third == pytest.approx(worst, abs=1e-10)
 
@@ -51,7 +52,7 @@ def test_a_thousand_members_have_the_tabulated_values():
 @pytest.mark.slow
 def test_the_exact_delta_of_three_categories_is_below_the_bound():
     classes = Classes(cluster_size=200, num_classes=3, flip_probability=0.05)
-    law = multiclass.three_categories(classes)
+    law = bounds.three_categories(classes)
     assert float(law.left.sum()) == pytest.approx(1.0, abs=1e-9)
     third = max(law.epsilon(1 / 40_000), law.reversed().epsilon(1 / 40_000))
     assert third < multiclass.resampled_bound(classes).epsilon(1 / 40_000)

@@ -15,6 +15,7 @@ from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.legacy.cut_off import cut_off_delta
+from p2p_labeldp.legacy.research import bounds
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 POINTS = (Fraction(1), Fraction(3, 2), Fraction(3))
@@ -116,7 +117,7 @@ def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_t
 def test_a_plan_for_three_classes_holds_by_the_exact_distribution_of_the_reports():
     plan = planning.plan_roster(60, 1.0, 0.0, num_classes=3, rule="0.2.0")
     classes = Classes(cluster_size=60, num_classes=3, flip_probability=plan.flip_probability)
-    assert 0.7 < multiclass.three_categories(classes).epsilon(plan.delta) <= 1.0
+    assert 0.7 < bounds.three_categories(classes).epsilon(plan.delta) <= 1.0
 
 
 @pytest.mark.parametrize(("size", "num_classes", "flip"), [(100, 3, 0.17438), (300, 10, 0.3909), (1000, 3, 0.042891)])

@@ -6,11 +6,12 @@ import pytest
 
 from p2p_labeldp.accounting import cluster, published_bounds
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.research import bounds
 
 
 def test_the_papers_bound_is_the_inverse_root_of_size_and_flip():
     assert published_bounds.paper_epsilon(cluster_size=1000, flip_probability=0.1) == pytest.approx(0.1)
-    assert published_bounds.paper_cluster_size(epsilon=0.1, flip_probability=0.1) == pytest.approx(1000)
+    assert bounds.paper_cluster_size(epsilon=0.1, flip_probability=0.1) == pytest.approx(1000)
     assert published_bounds.paper_epsilon(cluster_size=5, flip_probability=0.1) == math.inf  # states nothing
 
 
@@ -18,7 +19,7 @@ def test_the_gaussian_limit_under_reports_the_exact_value_and_approaches_it():
     gaps = []
     for size in (100, 1000, 10_000):
         question = {"cluster_size": size, "flip_probability": 0.25, "delta": 1 / size**2}
-        exact, limit = cluster.epsilon(**question), published_bounds.gaussian_epsilon(**question)
+        exact, limit = cluster.epsilon(**question), bounds.gaussian_epsilon(**question)
         assert limit < exact
         gaps.append(1 - limit / exact)
     assert gaps == sorted(gaps, reverse=True)
@@ -26,23 +27,23 @@ def test_the_gaussian_limit_under_reports_the_exact_value_and_approaches_it():
 
 
 def test_the_gaussian_limit_accepts_extreme_values():
-    assert published_bounds.gaussian_epsilon(cluster_size=10, flip_probability=0.5, delta=0.1) == 0.0
-    assert published_bounds.gaussian_epsilon(cluster_size=10, flip_probability=0.0, delta=0.1) == math.inf
-    assert published_bounds.gaussian_epsilon(cluster_size=10, flip_probability=0.4, delta=0.9) == 0.0
+    assert bounds.gaussian_epsilon(cluster_size=10, flip_probability=0.5, delta=0.1) == 0.0
+    assert bounds.gaussian_epsilon(cluster_size=10, flip_probability=0.0, delta=0.1) == math.inf
+    assert bounds.gaussian_epsilon(cluster_size=10, flip_probability=0.4, delta=0.9) == 0.0
 
 
 @pytest.mark.parametrize(("size", "target"), [(1000, 0.2), (1000, 0.5), (10_000, 0.9), (2000, 1.0)])
 def test_the_rule_of_thumb_flips_enough(size, target):
-    flip = published_bounds.rule_of_thumb_flip(cluster_size=size, epsilon=target)
+    flip = bounds.rule_of_thumb_flip(cluster_size=size, epsilon=target)
     assert cluster.epsilon(cluster_size=size, flip_probability=flip, delta=1 / size**2) <= target
 
 
 def test_statements_outside_their_range_are_refused():
     with pytest.raises(ConfigurationError):
-        published_bounds.paper_cluster_size(epsilon=1.5, flip_probability=0.1)
+        bounds.paper_cluster_size(epsilon=1.5, flip_probability=0.1)
 
 
 def test_the_gaussian_limit_is_finite_for_a_tiny_flip_probability():
     """For mu = 70.7, the privacy loss has the mean mu^2/2 = 2500, and its 99 % quantile is 2.33 mu higher."""
-    found = published_bounds.gaussian_epsilon(cluster_size=10, flip_probability=1e-5, delta=0.01)
+    found = bounds.gaussian_epsilon(cluster_size=10, flip_probability=1e-5, delta=0.01)
     assert found == pytest.approx(2500 + 2.33 * 70.7, abs=2)

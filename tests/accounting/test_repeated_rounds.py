@@ -11,6 +11,7 @@ from p2p_labeldp.accounting import cluster, repeated_rounds
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import Mixture, mixture_pair
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
+from p2p_labeldp.legacy.research import bounds
 
 
 @pytest.mark.parametrize(("size", "flip_probability"), [(10, 0.1), (20, 0.25), (60, 0.02)])
@@ -19,7 +20,7 @@ def test_every_count_is_within_an_interval_of_dp_accounting(size, flip_probabili
     delta = 1 / size**2
     exact = cluster.epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
     generic = max(
-        repeated_rounds.loss_distribution(
+        bounds.loss_distribution(
             cluster_size=size, flip_probability=flip_probability, ones=ones, interval=interval
         ).get_epsilon_for_delta(delta)
         for ones in range(size)
@@ -36,9 +37,7 @@ def test_a_symmetric_distribution_would_under_report():
         pld.from_two_probability_mass_functions(*masses).get_epsilon_for_delta(1 / 400)
         for masses in ((zero, one), (one, zero))
     ]
-    both = repeated_rounds.loss_distribution(cluster_size=20, flip_probability=0.02, ones=0).get_epsilon_for_delta(
-        1 / 400
-    )
+    both = bounds.loss_distribution(cluster_size=20, flip_probability=0.02, ones=0).get_epsilon_for_delta(1 / 400)
     assert min(sides) < max(sides) == pytest.approx(both, abs=1e-6)
 
 
@@ -83,7 +82,7 @@ def test_composition_accepts_extreme_values():
 
 def test_a_count_that_does_not_exist_is_refused():
     with pytest.raises(UnsupportedComposition):
-        repeated_rounds.loss_distribution(cluster_size=5, flip_probability=0.1, ones=5)
+        bounds.loss_distribution(cluster_size=5, flip_probability=0.1, ones=5)
     with pytest.raises(ConfigurationError, match="rounds"):
         repeated_rounds.fresh_rounds_epsilon(cluster_size=5, flip_probability=0.1, rounds=0, delta=0.1)
 

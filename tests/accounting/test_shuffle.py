@@ -7,6 +7,7 @@ from support.exact.exact_values import SHUFFLE
 
 from p2p_labeldp.accounting import cluster, shuffle
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.research import bounds
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
@@ -25,7 +26,7 @@ def test_resampling_costs_less_than_the_shuffle_and_the_shuffle_less_than_publis
     question = {"cluster_size": size, "flip_probability": flip_probability, "delta": 1 / size**2}
     resampled = cluster.epsilon(**question)
     shuffled = shuffle.epsilon(**question)
-    clones, closed = shuffle.clones_epsilon(**question), shuffle.clones_closed_form(**question)
+    clones, closed = bounds.clones_epsilon(**question), bounds.clones_closed_form(**question)
     local = local_epsilon(flip_probability)
     slack = 1 + 1e-9
     assert 0 < resampled <= shuffled * slack
@@ -35,7 +36,7 @@ def test_resampling_costs_less_than_the_shuffle_and_the_shuffle_less_than_publis
 
 def test_the_closed_form_gives_a_bound_for_large_clusters():
     question = {"cluster_size": 10**5, "flip_probability": 0.25, "delta": 1e-10}
-    assert shuffle.epsilon(**question) < shuffle.clones_closed_form(**question) < local_epsilon(0.25)
+    assert shuffle.epsilon(**question) < bounds.clones_closed_form(**question) < local_epsilon(0.25)
 
 
 def test_many_memoised_rounds_tend_to_the_shuffle_from_below():
@@ -55,7 +56,7 @@ def test_the_shuffle_accepts_extreme_values():
     assert shuffle.epsilon(cluster_size=10, flip_probability=0.5, delta=0.0) == 0.0
     assert shuffle.epsilon(cluster_size=10, flip_probability=0.1, delta=0.0) == pytest.approx(math.log(9))
     assert shuffle.epsilon(cluster_size=10, flip_probability=0.0, delta=0.5) == math.inf
-    assert shuffle.clones_epsilon(cluster_size=10, flip_probability=0.0, delta=0.5) == math.inf
+    assert bounds.clones_epsilon(cluster_size=10, flip_probability=0.0, delta=0.5) == math.inf
     assert shuffle.epsilon(cluster_size=1, flip_probability=0.1, delta=0.3) == pytest.approx(math.log(6))
 
 

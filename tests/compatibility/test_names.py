@@ -158,6 +158,12 @@ def test_old_paths_give_the_new_modules_and_replace_no_function_of_their_package
     subprocess.run([sys.executable, "-W", "error", "-c", OLD_IMPORTS], check=True)
 
 
+def test_importing_everything_from_a_package_with_a_list_of_names_gives_its_moved_names_too():
+    names = {}
+    exec("from p2p_labeldp.experiment import *", names)
+    assert {"prepare", "fit_clusters", "learn_from_peers"} <= set(names)
+
+
 def test_importing_everything_from_a_module_gives_its_moved_names_too():
     names = {}
     exec("from p2p_labeldp.protocol.peer.resampling import *", names)

@@ -8,6 +8,7 @@ import pytest
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.config import load
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.deployment import plan
 from p2p_labeldp.deployment.shard import ShardContent
@@ -18,7 +19,7 @@ SETTINGS = ["clusters.count=4", "mechanism.target_epsilon=none", "mechanism.flip
 
 @pytest.fixture(scope="module")
 def prepared():
-    chosen = plan.configured("breast-cancer", peers=PEERS, settings=SETTINGS)
+    chosen = load("breast-cancer", [*SETTINGS, f"data.peers={PEERS}"], deployed=True)
     return experiment.prepare(chosen, engine="processes", seed=None)
 
 

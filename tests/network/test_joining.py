@@ -12,9 +12,10 @@ from support.network import raw_http
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import PeerUnreachable
+from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network import manifest_request
 from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.network.learner import Proposal, serve
+from p2p_labeldp.network.learner import Proposal
 from p2p_labeldp.network.manifest_request import FIRST_ANSWER_SECONDS, fetch_manifest
 from p2p_labeldp.network.peers import ASKING_AT_ONCE, Scout
 from p2p_labeldp.protocol.address import Address

@@ -34,11 +34,11 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason, Rejected
+from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network import learner as learner_process
 from p2p_labeldp.network import manifest_request, peers
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests

@@ -15,10 +15,10 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Ended, Joined, Outcome, Reason, Rejected
+from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.key_state import open_beside
-from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.address import Address

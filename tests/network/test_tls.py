@@ -15,9 +15,9 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import draw_secrets, of_study, peer_specs
 from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
+from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network import tls
 from p2p_labeldp.network.http import HttpClient, HttpServer
-from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines

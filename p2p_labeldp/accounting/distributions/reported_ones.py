@@ -93,11 +93,6 @@ def exponentials(rows: Rows, flip_probability: float, delta: float) -> Floats:
     return quotients
 
 
-def worst_delta(pool: Pool, reports: int, epsilon: float) -> float:
-    """Returns delta of resampling for the worst true labels. Truncation adds at most a few times ``pool.tail``."""
-    return float(deltas_by_count(pool, reports, epsilon).max())
-
-
 def deltas_by_count(pool: Pool, reports: int, epsilon: float) -> Floats:
     """Returns delta of resampling for the victim's label 0 against 1, for each number of other members with label 1.
 

@@ -4,7 +4,7 @@ w <- Proj(w - eta (g + Z)), Z ~ N(0, sigma^2 I), for a convex, beta-smooth loss 
 without noise is non-expansive. An example used j steps from the end (j = 1: the last one) is then hidden by the noise
 of j steps. Its guarantee is that of one Gaussian release with mu_j = Delta/(sigma sqrt j), where Delta is the distance
 between neighbours' gradients. The source is theorem 22 of Feldman, Mironov, Talwar, Thakurta, arXiv 1808.06651. For
-Gaussian noise it holds for the trade-off function, not only for Renyi divergences. ``learning.projected_sgd`` defines
+Gaussian noise it holds for the trade-off function, not only for Renyi divergences. ``ProjectedSGD`` defines
 Delta: twice the Lipschitz constant between examples, and less between labels. For batches of b it is divided by b.
 
 The last example has no amplification at all. So a statement about a data set needs one of

@@ -106,18 +106,6 @@ class SubsampledGaussian:
         return max(INTERVAL, reach / MOST_POINTS, coarse)
 
 
-def noise_for(
-    *, epsilon: float, delta: float, sampling_probability: float, steps: int, relation: Relation = "replace"
-) -> float:
-    """Returns ``least_noise`` for the PLD epsilon at ``delta``. Each evaluation takes about half a second."""
-
-    def spent(noise: float) -> float:
-        tried = SubsampledGaussian(noise_multiplier=noise, sampling_probability=sampling_probability, steps=steps)
-        return tried.pld_epsilon(delta, relation=relation)
-
-    return least_noise(spent, epsilon)
-
-
 def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     """Returns a noise multiplier at which the decreasing function ``spent`` is 99.8% to 100% of ``epsilon``.
 

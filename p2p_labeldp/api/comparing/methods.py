@@ -66,11 +66,6 @@ def trainers_epsilon(chosen: DPSGD, delta: float) -> float:
     return gaussian.epsilon(2 * math.sqrt(chosen.steps) / chosen.noise_multiplier, delta)
 
 
-def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
-    """Trains with DP-SGD and returns the accuracy on the held-out rows."""
-    return float(np.mean(logits(chosen, split, rng).argmax(axis=1) == split.test_labels))
-
-
 def logits(chosen: DPSGD, split: Split, rng: np.random.Generator) -> npt.NDArray[np.float64]:
     """Trains with DP-SGD and returns the logit of each class for the held-out rows, shape (m, K).
 

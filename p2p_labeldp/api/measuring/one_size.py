@@ -31,7 +31,6 @@ from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS as ACCURACY_
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.auditing import pools
-from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
 from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
@@ -281,13 +280,6 @@ def claimed_flip(question: MeasureSettings, size: int) -> float:
         return planned
     own = own_mechanism.load_flipping(question.code, flip_probability=planned)
     return check_flip_probability(own.flip_probability)  # type: ignore[attr-defined]  # it flips
-
-
-def audited_at(*, size: int, flip: float, question: MeasureSettings, playing: Playing = unwatched) -> Audit:
-    """Measures a lower bound on epsilon at delta = 1/``size``^2, for the engine or mechanism of ``question``."""
-    audit = dataclasses.replace(_cluster_audit(question, size, silent), steps=0)
-    with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
-        return audit.of_resampling(_tested(question, size, flip, playing), flip)[0]
 
 
 def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str], None]) -> ClusterAudit:

@@ -216,11 +216,6 @@ class TableOptions:
         return {name: values[name] for name in _READING if values[name] not in (None, [])}
 
 
-def asked(configuration: str | None, *, seed: int | None, overrides: list[str] | None, **options: Any) -> Subject:
-    """Returns the ``subject`` of the ``TableOptions`` that the keywords give."""
-    return TableOptions(**options).subject(configuration, seed=seed, overrides=overrides)
-
-
 def _columns_of(csv: str) -> str:
     """Returns the columns of a table, for an error message; empty if it cannot be read."""
     from p2p_labeldp.data import user_tables

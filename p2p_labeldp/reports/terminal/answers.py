@@ -160,11 +160,6 @@ def columns(*names: str, left: tuple[str, ...] = ()) -> Table:
     return table
 
 
-def small(delta: float) -> str:
-    """Formats a delta with three significant digits, rounded up."""
-    return digits_up(delta)
-
-
 def _plain(value: Any) -> str:
     if value is None or isinstance(value, bool):
         return {None: "none", True: "yes", False: "no"}[value]

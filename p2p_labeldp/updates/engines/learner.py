@@ -23,9 +23,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
-from p2p_labeldp.network.host import Sink
 from p2p_labeldp.network.learner import LearnerSetup, hosting
-from p2p_labeldp.network.shared_clock import SharedClock
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Replay
@@ -50,26 +48,6 @@ class HandedOver(TrainedModel, frozen=True, kw_only=True):
 
     identity: bytes
     manifest: bytes
-
-
-async def run(
-    order: Callable[[Address], Awaitable[Order]],
-    *,
-    keys: Keys,
-    place: tuple[str, int],
-    sink: Sink,
-    stopped: asyncio.Event,
-    clock: SharedClock | None = None,
-) -> TrainedModel:
-    """Starts listening, waits for the run's parameters, and serves the run.
-
-    Args:
-        order: Gets the learner's address and returns the parameters. Until it returns, peers are asked to try again.
-        place: Host and port to listen on.
-        clock: Simulated clock of a local run, which saves no state. Default: real time.
-    """
-    setup = LearnerSetup(keys=keys, host=place[0], port=place[1], sink=sink, clock=clock)
-    return trained(await _as_ordered(order, setup, stopped))
 
 
 async def _as_ordered(

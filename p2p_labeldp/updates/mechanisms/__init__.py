@@ -1,10 +1,9 @@
 """Mechanisms that privatise vectors.
 
 - ``separated``: privatises direction and length of an update separately
-- ``privunit``, ``privunit_gaussian``, ``privunit_infinity``, ``projunit``: mechanisms for the direction
+- ``privunit``, ``privunit_gaussian``, ``privunit_infinity``: mechanisms for the direction
 - ``scalar``: mechanisms for the length
 - ``noisy_average``: average of a round's reports with Gaussian noise
-- ``report_sum``: samples the sum of many reports, for simulations of large models
 
 Anyone who knows the state of the generator ``rng`` can compute the true value from an output. NumPy's PCG64 and Philox
 can be reconstructed from their output, and one release shows enough of it, so they are for seeded runs only. A

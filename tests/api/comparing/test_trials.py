@@ -13,6 +13,7 @@ from p2p_labeldp.api import comparing
 from p2p_labeldp.api.comparing import methods
 from p2p_labeldp.api.comparing.trials import _trainer_rng
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.unused_functions import measured
 from p2p_labeldp.mechanisms.staged_rr import TwoStageRR
 
 IRIS = config.load("iris")
@@ -137,7 +138,7 @@ def test_in_dp_sgd_a_row_changes_only_its_own_gradient(monkeypatch):
     neighbour = split.train_features.copy()
     neighbour[7] *= 1000.0
     for features in (split.train_features, neighbour):
-        methods.measured(
+        measured(
             methods.trainer(epsilon=1.0, delta=1e-3),
             dataclasses.replace(split, train_features=features),
             np.random.default_rng(0),

@@ -12,9 +12,9 @@ from support.rounds.one_cluster import IDS, KEYS, LEARNER, NEXT, SIZE, TERMS, Ch
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Committed, Traffic
+from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient, HttpServer
-from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol import wire

@@ -10,8 +10,8 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Ended, Outcome, Reason
+from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network.key_state import open_beside
-from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.address import Address

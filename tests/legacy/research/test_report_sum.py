@@ -8,9 +8,9 @@ import pytest
 from scipy import stats
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.research.report_sum import ReportSum
 from p2p_labeldp.updates.accounting.epsilon import safe_projection
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
-from p2p_labeldp.updates.mechanisms.report_sum import ReportSum
 from p2p_labeldp.updates.mechanisms.separated import Separated
 
 D = 5

@@ -1,0 +1,137 @@
+"""Released functions of the commands and pipelines that the main code no longer calls.
+
+``old_names.DEFINITIONS`` says in which module a program finds each of them. They are not in ``unused_names``, because
+importing them loads most of the package.
+"""
+
+import asyncio
+import dataclasses
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import nullcontext
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from p2p_labeldp.api import own_mechanism
+from p2p_labeldp.api.comparing.methods import logits
+from p2p_labeldp.api.measuring.cluster_audit import silent
+from p2p_labeldp.api.measuring.one_size import MeasureSettings, Playing, _cluster_audit, _tested
+from p2p_labeldp.auditing.audit import Audit
+from p2p_labeldp.cli.options.data_source import Subject, TableOptions
+from p2p_labeldp.config import Config, load
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data import clustering
+from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.engines.peer_source import unwatched
+from p2p_labeldp.events import Event
+from p2p_labeldp.experiment import Progress, Run
+from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
+from p2p_labeldp.learning.dp_sgd import DPSGD
+from p2p_labeldp.network import event_loop
+from p2p_labeldp.network.host import Host, Sink
+from p2p_labeldp.network.learner import LearnerSetup
+from p2p_labeldp.network.shared_clock import SharedClock
+from p2p_labeldp.network.stop_signals import Stopping
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.randomness import RoundRandomness, Secret
+from p2p_labeldp.reports.rounding import digits_up
+from p2p_labeldp.updates.engines.interface import FederationTerms, TrainedModel, trained
+from p2p_labeldp.updates.engines.learner import Order, _as_ordered
+from p2p_labeldp.updates.learner import served
+
+
+def learn(
+    config: Config, setup: LearnerSetup, *, say: Callable[[str], None], stopping: Stopping, progress: Progress | None
+) -> Run:
+    """Runs ``lead`` for a configuration, in an event loop of its own, until the round's end or a signal."""
+    work = partial(lead, prepared_for(config, setup, say), setup, say=say, progress=progress)
+    done = event_loop.run(stopping.around(work))
+    assert done is not None
+    return done
+
+
+def learn_from_peers(
+    config: Config,
+    *,
+    coins: Secret,
+    say: Callable[[str], None],
+    stopping: Stopping,
+    on_fact: Callable[[Event], None] | None = None,
+    progress: Progress | None = None,
+    **setup: Any,
+) -> Run:
+    """Runs ``learn`` for the learner with the secret ``coins``.
+
+    ``setup`` has ``host``, ``port`` and further fields of ``LearnerSetup``. ``on_fact`` is its ``sink``.
+    """
+    learner = LearnerSetup(keys=Keys(coins.identity()), sink=on_fact, **setup)
+    return learn(config, learner, say=say, stopping=stopping, progress=progress)
+
+
+def fit_clusters(config: Config, split: Split, *, seed: int) -> clustering.Clustering:
+    """Fits the public clustering to the peers' features."""
+    return clustering.fit(
+        split.train_features, count=config.clusters.count, minimum_size=config.clusters.minimum_size, seed=seed
+    )
+
+
+def audited_at(*, size: int, flip: float, question: MeasureSettings, playing: Playing = unwatched) -> Audit:
+    """Measures a lower bound on epsilon at delta = 1/``size``^2, for the engine or mechanism of ``question``."""
+    audit = dataclasses.replace(_cluster_audit(question, size, silent), steps=0)
+    with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
+        return audit.of_resampling(_tested(question, size, flip, playing), flip)[0]
+
+
+def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
+    """Trains with DP-SGD and returns the accuracy on the held-out rows."""
+    return float(np.mean(logits(chosen, split, rng).argmax(axis=1) == split.test_labels))
+
+
+def asked(configuration: str | None, *, seed: int | None, overrides: list[str] | None, **options: Any) -> Subject:
+    """Returns the ``subject`` of the ``TableOptions`` that the keywords give."""
+    return TableOptions(**options).subject(configuration, seed=seed, overrides=overrides)
+
+
+def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:
+    """Loads a configuration, applies the overrides in ``settings``, and sets ``data.peers``."""
+    return load(configuration, [*settings, f"data.peers={peers}"], deployed=True)
+
+
+def small(delta: float) -> str:
+    """Formats a delta with three significant digits, rounded up."""
+    return digits_up(delta)
+
+
+async def serve(
+    terms: FederationTerms,
+    *,
+    keys: Keys,
+    coins: RoundRandomness,
+    host: Host,
+    stopped: asyncio.Event,
+    store: Store | None = None,
+) -> TrainedModel:
+    """Like ``served``, but returns only the model and the counts of updates."""
+    return trained(await served(terms, keys=keys, coins=coins, host=host, stopped=stopped, store=store))
+
+
+async def run(
+    order: Callable[[Address], Awaitable[Order]],
+    *,
+    keys: Keys,
+    place: tuple[str, int],
+    sink: Sink,
+    stopped: asyncio.Event,
+    clock: SharedClock | None = None,
+) -> TrainedModel:
+    """Starts listening, waits for the run's parameters, and serves the run.
+
+    Args:
+        order: Gets the learner's address and returns the parameters. Until it returns, peers are asked to try again.
+        place: Host and port to listen on.
+        clock: Simulated clock of a local run, which saves no state. Default: real time.
+    """
+    setup = LearnerSetup(keys=keys, host=place[0], port=place[1], sink=sink, clock=clock)
+    return trained(await _as_ordered(order, setup, stopped))
