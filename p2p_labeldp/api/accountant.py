@@ -9,13 +9,14 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from numbers import Real
 from typing import TYPE_CHECKING, Any, TypeAlias, overload
 
+import msgspec
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import planning, targets
 from p2p_labeldp.accounting.ledger import dp_events, sum_of_releases
-from p2p_labeldp.accounting.ledger.history import AnyRelease, History
+from p2p_labeldp.accounting.ledger.history import AnyRelease, History, Subset
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import (
     EVERYBODY,
@@ -28,14 +29,14 @@ from p2p_labeldp.accounting.ledger.releases import (
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
+from p2p_labeldp.accounting.views import RESAMPLE
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.frames import frame_of
-from p2p_labeldp.api.saved_account import SavedAccount
-from p2p_labeldp.api.weakest_rule import conditions_of_rounds
-from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
+from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results.adversaries import rule_of
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
@@ -47,6 +48,7 @@ USUAL_DELTA = 1e-5
 """Delta at which epsilon is shown if no release has clusters, whose size would give the default 1/s^2."""
 LARGEST_SHOWN = 10.0
 """Largest epsilon on the axis of a plot."""
+ALL_ANSWER = "Rule: all members answer. Real peers can be missing, so a round among them needs more flips."
 
 
 class Accountant:
@@ -415,3 +417,46 @@ def _each(values: object, name: str, of: Callable[[float], float]) -> float | Fl
     numbers = _numbers(values, name)
     found = [of(float(value)) for value in numbers.flat]
     return np.array(found).reshape(numbers.shape) if numbers.ndim else found[0]
+
+
+class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
+    """The state of an ``Accountant`` as it is saved in JSON. It contains no labels and no peer ids."""
+
+    version: str
+    """Version of the package that wrote it."""
+    releases: tuple[AnyRelease, ...]
+    """All releases, oldest first."""
+    together: tuple[Subset, ...]
+    """Sets of releases that contain the same label, as indices into ``releases``."""
+    seeded: bool
+    """Whether random values of a release came from a known seed."""
+    budget: tuple[float, float] | None = None
+    """Largest epsilon, and its delta."""
+
+    def to_json(self) -> str:
+        """Returns the account as JSON text."""
+        return msgspec.json.encode(self, enc_hook=lambda numpy_number: numpy_number.item()).decode()
+
+    @classmethod
+    def from_json(cls, text: str | bytes) -> SavedAccount:
+        """Parses a saved account. Raises ``ConfigurationError`` if it is malformed or inconsistent."""
+        try:
+            saved = msgspec.json.decode(text, type=cls)
+        except (msgspec.MsgspecError, LabelDPError) as exc:
+            raise ConfigurationError(f"not the JSON of an Accountant: {exc}", field="text") from exc
+        counted = {index for subset in saved.together for index in subset}
+        if not saved.together or counted != set(range(len(saved.releases))):
+            raise ConfigurationError(
+                "not the JSON of an Accountant: its list of releases does not match its field 'together'", field="text"
+            )
+        return saved
+
+
+def conditions_of_rounds(releases: Iterable[AnyRelease]) -> str:
+    """Returns a line, with a line break before it, that has the weakest rule of all rounds of resampling, or ``""``."""
+    rounds = [release for release in releases if isinstance(release, LabelRounds) and release.exchange == RESAMPLE]
+    rules = {members.rule for release in rounds for members in release.clusters}
+    if rules <= {Rule.ALL_ANSWER}:
+        return f"\n{ALL_ANSWER}" if rules else ""
+    # A cluster in which all members answer has a proof too, but not against a learner that breaks the protocol.
+    return f"\n{rule_of(*('curious' if rule is Rule.ALL_ANSWER else rule.adversary for rule in rules))}"

@@ -9,10 +9,9 @@ import msgspec
 
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import Row, printed_tables, result_files
-from p2p_labeldp.api.weakest_rule import conditions_of_rounds
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
 

@@ -276,11 +276,11 @@ def _read_examples(directory: str | None, peers: int) -> list[ShardContent] | No
 
 def _held_out(plan: Plan, chosen: Config, examples: str | None) -> dict[str, str]:
     """Returns the file with the held-out rows of a table by its name, or nothing if the learner can do without."""
-    from p2p_labeldp.deployment import held_out
+    from p2p_labeldp.deployment.files import HELD_OUT, held_out_csv
 
     if plan.updates or chosen.data.csv is None or not chosen.data.test_share or examples is not None:
         return {}
-    return {held_out.FILE: held_out.as_csv(chosen)}
+    return {HELD_OUT: held_out_csv(chosen)}
 
 
 def _note_files(out: str, chosen: Config, held_out: dict[str, str]) -> str | None:

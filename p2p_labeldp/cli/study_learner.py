@@ -18,10 +18,10 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.reports import summary
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
-from p2p_labeldp.sites import guarantee, result
+from p2p_labeldp.sites import guarantee
 from p2p_labeldp.sites.endings import Ending, Exit, first_of
 from p2p_labeldp.sites.invitation import Invitation, read
-from p2p_labeldp.sites.learner import AnyRound, Learner
+from p2p_labeldp.sites.learner import AnyRound, Learner, run_of
 from p2p_labeldp.wording import counted
 
 
@@ -65,7 +65,7 @@ def run(
         collected, events = last.close()
         if not collected.reports:
             return Ending(Exit.SPENT, "no result: a round began, and no site sent a report")
-        done = result.run_of(invited, collected, events, keys, learner.server.traffic)
+        done = run_of(invited, collected, events, keys, learner.server.traffic)
         save_run(done, directory)
         learner.progress.change(saved_in=str(Path(out).absolute()))
         store.forget()

@@ -3,9 +3,8 @@
 - ``plan``: assigns peers to containers and checks resource limits
 - ``update_plan``: the same for a run of private updates
 - ``needs``: the memory and the open files of each container
-- ``held_out``: the file with the rows that get no peer
 - ``shard``: settings and secrets of one container of peers
 - ``compose``: the Docker Compose file, for one computer
 - ``kubernetes``: the Kubernetes files
-- ``files``: writes all files, with secrets readable by their owner only
+- ``files``: writes all files, among them the rows that get no peer, with secrets readable by their owner only
 """

@@ -2,7 +2,7 @@
 
 - ``erm``: any scikit-learn classifier on reported labels
 - ``risk_model``: for two classes, a model whose scores are risks (importing it imports scikit-learn); it uses ``terms``
-  of the features, ``label_sums`` to fit to a mechanism's output, ``calibration`` for risks, and their ``threshold``
+  of the features, ``label_sums`` to fit to a mechanism's output, and ``calibration`` for risks and their threshold
 - ``convergence``: tells the user, once for a run, that a fit did not converge
 - ``corrected_loss``: loss that corrects for redrawn labels, and its minimiser
 - ``corrected_logistic``: the same as a scikit-learn classifier (importing it imports scikit-learn)

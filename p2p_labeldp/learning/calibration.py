@@ -1,4 +1,4 @@
-"""Turns the scores of any model for two classes into risks.
+"""Turns the scores of any model for two classes into risks, and chooses the risk above which a row is flagged.
 
 This uses only the mechanism's output and public features, so it costs no privacy.
 """
@@ -12,12 +12,13 @@ from scipy.special import expit
 
 from p2p_labeldp.learning.label_sums import Integers, LabelSums
 from p2p_labeldp.learning.terms import Floats
-from p2p_labeldp.learning.threshold import case_and_threshold
 
 _LEAST_SLOPE = 1e-3  # a positive slope keeps the ranks
 _SLOPE_PRIOR, _WIDE_PRIOR = 4.0, 100.0
 """Variances of the slope of a standardised score. Counts of clusters that are nearly pure fit any large slope, so they
 need the narrow prior. Sums of features determine the slope, and a narrow prior would make clear cases look doubtful."""
+_RARE = 0.2  # estimated share of a class below which a threshold of 1/2 would miss most of its rows
+_SPECIFICITY = 0.9  # share of the other class that is expected to stay below the threshold of a rare class
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -64,3 +65,14 @@ def score_of_shares(shares: Floats) -> Floats:
     """Returns a score for the shares of the second class that a model gives. It is finite also for 0 and 1."""
     shares = np.nan_to_num(shares, nan=0.5)  # naive Bayes gives NaN if all features are constant
     return np.log((shares + 0.01) / (1.01 - shares))
+
+
+def case_and_threshold(probabilities: Floats) -> tuple[int, float]:
+    """Returns the class to flag and its threshold, from calibrated probabilities of the training rows, shape (n, 2)."""
+    case = int(probabilities[:, 0].mean() >= _RARE)
+    risks = np.sort(probabilities[:, case])
+    if risks.mean() >= _RARE:
+        return case, 0.5
+    others = np.cumsum(1 - risks)  # expected number of rows of the other class up to each risk
+    # The margin keeps rows with equal features together, however their scores are rounded.
+    return case, float(risks[np.searchsorted(others, _SPECIFICITY * others[-1])]) * (1 + 1e-9)

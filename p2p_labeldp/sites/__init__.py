@@ -6,9 +6,9 @@ An office signs an invitation and admits sites. Sites wait in the learner's lobb
 them reach each other, the learner opens a round. The state machines of ``protocol.sites`` run it: the sites agree on a
 pool and report, or vote to repeat the round.
 
-    signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, letters, messages
+    signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, messages
     network                services (learner and relays), routes (other sites), relay
     office                 office, guarantee
     site                   table, site_state, site_lobby, site_host, site, endings
-    learner                lobby, learner_round, learner, result
+    learner                lobby, learner_round, learner
 """

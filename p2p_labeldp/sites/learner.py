@@ -4,21 +4,27 @@ import asyncio
 import math
 import os
 import time
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TypeAlias
 
 import msgspec
 
+from p2p_labeldp import config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage
-from p2p_labeldp.events import Accepted
+from p2p_labeldp.events import Accepted, Event
+from p2p_labeldp.experiment.deployed_result import learn_from_sites
+from p2p_labeldp.experiment.run_experiment import Run
 from p2p_labeldp.legacy.sites.learner_round import VotingRound, void_proof
 from p2p_labeldp.legacy.sites.messages import Carry, Cast
 from p2p_labeldp.network.http import HttpServer
+from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import PoolReply
-from p2p_labeldp.sites import learner_round, messages, opening, relay, saved
+from p2p_labeldp.protocol.round_outcome import Collected
+from p2p_labeldp.sites import guarantee, learner_round, messages, opening, relay, saved, table
 from p2p_labeldp.sites.endings import Changes, Say
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.learner_round import HostedRound
@@ -234,3 +240,22 @@ class Learner:
         why = "" if lobby.last is None else lobby.last.left_out.get(site, "")
         ahead = lobby.visits[site].ahead
         return Status(self._show.lines, lobby.sites.number, call=lobby.call, over=over, left_out=why, ahead=ahead)
+
+
+def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event], keys: Keys, sent: TrafficCount) -> Run:
+    """Trains on a round's reports (at least one) and returns the run to save. ``sent`` is the learner's traffic since
+    its last start."""
+    study, sizes = invitation.study, [roster.size for roster in collected.rosters]
+    epsilon = guarantee.epsilon(invitation, sizes)
+    settings = config.from_mapping(
+        {
+            "data": {"csv": "the tables of the sites", "label": study.label, "classes": list(study.classes)},
+            "clusters": {"count": invitation.clustering.count, "minimum_size": study.minimum_size},
+            "mechanism": {"target_epsilon": epsilon, "tolerated_loss": study.tolerated_loss},
+            "learner": {"model": study.model, **({"method": study.method} if study.method else {})},
+        }
+    )
+    reading, notes = table.reading_of(study, fill_gaps=True), guarantee.sentences(invitation, sizes)
+    return learn_from_sites(
+        settings, reading, collected, facts, keys=keys, sent=sent, relay=bool(study.relays), notes=notes
+    )

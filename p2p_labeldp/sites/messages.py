@@ -12,7 +12,10 @@
     Fetch       Mail            site -> relay
     any         No
 
-Between sites, they travel in ``letters``.
+Between sites, they travel in *letters*, which are signed, padded and sealed. Direct and relayed letters have one
+format. A request is sealed for the key in the recipient's application. It names a new key for its reply, which the
+sender drops afterwards. So a recorded reply, which can have a sealed label in it, cannot be opened with keys that are
+stolen later.
 """
 
 from __future__ import annotations
@@ -24,6 +27,7 @@ import msgspec
 from msgspec import Meta
 
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.errors import MalformedMessage, RemoteProtocolError
 from p2p_labeldp.legacy.sites.messages import Carry, Cast, Decision, GetPeers, Peers
 from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, Hash, RecordBytes, Seconds
@@ -43,6 +47,7 @@ Time = Annotated[float, Meta(ge=0, le=1e11)]
 Small = Annotated[bytes, Meta(max_length=8192)]  # an application with the most rows fits
 BySite = Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_SITES)]
 Batch = Annotated[tuple[tuple[Nonce, bytes], ...], Meta(max_length=MAX_BATCH)]
+BLOCK_BYTES = 2048  # the label requests, probes and replies of an earlier invitation all have one block
 
 
 class Opening(Record, frozen=True):
@@ -205,3 +210,26 @@ def verify(envelope: bytes, kind: type[R]) -> tuple[bytes, R]:
     """Returns the signer's id and the record, or raises ``RemoteProtocolError``."""
     signed = Keys.verify(f"sites {kind.__name__}", envelope)
     return signed.peer_id, decode_payload(signed.payload, _decoder(kind))
+
+
+class Letter(Record, frozen=True):
+    """A message between sites. A request has the recipient's id in ``to``, and a one-time key for the reply.
+
+    In a reply, ``to`` and ``reply_key`` are both the request's ``reply_key``.
+    """
+
+    to: Hash
+    reply_key: Hash
+    at: Time
+    body: bytes
+
+
+def seal(letter: Letter, *, keys: Keys, public: bytes, study: bytes) -> bytes:
+    """Signs a letter with ``keys``, and encrypts it for the key ``public``, bound to the study's digest."""
+    signed = sign(letter, keys) + b"\x80"  # marks the end, as in ISO/IEC 7816-4
+    return keys.seal(public, signed + bytes(-len(signed) % BLOCK_BYTES), info=box_info("letter", study))
+
+
+def unseal(sealed: bytes, *, keys: Keys, study: bytes) -> tuple[bytes, Letter]:
+    """Returns the sender's id and the letter, or raises ``RemoteProtocolError``."""
+    return verify(keys.open(sealed, info=box_info("letter", study)).rstrip(b"\0")[:-1], Letter)

@@ -20,9 +20,8 @@ from p2p_labeldp.errors import AuthenticationFailed, PeerUnreachable, RemoteProt
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import Place
-from p2p_labeldp.sites import letters, messages, relay
-from p2p_labeldp.sites.letters import Letter
-from p2p_labeldp.sites.messages import Data, Declined, Fetch, Forward, Listed, Mail, R, Record
+from p2p_labeldp.sites import messages, relay
+from p2p_labeldp.sites.messages import Data, Declined, Fetch, Forward, Letter, Listed, Mail, R, Record
 from p2p_labeldp.sites.roll_call import Direct
 from p2p_labeldp.sites.services import ANSWER_SECONDS, FAILURES, ServiceClient
 from p2p_labeldp.sites.site_list import SiteList
@@ -90,12 +89,12 @@ class Routes:
         listed, study, reply_keys = sites.sites[site], sites.invitation.digest, Keys(os.urandom(32))
         to = route or Address(site, *await self._resolve(listed.place, timeout))
         letter = Letter(site, reply_keys.sealing_public, time.time(), body)
-        sealed = letters.seal(letter, keys=self._keys, public=listed.sealing_key, study=study)
+        sealed = messages.seal(letter, keys=self._keys, public=listed.sealing_key, study=study)
         if isinstance(to, Address):
             sealed = await self._client.post(self._keys.signing_key, to, sealed, timeout=timeout)
         else:
             sealed = (await to.ask(Forward(site, sealed), Data)).body
-        signer, reply = letters.unseal(sealed, keys=reply_keys, study=study)
+        signer, reply = messages.unseal(sealed, keys=reply_keys, study=study)
         if (signer, reply.to) != (site, reply_keys.sealing_public):
             raise AuthenticationFailed("the reply is from another site, or to another letter")
         return reply.body
@@ -119,7 +118,7 @@ class Routes:
         """Returns the sealed reply to a letter. Raises ``RemoteProtocolError`` unless the letter is recent, is not a
         replay, and was sent to this site by an admitted site."""
         sites, now = self._sites(), time.time()
-        sender, letter = letters.unseal(sealed, keys=self._keys, study=sites.invitation.digest)
+        sender, letter = messages.unseal(sealed, keys=self._keys, study=sites.invitation.digest)
         if sender not in sites.sites or letter.to != self._keys.peer_id:
             raise AuthenticationFailed("the letter is not from an admitted site, or is addressed to another site")
         if abs(now - letter.at) > ALLOWED_SKEW_SECONDS:
@@ -127,7 +126,7 @@ class Routes:
         self._nonces.accept(sender, letter.reply_key, now=now)
         body = messages.encode(self._answer(sender, messages.decode(letter.body)))
         reply = Letter(letter.reply_key, letter.reply_key, now, body)
-        return letters.seal(reply, keys=self._keys, public=letter.reply_key, study=sites.invitation.digest)
+        return messages.seal(reply, keys=self._keys, public=letter.reply_key, study=sites.invitation.digest)
 
     async def fetch(self, client: ServiceClient) -> None:
         """Polls a relay for messages to this site and answers them, until the task is cancelled."""

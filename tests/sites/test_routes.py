@@ -18,9 +18,8 @@ from p2p_labeldp.network import tls
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Place, Probe
-from p2p_labeldp.sites import codes, letters, messages, office
-from p2p_labeldp.sites.letters import Letter
-from p2p_labeldp.sites.messages import Carry, Data, Fetch, Forward, Found, Listed, No
+from p2p_labeldp.sites import codes, messages, office
+from p2p_labeldp.sites.messages import Carry, Data, Fetch, Forward, Found, Letter, Listed, No
 from p2p_labeldp.sites.relay import Relay
 from p2p_labeldp.sites.roll_call import Direct
 from p2p_labeldp.sites.routes import Routes
@@ -42,7 +41,7 @@ def replying(reply):
 @pytest.mark.slow
 @on_own_clock
 async def test_the_requests_probes_and_replies_of_an_earlier_invitation_travel_in_letters_of_one_size(monkeypatch):
-    sizes, seal = defaultdict(set), letters.seal
+    sizes, seal = defaultdict(set), messages.seal
 
     def measured(letter, **options):
         sealed = seal(letter, **options)
@@ -50,7 +49,7 @@ async def test_the_requests_probes_and_replies_of_an_earlier_invitation_travel_i
             sizes[type(wire.decode(carried.body))].add(len(sealed))
         return sealed
 
-    monkeypatch.setattr(letters, "seal", measured)
+    monkeypatch.setattr(messages, "seal", measured)
     study = Small(ages=(30.0, 40.0, 50.0, 60.0), max_rows=4, start="{ enough = 3, least = 3 }", released=True)
     await study.run_to(3, NAMES[:3])
     assert await study.statuses(NAMES[:3]) == [0] * 3
@@ -64,7 +63,7 @@ def test_a_site_answers_a_letter_once_and_only_from_an_admitted_site():
 
     def letter(sender="Lyon", to=GRAZ, age=0, study=sites.invitation.digest):
         content = Letter(to, KEYS[sender].sealing_public, time.time() - age, messages.encode(Data()))
-        return letters.seal(content, keys=KEYS[sender], public=KEYS["Graz"].sealing_public, study=study)
+        return messages.seal(content, keys=KEYS[sender], public=KEYS["Graz"].sealing_public, study=study)
 
     for wrong in ({"sender": "outsider"}, {"sender": "learner"}, {"to": LYON}, {"age": 500}, {"study": bytes(32)}):
         with pytest.raises(AuthenticationFailed):

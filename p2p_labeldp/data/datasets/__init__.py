@@ -2,9 +2,8 @@
 
 - ``split``: loads a data set by name and splits it by a seed
 - ``bundled``: data sets that come with scikit-learn, and synthetic rows
-- ``images``: MNIST, Fashion-MNIST and CIFAR-10 with their published split
+- ``images``: MNIST, Fashion-MNIST and CIFAR-10 with their published split, and the formats of their files
 - ``catalogue``: classes, files, checksums and download addresses of the image data sets
-- ``formats``: parses IDX files and CIFAR-10 binary records
 - ``local_files``: finds data files on disk and verifies their checksums
 - ``download``: downloads the files
 

@@ -16,7 +16,6 @@ from p2p_labeldp.data.user_tables.column_readings import MISSING_NUMBERS, UNKNOW
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
-from p2p_labeldp.data.user_tables.missing_codes import missing_codes
 from p2p_labeldp.data.user_tables.number_formats import Number, number, unit_of
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.wording import counted
@@ -28,6 +27,14 @@ MAX_CODES = 20  # different texts, up to which codes are categories
 DATES = (36_526, 54_789)  # 2000 to 2049, as spreadsheets count days
 MAX_DAYS = 4_400  # twelve years: incomes and postal codes of this size usually differ by more
 _COMMON = 0.3  # share of the rows above which a word or code is no exception
+_REPEATED = [float(sign + digit * length) for sign in "+-" for digit in "9876" for length in range(2, 9)]
+CODES = (*_REPEATED, 99.9, 999.9, 9999.9, 99.99, 999.99, -99.9, -999.9, -9.0, -8.0, -7.0, -1.0)
+_CODES = np.array(CODES)
+NEIGHBOURS = 3.0
+"""Distance up to which values near a code are codes too: 998 and 997 often mean "refused" or "does not apply"."""
+FAR = 3.0
+"""Factor by which a positive code must exceed all other values. A negative code must be the only negative value."""
+MIN_VALUES = 5  # with fewer other values, the column itself probably consists of category codes
 
 
 def number_column(column: Column) -> Decision | None:
@@ -100,7 +107,7 @@ def _notes(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
     if reading.range and outside.any():
         text = f"{name!r}: {values[outside][0]:.15g} is far outside {reading.range[0]:.6g} to {reading.range[1]:.6g}"
         return [*notes, column.note(f"{text}, the known range: {column.places(outside)}", kind="outside")]
-    return [*notes, *_missing_codes(column, reading, values)]
+    return [*notes, *_notes_on_codes(column, reading, values)]
 
 
 def _with_value_labels(column: Column, reading: NumberColumn) -> tuple[NumberColumn, list[Finding]]:
@@ -251,7 +258,22 @@ def _dates(column: Column, values: Floats) -> list[Finding]:
     return [column.note(f"{found}; they are read as a number of days; {remedy}", kind="dates")]
 
 
-def _missing_codes(column: Column, reading: NumberColumn, values: Floats) -> list[Finding]:
+def missing_codes(values: Floats) -> list[float]:
+    """Returns those of the finite values of a column that look like codes for a missing number, such as 999."""
+    values = np.unique(values)
+    found: list[float] = []
+    for code in _CODES[np.searchsorted(values, _CODES) < np.searchsorted(values, _CODES, "right")].tolist():
+        beside = values[np.abs(values - code) <= (NEIGHBOURS if abs(code) >= 99 and code == round(code) else 0)]
+        others = values[~np.isin(values, [*beside, *CODES])]
+        if len(others) < MIN_VALUES:
+            continue
+        far = code > FAR * max(abs(others[0]), abs(others[-1])) if code > 0 else others[0] >= 0
+        if far:
+            found += [float(value) for value in beside if value not in found]
+    return found
+
+
+def _notes_on_codes(column: Column, reading: NumberColumn, values: Floats) -> list[Finding]:
     """Returns a note for each value, such as 999, that may be a code for a missing value."""
     known, findings = values[np.isfinite(values)], []
     numbers = missing_codes(known)
