@@ -29,8 +29,8 @@ from collections.abc import Callable
 
 import numpy as np
 
+from p2p_labeldp.legacy.research.networks import MNIST
 from p2p_labeldp.updates.mechanisms.separated import Separated
-from p2p_labeldp.updates.models.networks import MNIST
 
 MOST, WITH_IMAGES = 1.5, 100
 

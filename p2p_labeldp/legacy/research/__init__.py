@@ -1,9 +1,10 @@
-"""Released mechanisms and formulas that no command or public function uses.
+"""Released mechanisms, models and formulas that no command or public function uses.
 
 The scripts in ``simulations/`` and the tests compare today's code with them, so they stay correct and tested.
 
     projunit.py         privatises a direction after projecting it to fewer dimensions
     report_sum.py       samples the sum of many reports, for simulations of large models
+    networks.py         the convolutional networks of these simulations, with JAX
     projected_sgd.py    private training in one pass over bounded features, for amplification by iteration
     bounds.py           published bounds, approximations, and slow calculations that check the fast ones
 """

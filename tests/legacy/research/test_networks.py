@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.updates.models import networks
+from p2p_labeldp.legacy.research import networks
+from p2p_labeldp.legacy.research.networks import CIFAR, CIFAR_PARAMETERS, MNIST, MNIST_PARAMETERS, Network
 from p2p_labeldp.updates.models.local_update import LocalUpdate
-from p2p_labeldp.updates.models.networks import CIFAR, CIFAR_PARAMETERS, MNIST, MNIST_PARAMETERS, Network
 from p2p_labeldp.updates.models.regression import Model
 
 TINY = Network(side=4, channels=2, filters=(3, 2), dense=(5, 3), kernel=3)
