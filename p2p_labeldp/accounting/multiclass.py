@@ -99,11 +99,7 @@ def epsilon(classes: Classes, delta: float) -> float:
 
 
 def inverse(classes: Classes) -> Callable[[float], float]:
-    """Returns ``epsilon`` as a function of delta. It computes the distributions only once.
-
-    For a roster, use ``planning.roster_epsilon`` with ``num_classes`` instead. This function assumes that all members
-    take part, so its epsilon can be too small for a real round, in which some may be missing.
-    """
+    """Returns ``epsilon`` as a function of delta. It computes the distributions only once."""
     local = local_epsilon(classes.flip_probability, classes.num_classes)
     of_shuffle = shuffled(classes).inverse()  # first, because it refuses a cluster that is too large
     of_bound = resampled_bound(classes).inverse()

@@ -434,7 +434,6 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
     """Largest epsilon, and its delta."""
 
     def to_json(self) -> str:
-        """Returns the account as JSON text."""
         return msgspec.json.encode(self, enc_hook=lambda numpy_number: numpy_number.item()).decode()
 
     @classmethod

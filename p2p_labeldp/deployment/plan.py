@@ -88,7 +88,6 @@ class Plan:
 
     @property
     def peers(self) -> int:
-        """Number of all peers."""
         return sum(len(shard.peers) for shard in self.shards)
 
     @property

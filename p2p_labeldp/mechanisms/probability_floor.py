@@ -30,7 +30,6 @@ def floor_of(floor: float | Fraction, num_classes: int) -> Fraction:
 
 
 def uniform(num_classes: int) -> Distribution:
-    """Returns the uniform distribution."""
     return (Fraction(1, num_classes),) * num_classes
 
 

@@ -88,7 +88,6 @@ class Redraw:
 
     @property
     def num_classes(self) -> int:
-        """Number of classes."""
         return len(self.distribution)
 
     @property

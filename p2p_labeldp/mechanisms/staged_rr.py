@@ -66,7 +66,6 @@ class OneStageRR:
 
     @property
     def num_classes(self) -> int:
-        """Number of classes."""
         return self.told.num_classes
 
     @property

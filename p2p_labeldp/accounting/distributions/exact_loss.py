@@ -2,6 +2,7 @@
 
 The loss is maximised over the number of members with true label 1: by trying every number in a small cluster, and by
 branch and bound in a larger one. The entry points are ``cluster`` for resampling and ``shuffle`` for a shuffler.
+All members take part here. A real round must allow for missing ones, so its guarantee comes from ``planning``.
 """
 
 import math
@@ -105,11 +106,7 @@ def _budget(cluster: Cluster) -> int:
 
 @lru_cache(maxsize=1024)
 def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
-    """Returns the cluster's delta at ``epsilon``, for the worst pair of neighbouring data sets.
-
-    For a roster, use ``planning.roster_profile`` instead. This function assumes that all members take part, so its
-    delta can be too small for a real round, in which some may be missing.
-    """
+    """Returns the cluster's delta at ``epsilon``, for the worst pair of neighbouring data sets."""
     tractable = accounted(cluster)
     if tractable is None:
         delta = fair_bits.deltas(cluster.pool, cluster.flip_probability, np.array([epsilon]))
@@ -137,11 +134,7 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
 
 @lru_cache(maxsize=1024)
 def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
-    """Returns the smallest epsilon at ``delta`` that holds for all true labels; infinite if there is none.
-
-    For a roster, use ``planning.roster_epsilon`` instead. This function assumes that all members take part, so its
-    epsilon can be too small for a real round, in which some may be missing.
-    """
+    """Returns the smallest epsilon at ``delta`` that holds for all true labels; infinite if there is none."""
     tractable = accounted(cluster)
     if tractable is None:
         bound = fair_bits.epsilon(cluster.pool, cluster.flip_probability, delta)
