@@ -1,7 +1,11 @@
-"""Writes counts, times and the texts of other parties for people."""
+"""Writes counts, times and the texts of other parties for people, and paces lines of progress."""
 
 import math
 import time
+
+SECONDS_BETWEEN_LOOKS = 2.0
+"""How often a learner looks at its progress, so that thousands of reports do not cause thousands of lines."""
+MOST_SILENT_SECONDS = 15.0
 
 
 def counted(number: int, thing: str, *, separators: bool = False) -> str:
@@ -25,3 +29,17 @@ def duration(seconds: float) -> str:
 def clock_time(seconds: float) -> str:
     """Returns the moment in so many ``seconds`` from now. It is in UTC, because the parties can be anywhere."""
     return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(time.time() + seconds))
+
+
+class StatusLine:
+    """Decides when a learner says how far it is: whenever that has changed, and again before it is silent too long."""
+
+    def __init__(self) -> None:
+        self.said, self._said_at = "", -math.inf
+
+    def is_due(self, state: str, now: float, most_silent: float = MOST_SILENT_SECONDS) -> bool:
+        """Returns whether to say ``state`` now. If so, it counts as said."""
+        due = state != self.said or now + SECONDS_BETWEEN_LOOKS >= self._said_at + most_silent
+        if due:
+            self.said, self._said_at = state, now
+        return due

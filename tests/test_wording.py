@@ -1,6 +1,6 @@
 """Counts and the texts of other parties, as people read them."""
 
-from p2p_labeldp.wording import counted, printable
+from p2p_labeldp.wording import StatusLine, counted, printable
 
 
 def test_only_one_thing_is_singular():
@@ -11,3 +11,9 @@ def test_only_one_thing_is_singular():
 def test_control_characters_cannot_reach_a_terminal():
     assert printable("Zürich\x1b[2J\n") == "Zürich?[2J?"
     assert printable("Zürich") == "Zürich"
+
+
+def test_a_status_is_said_when_it_changes_and_before_15_seconds_of_silence():
+    line = StatusLine()
+    looks = [("a", 0), ("a", 2), ("b", 4), ("b", 16), ("b", 18), ("b", 20)]
+    assert [now for state, now in looks if line.is_due(state, now)] == [0, 4, 18]

@@ -7,7 +7,6 @@ wait can last a day.
 from __future__ import annotations
 
 import asyncio
-import math
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
@@ -17,14 +16,12 @@ from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.address import Address, authority
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.wording import clock_time, counted, duration
+from p2p_labeldp.wording import MOST_SILENT_SECONDS, SECONDS_BETWEEN_LOOKS, StatusLine, clock_time, counted, duration
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.host import Host
     from p2p_labeldp.network.peers import HostWatcher
 
-_SECONDS_BETWEEN_LOOKS = 2.0  # so that thousands of reports do not cause thousands of lines
-_MOST_SILENT_SECONDS = 15.0
 _NAMED = 10  # clusters with a line of their own, and hosts in such a line
 _number = partial(counted, separators=True)
 
@@ -58,7 +55,7 @@ class LearnerStatus:
         self._rosters: dict[int, Signed] = {}
         self._pooled: set[int] = set()
         self._reports = 0
-        self._said, self._said_at = "", -math.inf
+        self._line = StatusLine()
         self._host: Host | None = None
 
     def watch(self, host: Host) -> None:
@@ -80,7 +77,7 @@ class LearnerStatus:
     async def follow(self) -> None:
         """Looks at the round at intervals, until it is cancelled."""
         while True:
-            await asyncio.sleep(_SECONDS_BETWEEN_LOOKS)
+            await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
             if self._host is not None and self._host.unready is None:
                 self.look(self._host.now, joined=self._host.records)
                 if self._patience and isinstance(self._host.machine, Collector):
@@ -89,13 +86,11 @@ class LearnerStatus:
     def look(self, now: float, *, joined: int) -> None:
         """Says a line if one is due, ``now`` seconds after the round opened."""
         state = self._state(joined)
-        if state != self._said:
+        if state != self._line.said:
             self._changed_at = now
         stands_still = self._patience and now > self._changed_at + waiting.SLOW_SECONDS
-        silent = waiting.GONE_SECONDS if stands_still else _MOST_SILENT_SECONDS
-        if state == self._said and now + _SECONDS_BETWEEN_LOOKS < self._said_at + silent:
+        if not self._line.is_due(state, now, waiting.GONE_SECONDS if stands_still else MOST_SILENT_SECONDS):
             return
-        self._said, self._said_at = state, now
         joining = not self._rosters and now < self._deadlines.join
         left = (self._deadlines.join if joining else self._deadlines.report + self._patience) - now
         self._say(f"{now:4.0f} s  {state}; {'joining' if joining else 'the round'} ends within {duration(left)}")

@@ -114,7 +114,7 @@ async def serve(
     store: Store | None = None,
 ) -> TrainedModel:
     """Like ``served``, but returns only the model and the counts of updates."""
-    return trained(await served(terms, keys=keys, coins=coins, host=host, stopped=stopped, store=store))
+    return trained(await served(terms, keys=keys, choices=coins, host=host, stopped=stopped, store=store))
 
 
 async def run(

@@ -26,11 +26,10 @@ from p2p_labeldp.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.updates.protocol.manifest import open_federation
 from p2p_labeldp.updates.public_run import PublicRun
 from p2p_labeldp.updates.shared_result import Finished
+from p2p_labeldp.wording import SECONDS_BETWEEN_LOOKS, StatusLine
 
 _log = logging.getLogger(__name__)
 
-_SECONDS_BETWEEN_LOOKS = 2.0
-_MOST_SILENT_SECONDS = 15.0
 _NO_CHANCE = 1e-9  # probability below which the sampling cannot explain how few peers have reported
 
 
@@ -95,7 +94,7 @@ async def lead(
             aggregator = await learner.served(
                 parameters,
                 keys=setup.keys,
-                coins=randomness.secure(),  # no saved secret, so that a stolen state file does not give past noise
+                choices=randomness.secure(),  # no saved secret, so that a stolen state file does not give past noise
                 host=host,
                 stopped=stopped,
                 store=setup.store,
@@ -171,15 +170,14 @@ class _Status:
         return f"{peers:,} of {self._parameters.population:,} peers joined"
 
     async def follow(self, host: Host) -> None:
-        said, said_at = "", -math.inf
+        line = StatusLine()
         while True:
-            await asyncio.sleep(_SECONDS_BETWEEN_LOOKS)
+            await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
             state = (
                 f"{self.finished:,} of {self._parameters.rounds:,} rounds; {self.admitted(host.records)}{self._answers}"
             )
             until = None if self._aggregator is None else self._aggregator.waits_until
             if until is not None and until > host.now:
                 state += f"; no peer is heard, so the learner waits until {until:.0f} s"
-            if state != said or host.now + _SECONDS_BETWEEN_LOOKS >= said_at + _MOST_SILENT_SECONDS:
-                said, said_at = state, host.now
+            if line.is_due(state, host.now):
                 self._say(f"{host.now:4.0f} s  {state}")

@@ -30,7 +30,7 @@ async def served(
     parameters: FederationTerms,
     *,
     keys: Keys,
-    coins: RoundRandomness,
+    choices: RoundRandomness,
     host: Host,
     stopped: asyncio.Event,
     store: Store | None = None,
@@ -41,7 +41,7 @@ async def served(
     """Opens a run, or continues an interrupted one, and serves it until every peer has the model or ``stopped`` is set.
 
     Args:
-        coins: Source of the noise.
+        choices: Source of the noise.
         host: Host that is already listening.
         stopped: Ends the run early. The model is then that of the last finished round.
         store: Saved state of the learner; by default nothing is saved.
@@ -54,7 +54,7 @@ async def served(
     """
     log = [] if store is None else store.facts()
     aggregator, elapsed = _aggregator(
-        parameters, keys=keys, choices=coins, log=log, store=store, join_seconds=join_seconds, patience=patience
+        parameters, keys=keys, choices=choices, log=log, store=store, join_seconds=join_seconds, patience=patience
     )
     if on_start is not None:
         on_start(aggregator)

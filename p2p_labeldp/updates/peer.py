@@ -54,7 +54,7 @@ class UpdatePeer(PollingPeer):
     """
 
     example: Example
-    coins: PeerRandomness
+    randomness: PeerRandomness
     policy: UpdatePolicy
     enrolment: bytes = b""
     on_run: Callable[[OpenedFederation], None] | None = None
@@ -91,7 +91,7 @@ class UpdatePeer(PollingPeer):
             compute=compute,
             dummy=dummy,
             keys=self.keys,
-            randomness=self.coins,
+            randomness=self.randomness,
             learner=self.learner,
             name=self.name,
             data_id=self.example.label_id,
@@ -163,8 +163,8 @@ def opened(
     Raises:
         ConfigurationError: The state file does not belong to the key, is in use, or has served for labels.
     """
-    coins = Secret(secret)
-    keys = Keys(coins.identity())
+    randomness = Secret(secret)
+    keys = Keys(randomness.identity())
     if isinstance(enrolment, str):
         enrolment = options.read_enrolment(enrolment, expected_peer=keys.peer_id)[0]
     if enrolment:
@@ -186,7 +186,7 @@ def opened(
             store=store,
             patience=PATIENCE_SECONDS,
             example=example,
-            coins=coins,
+            randomness=randomness,
             policy=policy.pinned(classes=label_space.classes, features=len(example.features), learner=learner.peer_id),
             enrolment=enrolment or b"",
             on_run=on_run,
