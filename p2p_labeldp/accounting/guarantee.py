@@ -1,9 +1,10 @@
 """A privacy guarantee: epsilon, delta and the adversary that they hold against."""
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.kinds import MethodCode
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -19,6 +20,7 @@ class Guarantee:
         epsilon: Upper bound, at least 0; infinite where there is no privacy.
         delta: Delta at which ``epsilon`` holds, 0 to 1.
         method: Name of the accounting method that gave epsilon.
+        method_code: What that method gives, such as ``exact`` or ``bound``; see ``ViewResult``.
 
     Example:
         >>> from p2p_labeldp import account
@@ -31,6 +33,7 @@ class Guarantee:
     epsilon: float
     delta: float
     method: str
+    method_code: MethodCode = field(default="bound", compare=False, repr=False)  # it follows from `method`
 
     def __post_init__(self) -> None:
         if not self.epsilon >= 0:

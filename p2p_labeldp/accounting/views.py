@@ -28,6 +28,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, takes_flags, warns_without_rule
 from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
+from p2p_labeldp.mechanisms.kinds import MethodCode
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 RESAMPLE, PERMUTE = "resample", "permute"
@@ -134,14 +135,13 @@ def roster_views(
         delta = delta if coalition_delta is None else coalition_delta
         method = "bound: coalition in the roster"
         coalitions.append(Guarantee(view=f"learner+{t}", epsilon=least_epsilon(delta, t), delta=delta, method=method))
-    learner = Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))
-    return all_views(learner, coalitions, local_epsilon(f, classes))
+    return all_views(against_learner(plan, alone), coalitions, local_epsilon(f, classes))
 
 
 def all_views(learner: Guarantee, coalitions: Sequence[Guarantee], local: float) -> list[Guarantee]:
     """Appends the guarantees against ``learner+all``, which has the ``local`` epsilon, and against ``mates``."""
-    everyone = Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD)
-    members = Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD)
+    everyone = Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD, method_code="local")
+    members = Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD, method_code="encryption")
     return [learner, *coalitions, everyone, members]
 
 
@@ -149,13 +149,16 @@ def _coalitions(colluders: Sequence[int], size: int) -> list[int]:
     return [t for t in sorted(set(colluders)) if 0 < check_count(t, "colluders", least=0) < size]
 
 
-def roster_method(plan: RosterPlan) -> str:
-    """Returns the ``method`` text of a roster's guarantee against the learner alone."""
-    kind = "exact: resampling" if plan.num_classes == 2 else f"certified bound: resampling, {plan.num_classes} classes"
-    if plan.pool:
-        kind = kind.replace("exact", "bound") if plan.size > LARGEST_BLOCKS else kind
-        return f"{kind}, agreed pool of {plan.holding_minimum} or more of {plan.size}"
-    return f"{kind}, {plan.holding_minimum} or more of {plan.size} holding an answer"
+def against_learner(plan: RosterPlan, epsilon: float) -> Guarantee:
+    """Returns a roster's guarantee against the learner alone, given its ``epsilon``."""
+    exact = plan.num_classes == 2 and not (plan.pool and plan.size > LARGEST_BLOCKS)
+    code: MethodCode = "exact" if exact else "bound"
+    method = (
+        f"certified bound: resampling, {plan.num_classes} classes" if plan.num_classes > 2 else f"{code}: resampling"
+    )
+    members = f"{plan.holding_minimum} or more of {plan.size}"
+    method += f", agreed pool of {members}" if plan.pool else f", {members} holding an answer"
+    return Guarantee(view="learner", epsilon=epsilon, delta=plan.delta, method=method, method_code=code)
 
 
 def worst_of_clusters(guarantees: Iterable[Guarantee]) -> Guarantee:
@@ -192,30 +195,30 @@ class _Release:
             raise UnsupportedComposition("rounds with fresh flips can be accounted for only with two classes")
 
     def learner(self, delta: float) -> Guarantee:
-        size, f = self.size, self.flip
+        size, f, code = self.size, self.flip, self.kind
         if self.num_classes > 2:
             classes = Classes(cluster_size=size, num_classes=self.num_classes, flip_probability=f, reports=self.reports)
             if self.exchange == PERMUTE:
                 epsilon = min(local_epsilon(f, self.num_classes), multiclass.shuffled(classes).epsilon(delta))
-                method = f"{self.kind}: permutation"
+                method = f"{code}: permutation"
             else:
                 epsilon = multiclass.epsilon(classes, delta)
-                method = f"certified bound: resampling, {self.num_classes} classes"
+                code, method = "bound", f"certified bound: resampling, {self.num_classes} classes"
         elif self.exchange == PERMUTE:
             epsilon = shuffle.epsilon(cluster_size=size, flip_probability=f, delta=delta)
-            method = f"{self.kind}: permutation"
+            method = f"{code}: permutation"
         elif self.fresh:
             epsilon = repeated_rounds.fresh_rounds_epsilon(
                 cluster_size=size, flip_probability=f, rounds=self.rounds, delta=delta, reports=self.each
             )
-            method = f"composition: {self.rounds} fresh rounds"
+            code, method = "bound", f"composition: {self.rounds} fresh rounds"
         else:
             epsilon = cluster.epsilon(cluster_size=size, flip_probability=f, delta=delta, reports=self.reports)
-            method = f"{self.kind}: resampling"
-        return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=method)
+            method = f"{code}: resampling"
+        return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=method, method_code=code)
 
     @property
-    def kind(self) -> str:
+    def kind(self) -> MethodCode:
         """``exact``, or ``bound`` for two classes in a cluster that is too large for the exact calculation."""
         reports = None if self.exchange == PERMUTE else self.reports
         large = Cluster(pool=self.size, reports=reports, flip_probability=min(self.flip, 0.5))
@@ -239,5 +242,6 @@ class _Release:
         )
         if delta is None:
             delta = min(group.hit * (1 - self.flip) + roster_delta(self.size), math.nextafter(1.0, 0.0))
-        method = "exact: coalition with query logs" if coalition.is_exact(group) else "bound: coalition with query logs"
-        return Guarantee(view=view, epsilon=coalition.epsilon(group, delta), delta=delta, method=method)
+        code: MethodCode = "exact" if coalition.is_exact(group) else "bound"
+        epsilon, method = coalition.epsilon(group, delta), f"{code}: coalition with query logs"
+        return Guarantee(view=view, epsilon=epsilon, delta=delta, method=method, method_code=code)

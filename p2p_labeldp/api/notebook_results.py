@@ -46,7 +46,8 @@ class AccountResult(Tabular):
         return self.guarantees[0].delta
 
     def _rows(self) -> list[dict[str, Any]]:
-        return [asdict(guarantee) | {"rule": self.rule} for guarantee in self.guarantees]
+        shown = ("view", "epsilon", "delta", "method")
+        return [{key: getattr(one, key) for key in shown} | {"rule": self.rule} for one in self.guarantees]
 
     def __repr__(self) -> str:
         others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])

@@ -40,7 +40,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.reports import summary
+from p2p_labeldp.reports import privacy_answer, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
@@ -185,8 +185,8 @@ class Simulated(Tabular):
             )
         if (learner := self.result.learner) is not None:
             text += f"; trained with the method {learner.method}"
-        if (rule := summary.rule(self.result)) is not None:
-            text += " ".join([f"\n{rule}", *summary.other_rules(self.result)])
+        if (claims := privacy_answer.decided(self.result)).rule is not None:
+            text += " ".join([f"\n{claims.rule}", *claims.caveats])
         if self.result.claim:
             text += f"\nEpsilon is {self.result.claim}."
         if self.result.seed is not None:

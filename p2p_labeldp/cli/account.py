@@ -214,7 +214,7 @@ def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[i
     from p2p_labeldp.accounting import cluster as resampling
     from p2p_labeldp.accounting import shuffle
 
-    if not learner.method.startswith("exact") or options["num_classes"] > 2 or options["rule"].pool:
+    if learner.method_code != "exact" or options["num_classes"] > 2 or options["rule"].pool:
         return None, None
     cluster = {name: options[name] for name in ("cluster_size", "flip_probability")}
     if options["exchange"] == "permute":

@@ -109,6 +109,7 @@ def _result(config: Config, collected: Collected, events: Sequence[Event], **fie
         peers=members,
         outcomes=found.outcomes if has_pool else turnout.with_earlier_key(found.outcomes),
         turnout=found,
+        mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
         config_hash=config_hash(config),
         seed=None,
         versions=versions(),

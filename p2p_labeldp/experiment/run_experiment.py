@@ -25,6 +25,7 @@ from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN, Kind
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.results import gossip_spread, saved_model, statement
+from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.central_mechanisms import AnyMechanism
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
 from p2p_labeldp.results.run_directory import RunDirectory
@@ -142,6 +143,7 @@ def run(
         peers=len(prepared.study),
         outcomes=played.outcomes,
         **guarantees,
+        mechanism=mechanism_code(config.mechanism.kind, config.exchange.kind),
         accuracy=accuracy,
         seconds={
             "prepare": prepared.seconds,

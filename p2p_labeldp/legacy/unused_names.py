@@ -8,6 +8,8 @@ from typing import Protocol
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.accounting.planning import RosterPlan
+from p2p_labeldp.accounting.views import against_learner
 from p2p_labeldp.errors import check_integer, check_number
 from p2p_labeldp.mechanisms import staged_rr
 
@@ -40,3 +42,8 @@ def whole(field: str, value: int, *, least: int, most: int | None = None) -> int
 def real(field: str, value: float, possible: str, *, least: float, most: float) -> float:
     """Calls ``check_number`` and ignores ``possible``."""
     return check_number(value, field, least=least, most=most)
+
+
+def roster_method(plan: RosterPlan) -> str:
+    """Returns the ``method`` text of a roster's guarantee against the learner alone."""
+    return against_learner(plan, 0.0).method

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
 from types import MappingProxyType
-from typing import Any
+from typing import Any, Literal
 
 from p2p_labeldp import mechanisms
 from p2p_labeldp.errors import ConfigurationError
@@ -18,6 +18,8 @@ from p2p_labeldp.errors import ConfigurationError
 RESAMPLING, OWN = "resampling", "own"
 CLAIMED = "claimed by {}, not proved"
 NOISY, ONE_LABEL = "noisy labels", "differ in one label"
+MethodCode = Literal["exact", "bound", "local", "own_noise", "encryption", "trusted", "unchanged", "claimed"]
+"""What an epsilon rests on. Programs decide by this code, because the words of a method are for readers."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,6 +37,7 @@ class Kind:
             if an accountant has to plan the noise.
         settings: Keys of the section ``[mechanism]`` that ``create`` takes.
         method: How the guarantee is calculated. It is saved with a run, and ``verify`` compares it.
+        method_code: The code of that method.
         explanation: Plain words about the mechanism, for the report page.
         fits: The trust under which it is the best choice, as a condition; empty if it is never advised.
         by_peers: Whether peers can run it. Otherwise it needs the population engine.
@@ -51,6 +54,7 @@ class Kind:
     create: Callable[..., Any] | None = None
     settings: tuple[str, ...] = ()
     method: str = "bound: pure differential privacy"
+    method_code: MethodCode = "bound"
     explanation: str = ""
     fits: str = ""
     by_peers: bool = False

@@ -49,6 +49,7 @@ KIND = Kind(
     releases="the labels as they are",
     create=NoPrivacy.calibrated,
     method="no mechanism",
+    method_code="unchanged",
     explanation="The labels were used unchanged. There is no protection.",
     order=90,
 )

@@ -114,6 +114,7 @@ KIND = Kind(
     against="everybody",
     create=UniformRR.calibrated,
     method="exact: randomized response",
+    method_code="exact",
     explanation="Each participant's label is replaced, with some probability, by a random one. The learner trains a"
     " model on the result.",
     fits="epsilon must hold whatever all others do",

@@ -5,7 +5,7 @@
 - ``dashboard``: the live page of a running round
 - ``plots``: figures for papers
 - ``adversary_view``: what a party, or a coalition, saw of a round
-- ``summary``: whether the model is of use, and how private it is, in the words that all of them show
+- ``summary``: whether the model is of use, and how the round went, in the words that all of them show
 - ``privacy_answer``, ``epsilon_scale``: "How private are the labels?" in words, and which epsilon is strong or weak
 - ``losses``: members, clusters and labels that a round lost, and what would have saved them
 - ``explanations``, ``result_warnings``: guarantees in plain language, and the warnings that belong to a result

@@ -14,7 +14,7 @@ import math
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.results.adversaries import NAMES, name_of
+from p2p_labeldp.results.adversaries import name_of
 from p2p_labeldp.results.result import ViewResult
 
 FALSE_ALARMS = 5
@@ -27,7 +27,7 @@ TEST = (
 )
 """Describes the test that ``promise`` refers to."""
 
-_SEES = {
+SEES = {
     "learner": "It receives one changed label from each participant and does not know whose label it is.",
     "learner+1": "The member tells the learner what it sees, such as whose label it requested. It requests only one"
     " label.",
@@ -40,8 +40,7 @@ _SEES = {
     "mates": "They forward encrypted labels that only the learner can read.",
     "curator": "One trusted party collects the true labels.",
 }
-WHO = {view: (NAMES[view], sees) for view, sees in _SEES.items()}
-"""Name of each adversary of resampling, and what it sees, by the name of its view. ``adversary`` adapts them."""
+"""What each adversary of resampling sees, by the name of its view. ``adversary`` adapts them."""
 CENTRAL_LEARNER = "It sees the randomly changed labels and the model."
 """Describes the learner's view for mechanisms in which participants exchange no labels."""
 SUMMING_LEARNER = {
@@ -98,16 +97,10 @@ def adversary(view: str, mechanism: str) -> tuple[str, str]:
     if kinds.is_masked(mechanism):
         return name, SUMMING_LEARNER.get(view, SUMMING_LEARNER["learner+1"])
     if mechanism == "resampling" or not view.startswith("learner"):
-        return name, _SEES.get(view, _SEES["learner+1"])
+        return name, SEES.get(view, SEES["learner+1"])
     if mechanism == "permute":
         return name, _SHUFFLED_ALL if view == "learner+all" else SHUFFLED_LEARNER
     return name, CENTRAL_LEARNER
-
-
-def who(view: str, mechanism: str) -> tuple[str, str]:
-    """Returns the name of an adversary as the beginning of a sentence, and what it sees."""
-    name, sees = adversary(view, mechanism)
-    return f"The {name}", sees
 
 
 def one_in(delta: float) -> str:

@@ -1,4 +1,8 @@
-"""Answers "How private are the labels?" in words, for the report page and the dashboard.
+"""Answers "How private are the labels?" in words.
+
+``decided`` finds out once what may be claimed for a result. ``privacy`` renders that as two lines for the terminal,
+``statements`` as an answer for the report page and the dashboard, and ``protections`` as the table that all of them
+show. So they cannot make different claims about one run.
 
 The answer rates only what is proved, and names the adversary of each rating. Its first statement is the one that a
 reader must not miss, so a seeded run begins by saying that it has no privacy.
@@ -7,17 +11,73 @@ reader must not miss, so a seeded run begins by saying that it has no privacy.
 import math
 from dataclasses import dataclass
 
-from p2p_labeldp.reports import epsilon_scale, explanations, summary
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.reports import epsilon_scale, explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.results.adversaries import RULES, ordered
-from p2p_labeldp.results.result import Result, ViewResult
+from p2p_labeldp.results import peer_guarantee
+from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, RuleClaims, ordered
+from p2p_labeldp.results.peer_guarantee import PeerGuarantee
+from p2p_labeldp.results.result import Result, ViewResult, with_codes
 
+METHODS = {
+    "exact": "exact",
+    "bound": "upper bound",
+    "local": "own flip only",
+    "own_noise": "own noise only",
+    "encryption": "encryption",
+    "trusted": "sees the true labels",
+    "unchanged": "labels are unchanged",
+}
+"""Printed name of a method, by its code."""
+OUTSIDE_PROOF = (
+    "In this run, calls between members could fail, which that proof does not cover. So only the local epsilon is"
+    " proved here. With exchange.adversary=malicious, the proof holds on any network."
+)
 _HELP = {
     "resampling": "a malicious participant or an observer of the network helps the learner",
     "permute": "the party that mixes the labels helps the learner, or all other participants do",
-    "masked_counts": "more participants help the learner than the noise allows for",
 }
 """When only the local epsilon is left, by mechanism."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Claims:
+    """What may be claimed for the labels of one round.
+
+    Args:
+        mechanism: The code of the mechanism.
+        learner: The guarantee against the learner alone; None if no cluster took part.
+        local: The guarantee that holds whatever all others do; None if there is a ``curator``.
+        curator: Whether a trusted party sees the true labels.
+        whom: Name of the adversary against which ``learner`` holds.
+        outside_proof: Whether simulated calls could fail, so that only ``local`` is proved.
+        rule: The weakest rule of the clusters; None unless peers exchanged their labels.
+        caveats: What weakens the claim of ``rule``: clusters with an older rule, or calls that could fail.
+        admission: Who could join a real round, and what follows from that; empty for a simulation or a study.
+    """
+
+    mechanism: str
+    learner: ViewResult | None
+    local: ViewResult | None
+    curator: bool
+    whom: str
+    outside_proof: bool
+    rule: RuleClaims | None
+    caveats: list[str]
+    admission: list[str]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Protection:
+    """The guarantee against one adversary, as it is shown: its name, what it sees, and the plain name of the method.
+
+    Epsilon and delta are made comparable with those of weaker adversaries.
+    """
+
+    adversary: str
+    sees: str
+    guarantee: ViewResult
+    method: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,33 +91,96 @@ class Statement:
         return f"{self.claim}: {self.reason}."
 
 
+def decided(result: Result) -> Claims:
+    """Decides what may be claimed for a result."""
+    mechanism, views = str(with_codes(result).mechanism), {view.view: view for view in ordered(result.views)}
+    clusters = result.groups or result.clusters
+    held = peer_guarantee.of_clusters(clusters, open_to_all=result.open_to_all, exchange=mechanism == "resampling")
+    outside_proof = result.conditions is not None and result.conditions.outside_proof
+    return Claims(
+        mechanism=mechanism,
+        learner=views.get(LEARNER),
+        local=None if "curator" in views else views.get("learner+all"),
+        curator="curator" in views,
+        whom=NAMES[LEARNER] if held is None else held.learner,
+        outside_proof=outside_proof,
+        rule=None if held is None else held.rule,
+        caveats=[OUTSIDE_PROOF] if outside_proof else _older_rule(result, held),
+        admission=[held.admission] if held is not None and held.admission else [],
+    )
+
+
+def _older_rule(result: Result, held: PeerGuarantee | None) -> list[str]:
+    weakest = [cluster.id for cluster in result.clusters if held and cluster.adversary == held.adversary]
+    if len(weakest) in (0, len(result.clusters)):
+        return []
+    others, which = len(result.clusters) - len(weakest), f"cluster{'s' * (len(weakest) != 1)} {losses.listed(weakest)}"
+    return [
+        f"This is the weakest rule of the round. It is that of {which}, where older peers took part."
+        f" The other {'cluster has' if others == 1 else f'{others:,} clusters have'} the agreed pool."
+    ]
+
+
+def protections(result: Result) -> list[Protection]:
+    """Returns the guarantee of the worst cluster against each adversary."""
+    found, claims = [], decided(result)
+    for stored, shown in zip(with_codes(result).views, ordered(result.views), strict=True):
+        name, sees = explanations.adversary(stored.view, claims.mechanism)
+        name = claims.whom if stored.view == LEARNER else name
+        loosened = stored.method_code == "exact" and (shown.epsilon, shown.delta) != (stored.epsilon, stored.delta)
+        method = result.claim or METHODS["bound" if loosened else stored.method_code or "bound"]
+        found.append(Protection(adversary=name, sees=sees, guarantee=shown, method=method))
+    return found
+
+
+def privacy(result: Result) -> list[str]:
+    """States epsilon against the learner and the local epsilon, in one sentence each. Only a proved epsilon is rated.
+
+    A seeded run has no privacy, so its sentences are about the same run without a seed, and rate nothing.
+    """
+    claims = decided(result)
+    if claims.learner is None:
+        return ["No cluster took part, so no label was released and there is no guarantee."]
+    if math.isinf(claims.learner.epsilon):
+        return ["The labels have no privacy: the learner can learn them."]
+    the, verb = ("The", "is") if result.seed is None else ("Without a seed, the", "would be")
+    rated, proved = result.seed is None and not result.claim, not claims.outside_proof and claims.rule != RULES[None]
+    whom = claims.whom + "," * ("," in claims.whom)
+    alone = f"{the} epsilon against the {whom} {verb} {_at_delta(claims.learner, rated=rated and proved)}."
+    alone += f" Every epsilon here is {result.claim}." * bool(result.claim)
+    alone += " This is not proved for a network on which calls can fail." * claims.outside_proof
+    if claims.curator:
+        return [alone, "There is no local epsilon: a trusted curator sees the true labels."]
+    if claims.local is None or math.isinf(claims.local.epsilon):
+        return [alone, "There is no local epsilon: with the help of others, the learner can learn the labels."]
+    stated = _at_delta(claims.local, rated=rated)
+    return [alone, f"{the} local epsilon, which holds whatever all others do, {verb} {stated}."]
+
+
 def statements(result: Result) -> list[Statement]:
     """Returns the answer for a round of labels, the most important statement first."""
-    views = {view.view: view for view in ordered(result.views)}
-    learner, local = views.get("learner"), views.get("learner+all")
+    claims = decided(result)
+    learner, local = claims.learner, claims.local
     if learner is None:
         return [Statement("There is no guarantee", "no cluster took part, so no label was released")]
     if math.isinf(learner.epsilon):
         return [Statement("The labels are not private", "the learner can learn them")]
-    found = [seeded(result.seed, "labels")] if result.study else []
+    found = [] if result.seed is None else [seeded(result.seed, "labels")]
     if result.claim:
         return [*found, Statement("No privacy is proved", f"the guarantee of {_numbers(learner)} is {result.claim}")]
-    subject, verb = ("Without a seed, the protection", "would be") if result.study else ("The protection", "is")
-    if local is not None and result.conditions is not None and result.conditions.outside_proof:
+    subject, verb = ("The protection", "is") if result.seed is None else ("Without a seed, the protection", "would be")
+    if local is not None and claims.outside_proof:
         proved = Statement(f"{subject} that is proved {verb} {_rated(local)}", _test(local))
         why = "calls between participants could fail in this run, and the proof does not cover that"
         return [*found, proved, Statement(f"The smaller {_numbers(learner)} against the learner is not proved", why)]
-    trusted = "curator" in views
-    if local is not None and not trusted and local.epsilon <= learner.epsilon and local.delta <= learner.delta:
+    if local is not None and local.epsilon <= learner.epsilon and local.delta <= learner.delta:
         return [*found, Statement(f"{subject} {verb} {_rated(local)}, whatever all others do", _test(local))]
-    rule = summary.rule(result)
-    whom = summary.learner_alone(result)
-    whom += " and no member is missing or late" * (rule == RULES[None])
+    whom = claims.whom + " and no member is missing or late" * (claims.rule == RULES[None])
     found.append(Statement(f"{subject} {verb} {_rated(learner)} against the {whom}", _test(learner)))
-    if trusted:
+    if claims.curator:
         found.append(Statement(f"There {verb} none against the curator", "this trusted party sees all true labels"))
     elif local is not None:
-        found.append(_with_help(result, local, verb))
+        found.append(_with_help(claims, local, verb, open_to_all=bool(result.open_to_all)))
     return found
 
 
@@ -66,15 +189,17 @@ def seeded(seed: int | None, data: str) -> Statement:
     return Statement(f"The {data} are not private", f"anyone who knows seed {seed} can undo the noise")
 
 
-def _with_help(result: Result, local: ViewResult, verb: str) -> Statement:
+def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: bool) -> Statement:
     """States what is left if the conditions of the epsilon against the learner alone are not met."""
-    case = _HELP.get(summary.mechanism_of(result), "the other participants help the learner")
-    if summary.rule(result) in (RULES["curious"], RULES[None]):
+    case = _HELP.get(claims.mechanism, "the other participants help the learner")
+    if kinds.is_masked(claims.mechanism):
+        case = "more participants help the learner than the noise allows for"
+    if claims.rule in (RULES["curious"], RULES[None]):
         case = (
             "the learner cheats or watches the network, a malicious participant helps it, or participants cannot"
             " reach each other"
         )
-    if result.open_to_all:
+    if open_to_all:
         case = f"the learner adds members of its own, as it could in this open round, or if {case}"
     if math.isinf(local.epsilon):
         return Statement(f"There {verb} none if {case}", "the learner can then learn the labels")
@@ -102,3 +227,7 @@ def _rated(view: ViewResult) -> str:
 
 def _numbers(view: ViewResult) -> str:
     return f"epsilon {places_up(view.epsilon)} at delta {digits_up(view.delta)}"
+
+
+def _at_delta(view: ViewResult, *, rated: bool) -> str:
+    return f"{places_up(view.epsilon)} at delta {digits_up(view.delta)}" + f": {_rated(view)} protection" * rated

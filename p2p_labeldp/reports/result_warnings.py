@@ -9,8 +9,10 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import epsilon_scale, summary
 from p2p_labeldp.reports.explanations import one_in
+from p2p_labeldp.reports.privacy_answer import Claims, decided
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.result import Result, ViewResult
 
@@ -41,16 +43,16 @@ class Caution:
 
 def due(result: Result) -> list[Caution]:
     """Returns the warnings and limits of a result. Those that cancel the guarantee come first."""
-    views = {view.view: view for view in result.views}
+    claims = decided(result)
     return [
-        *_about_the_guarantee(result, views.get("learner")),
-        *_about_cluster_sizes(result, views.get("learner")),
-        *_limits(views),
+        *_about_the_guarantee(result, claims),
+        *_about_cluster_sizes(result, claims.learner),
+        *_limits(result, claims),
         *_about_the_round(result),
     ]
 
 
-def _about_the_guarantee(result: Result, learner: ViewResult | None) -> Iterator[Caution]:
+def _about_the_guarantee(result: Result, claims: Claims) -> Iterator[Caution]:
     if result.claim:
         yield Caution(
             code="claimed",
@@ -64,7 +66,7 @@ def _about_the_guarantee(result: Result, learner: ViewResult | None) -> Iterator
             " so these labels have no privacy. The guarantees are those of the same run without a seed.",
             remedy="Use a seed only for tests and public data. A run on your own table has none unless you give one.",
         )
-    if learner is None:
+    if (learner := claims.learner) is None:
         yield Caution(
             code="no-guarantee",
             text="No cluster took part, so there is no guarantee.",
@@ -92,7 +94,7 @@ def _about_the_guarantee(result: Result, learner: ViewResult | None) -> Iterator
             remedy="In the next round, admit only participants that a party other than the learner has enrolled.",
             option="--set policy.enrolment_key=ID",
         )
-    if result.conditions is not None and result.conditions.outside_proof:
+    if claims.outside_proof:
         yield Caution(
             code="outside-proof",
             text="Calls between members could fail in this run. The proof for a learner that follows the protocol does"
@@ -125,14 +127,14 @@ def _about_cluster_sizes(result: Result, learner: ViewResult | None) -> Iterator
         )
 
 
-def _limits(views: dict[str, ViewResult]) -> Iterator[Caution]:
-    everyone = views.get("learner+all")
-    if any(_weaker(view, views.get("learner")) for view in views.values()):
+def _limits(result: Result, claims: Claims) -> Iterator[Caution]:
+    everyone = next((view for view in result.views if view.view == "learner+all"), None)
+    if any(_weaker(view, claims.learner) for view in result.views):
         text = (
             "The guarantee against the learner alone does not hold if other participants or an observer of the network"
             " help the learner. The table of who can learn what has the guarantees for these cases."
         )
-        if "mates" not in views:  # masked sums, in which members forward no labels
+        if kinds.is_masked(claims.mechanism):
             text = (
                 "The noise allows for the number of malicious participants in the table of who can learn what. With"
                 " more of them, or if anyone may join, only the last line of that table holds. One malicious"
@@ -145,7 +147,7 @@ def _limits(views: dict[str, ViewResult]) -> Iterator[Caution]:
             text=f"The local epsilon, which holds whatever all others do, is {places_up(everyone.epsilon)}, above"
             f" {LARGE_EPSILON:g}. This leaves little protection if the other participants cannot be trusted.",
         )
-    if "curator" in views:
+    if claims.curator:
         yield Caution(code="curator", text="One trusted party, the curator, sees all true labels.")
 
 

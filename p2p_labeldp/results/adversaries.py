@@ -111,17 +111,17 @@ def rule_of(*adversaries: str | None, open_to_all: bool = False) -> RuleClaims:
 def stated_rule(clusters: Iterable[ClusterResult], config: Config, *, open_to_all: bool = False) -> str:
     """Returns the sentences on the rule that a result and its signed guarantee contain; empty if there is no rule."""
     adversaries = [cluster.adversary for cluster in clusters]
-    exchanged = adversaries and has_rule(config.mechanism.kind, config.exchange.kind)
+    exchanged = adversaries and config.resamples
     return str(rule_of(*adversaries, open_to_all=open_to_all)) if exchanged else ""
 
 
-def has_rule(mechanism: str, exchange: str) -> bool:
-    """Returns whether peers exchange their labels, which they do not with a shuffler or in any other mechanism."""
-    return mechanism == kinds.RESAMPLING and exchange != "permute"
+def mechanism_code(kind: str, exchange: str) -> str:
+    """Returns ``permute`` for a trusted shuffler, and otherwise the kind. Only ``resampling`` has a rule."""
+    return exchange if kind == kinds.RESAMPLING and exchange == "permute" else kind
 
 
 def name_of(view: str, mechanism: str, rule: RuleClaims | None = None) -> str:
-    """Returns the name of an adversary. ``mechanism`` is ``permute`` for a trusted shuffler, otherwise the kind.
+    """Returns the name of an adversary. ``mechanism`` is what ``mechanism_code`` returns.
 
     With the ``rule`` of a round of resampling, the name says whether the learner must follow the protocol.
 
@@ -170,7 +170,8 @@ def among_sites(views: Iterable[ViewResult], *, relay: bool) -> list[ViewResult]
     found = []
     for view in views:
         if view.view == "learner+all":
-            found += [msgspec.structs.replace(view, view=name, method="bound") for name in (SITE, RELAY)[: 1 + relay]]
+            bound = msgspec.structs.replace(view, method="bound", method_code="bound")
+            found += [msgspec.structs.replace(bound, view=name) for name in (SITE, RELAY)[: 1 + relay]]
         if view.view != "learner+1":
             found.append(view)
     return found

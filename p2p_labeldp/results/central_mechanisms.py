@@ -7,6 +7,7 @@ malicious than planned for. The guarantee of a user's mechanism is only its clai
 
 import math
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, Literal, TypeAlias
 
 from p2p_labeldp.accounting import masked_sums
@@ -84,15 +85,15 @@ def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = (), kind: Kind | 
     by_class = {getattr(one.create, "__self__", one.create): one for one in kinds.table().values()}
     kind = kind or by_class.get(type(mechanism))
     if kind is None or kind.claim:
-        method = curator = kinds.CLAIMED.format(type(mechanism).__name__ if kind is None else kind.name)
+        claim = kinds.CLAIMED.format(type(mechanism).__name__ if kind is None else kind.name)
+        stated = curator = partial(ViewResult, method=claim, method_code="claimed")
     elif isinstance(mechanism, MaskedCounts):
         return masked_rounds.views(mechanism, set(mechanism.groups(sizes).values()))
     else:
-        method, curator = kind.method, "trusted: counts the true labels"
-    views = [
-        ViewResult(view=view, epsilon=mechanism.epsilon, delta=0.0, method=method) for view in (LEARNER, EVERYBODY)
-    ]
-    return views + [ViewResult(view="curator", epsilon=math.inf, delta=0.0, method=curator)] * mechanism.needs_curator
+        stated = partial(ViewResult, method=kind.method, method_code=kind.method_code)
+        curator = partial(ViewResult, method="trusted: counts the true labels", method_code="trusted")
+    views = [stated(view=view, epsilon=mechanism.epsilon, delta=0.0) for view in (LEARNER, EVERYBODY)]
+    return views + [curator(view="curator", epsilon=math.inf, delta=0.0)] * mechanism.needs_curator
 
 
 def ledger_entry(

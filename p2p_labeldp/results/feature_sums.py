@@ -1,6 +1,7 @@
 """Calibrates the mechanism ``masked_feature_sums``, and states its guarantees."""
 
 from collections.abc import Sequence
+from functools import partial
 
 from p2p_labeldp.accounting import gaussian_shares
 from p2p_labeldp.config import Mechanism
@@ -58,12 +59,14 @@ def local_epsilon(mechanism: MaskedFeatureSums) -> float:
 def guarantees(mechanism: MaskedFeatureSums, sizes: Sequence[int]) -> tuple[list[ClusterResult], list[ViewResult]]:
     """Returns two lists: the guarantee of each cluster (all are equal), and the guarantee against each adversary."""
     epsilon, delta, local = mechanism.epsilon, mechanism.delta, local_epsilon(mechanism)
-    views = {"learner": (epsilon, "bound: noisy sums of features; nobody sees a label")}
+    bound = partial(ViewResult, epsilon=epsilon, delta=delta, method_code="bound")
+    views = [bound(view="learner", method="bound: noisy sums of features; nobody sees a label")]
     if colluders := mechanism.group.colluders:
-        views[f"learner+{colluders}"] = epsilon, "bound: the noise allows for so many malicious members"
-    views["learner+all"] = local, "bound: the peer's own share of the noise"
+        views.append(bound(view=f"learner+{colluders}", method="bound: the noise allows for so many malicious members"))
+    method = "bound: the peer's own share of the noise"
+    views.append(ViewResult(view="learner+all", epsilon=local, delta=delta, method=method, method_code="own_noise"))
     clusters = [
         ClusterResult(id=i, size=size, flip_probability=None, epsilon=epsilon, delta=delta, local_epsilon=local)
         for i, size in enumerate(sizes)
     ]
-    return clusters, [ViewResult(view=view, epsilon=e, delta=delta, method=why) for view, (e, why) in views.items()]
+    return clusters, views

@@ -5,6 +5,7 @@ They depend on the size of each group, the peers that share one masked sum, and 
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 import msgspec
 
@@ -19,12 +20,13 @@ def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult
     """Returns the weakest guarantees against the learner: alone, with tolerated colluders, with all other members."""
     if not groups:
         return []
-    found = {"learner": (mechanism.epsilon, "exact: noisy counts; nobody sees a label")}
+    exact = partial(ViewResult, epsilon=mechanism.epsilon, delta=0.0, method_code="exact")
+    found = [exact(view="learner", method="exact: noisy counts; nobody sees a label")]
     if colluders := min(group.colluders for group in groups):
-        found[f"learner+{colluders}"] = mechanism.epsilon, "exact: the noise allows for so many malicious members"
+        found.append(exact(view=f"learner+{colluders}", method="exact: the noise allows for so many malicious members"))
     local = max(masked_sums.local_epsilon(mechanism, group) for group in groups)
-    found["learner+all"] = local, "exact: the peer's own share of the noise"
-    return [ViewResult(view=view, epsilon=epsilon, delta=0.0, method=why) for view, (epsilon, why) in found.items()]
+    method = "exact: the peer's own share of the noise"
+    return [*found, ViewResult(view="learner+all", epsilon=local, delta=0.0, method=method, method_code="own_noise")]
 
 
 def of_rosters(mechanism: MaskedCounts, sizes: Mapping[int, int]) -> tuple[list[ClusterResult], list[ViewResult]]:

@@ -9,11 +9,12 @@ from p2p_labeldp.accounting import cluster as resampling
 from p2p_labeldp.accounting import multiclass, planning, shuffle
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.mechanisms.log_odds import MAX_EXPONENT, factor_of
 from p2p_labeldp.results.adversaries import SITE
 from p2p_labeldp.results.result import ClusterResult
 from p2p_labeldp.results.round_guarantees import shuffled_epsilon
-from p2p_labeldp.results.saved_run import RESAMPLING, SavedRun
+from p2p_labeldp.results.saved_run import SavedRun
 
 POINTS = 25
 ROSTER_SIZE = 100

@@ -28,6 +28,7 @@ import numpy.typing as npt
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Ended, Event, Name, Outcome
+from p2p_labeldp.mechanisms.kinds import MethodCode
 from p2p_labeldp.results import json_text
 from p2p_labeldp.results.gossip_spread import GossipResult
 from p2p_labeldp.results.turnout import Turnout
@@ -64,7 +65,7 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     for mechanisms other than resampling."""
 
 
-class ViewResult(msgspec.Struct, frozen=True, kw_only=True):
+class ViewResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Guarantee against one adversary, in the worst cluster.
 
     Example:
@@ -83,7 +84,11 @@ class ViewResult(msgspec.Struct, frozen=True, kw_only=True):
     """Delta of the guarantee. In resampling, it includes the probability that a colluder selects the protected peer.
     """
     method: str
-    """Method of calculation. With ``bound``, the exact epsilon may be smaller."""
+    """Method of calculation, in words. With ``bound``, the exact epsilon may be smaller."""
+    method_code: MethodCode | None = None
+    """The method for programs: ``exact``, ``bound``, ``local`` (the peer's own flip), ``own_noise`` (its share of a
+    sum's noise), ``encryption``, ``trusted``, ``unchanged`` (no privacy) or ``claimed`` (by a user's mechanism). Left
+    out in signed statements, and in results of earlier versions."""
 
 
 class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -230,6 +235,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     open_to_all: bool | None = None
     """Whether a real learner could let anyone join, and so add members of its own. It is false if the round needed
     enrolments by another key. Left out for simulations and studies, and in results of earlier versions."""
+    mechanism: str | None = None
+    """The ``mechanism.kind``, or ``permute`` for a trusted shuffler; left out in results of earlier versions."""
 
     @property
     def study(self) -> bool:
@@ -239,7 +246,16 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def claim(self) -> str:
         """The words ``claimed by NAME, not proved`` if the mechanism is a user's; otherwise empty."""
-        return next((view.method for view in self.views if view.method.startswith("claimed by")), "")
+        return next((view.method for view in with_codes(self).views if view.method_code == "claimed"), "")
+
+
+def with_codes(result: Result) -> Result:
+    """Returns a result with the codes of its mechanism and methods, also if an earlier version has saved it."""
+    if result.mechanism is not None and all(view.method_code for view in result.views):
+        return result
+    from p2p_labeldp.legacy import stored_sentences  # legacy: such a result has only the words of its methods
+
+    return stored_sentences.with_codes(result)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

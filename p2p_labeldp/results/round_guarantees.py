@@ -21,7 +21,7 @@ from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import takes_flags
-from p2p_labeldp.accounting.views import PERMUTE, all_views, roster_method, roster_views, views, worst_of_clusters
+from p2p_labeldp.accounting.views import PERMUTE, against_learner, all_views, roster_views, views, worst_of_clusters
 from p2p_labeldp.config import Config
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -241,8 +241,7 @@ def _roster_views(plan: RosterPlan, epsilon: float, without_pool: Rule) -> list[
 
 def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Guarantee]:
     local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
-    alone = Guarantee(view="learner", epsilon=epsilon, delta=plan.delta, method=roster_method(plan))
-    return all_views(alone, [with_one], local)
+    return all_views(against_learner(plan, epsilon), [with_one], local)
 
 
 def _tried_with_one_member(plan: RosterPlan, alone: float, without_pool: Rule) -> Guarantee:
@@ -265,16 +264,13 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, without_pool: Rule) -
                 rule=plan.rule if plan.pool else without_pool,
             ):
                 return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
-    return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value")
+    return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value", method_code="local")
 
 
 def _worst(guarantees: list[Guarantee]) -> ViewResult:
     """Returns the weakest guarantee of all clusters, naming the method that gave the largest epsilon."""
-    worst = worst_of_clusters(guarantees)
-    method = max(guarantees, key=lambda guarantee: guarantee.epsilon).method
+    worst, largest = worst_of_clusters(guarantees), max(guarantees, key=lambda guarantee: guarantee.epsilon)
+    method = largest.method if len(guarantees) == 1 else f"{largest.method}; {worst.method}"
     return ViewResult(
-        view=worst.view,
-        epsilon=worst.epsilon,
-        delta=worst.delta,
-        method=method if len(guarantees) == 1 else f"{method}; {worst.method}",
+        view=worst.view, epsilon=worst.epsilon, delta=worst.delta, method=method, method_code=largest.method_code
     )

@@ -28,9 +28,8 @@ from p2p_labeldp.events import (
     SumEnded,
     Tallied,
 )
-from p2p_labeldp.mechanisms.kinds import RESAMPLING as RESAMPLING
 from p2p_labeldp.results import result as results
-from p2p_labeldp.results.adversaries import SITE
+from p2p_labeldp.results.adversaries import SITE, mechanism_code
 from p2p_labeldp.results.result import Result
 
 
@@ -72,9 +71,7 @@ class SavedRun:
     @property
     def mechanism(self) -> str:
         """``resampling``, ``permute`` (a trusted shuffler), or the name of a central mechanism."""
-        kind = str(self.config["mechanism"]["kind"])
-        exchange = str(self.config["exchange"]["kind"])
-        return exchange if kind == RESAMPLING and exchange != "resample" else kind
+        return mechanism_code(str(self.config["mechanism"]["kind"]), str(self.config["exchange"]["kind"]))
 
     @property
     def data(self) -> str:

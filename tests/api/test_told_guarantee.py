@@ -17,7 +17,7 @@ from p2p_labeldp.events import Asked, Exchanged
 from p2p_labeldp.network import options
 from p2p_labeldp.protocol import admission, timetable
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.reports import summary
+from p2p_labeldp.reports import privacy_answer
 from p2p_labeldp.results.statement import content
 
 pytestmark = pytest.mark.slow
@@ -79,7 +79,8 @@ class Round:
         assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
         verified = capsys.readouterr().out
         assert main(["report", "out", "--out", "page.html"]) == 0
-        result = [*summary.privacy(self.result), self.result.rule, *summary.admission(self.result)]
+        admission = privacy_answer.decided(self.result).admission
+        result = [*privacy_answer.privacy(self.result), self.result.rule, *admission]
         return " ".join(lines), " ".join(result), verified, Path("page.html").read_text()
 
 

@@ -23,7 +23,7 @@ def test_json_object_has_the_documented_keys_in_order(capsys):
     record = resampling(capsys, 10, 0.1, "--epsilon", "1", "--epsilon", "0.1")
     assert list(record) == KEYS
     assert [list(point) for point in record["profile"]] == [["epsilon", "delta"]] * 2
-    assert [list(stated) for stated in record["views"]] == [["view", "epsilon", "delta", "method"]] * 4
+    assert [list(stated) for stated in record["views"]] == [["view", "epsilon", "delta", "method", "method_code"]] * 4
     assert [stated["view"] for stated in record["views"]] == ["learner", "learner+1", "learner+all", "mates"]
 
 
@@ -59,6 +59,7 @@ def test_numbers_equal_reference_values_and_profile_keeps_the_given_order(
         "epsilon": record["local_epsilon"],
         "delta": 0.0,
         "method": "local: randomized response",
+        "method_code": "local",
     }
     assert view(record, "mates")["epsilon"] == 0.0
 

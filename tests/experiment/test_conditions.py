@@ -21,7 +21,7 @@ from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Ended, Joined, Outcome
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.reports import result_warnings, summary
+from p2p_labeldp.reports import privacy_answer, result_warnings, summary
 from p2p_labeldp.reports.dashboard.final_result import closing_of
 from p2p_labeldp.reports.terminal import result_table
 
@@ -43,7 +43,7 @@ def test_conditions_of_zero_change_neither_the_hash_nor_the_result():
     assert config.config_hash(config.load("iris", ["conditions.delay=0.1"])) != config.config_hash(config.load("iris"))
     result = run(*zeros).result
     assert (result.conditions.settings, result.conditions.reports) == (Conditions(), 60)
-    assert summary.conditions(result) == summary.other_rules(result) == []
+    assert summary.conditions(result) == privacy_answer.decided(result).caveats == []
 
 
 @pytest.mark.slow
@@ -124,8 +124,8 @@ def test_a_result_says_if_the_proof_does_not_cover_its_conditions(settings, outs
     result_table.show(result, title="", file=printed)
     assert result.conditions.outside_proof is outside
     assert ("only the local epsilon is proved here" in " ".join(printed.getvalue().split())) is outside
-    assert ("not proved" in summary.privacy(result)[0]) is outside
-    assert (summary.OUTSIDE_PROOF in closing_of(result)["remarks"]) is outside
+    assert ("not proved" in privacy_answer.privacy(result)[0]) is outside
+    assert (privacy_answer.OUTSIDE_PROOF in closing_of(result)["remarks"]) is outside
     assert ("outside-proof" in [caution.code for caution in result_warnings.due(result)]) is outside
 
 

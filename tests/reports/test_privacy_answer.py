@@ -8,7 +8,7 @@ import msgspec
 import pytest
 from support.results.example_runs import changed, cluster, kept, view
 
-from p2p_labeldp.reports import epsilon_scale, privacy_answer, result_warnings, summary
+from p2p_labeldp.reports import epsilon_scale, privacy_answer, result_warnings
 from p2p_labeldp.reports.dashboard.final_result import closing_of
 from p2p_labeldp.reports.html import page
 from p2p_labeldp.reports.html.lay_text import for_lay_readers
@@ -44,7 +44,7 @@ def test_page_terminal_dashboard_and_warning_agree_on_the_rating(epsilon):
     result, word = resampled(epsilon, local=8.0), epsilon_scale.rating(epsilon)
     assert f"The protection is {word} against the learner alone" in page.render([kept(result)], [()])
     assert closing_of(result)["privacy"][0][0].startswith(f"The protection is {word} ")
-    assert summary.privacy(result)[0].endswith(f": {word} protection.")
+    assert privacy_answer.privacy(result)[0].endswith(f": {word} protection.")
     assert ("large-epsilon" in [one.code for one in result_warnings.due(result)]) == (word == "weak")
 
 
@@ -68,7 +68,7 @@ def test_a_seeded_run_is_first_called_not_private():
 def test_a_claimed_guarantee_is_not_rated():
     result = changed(views=[msgspec.structs.replace(view("learner", 1.0), method="claimed by Mine, not proved")])
     assert claims(result) == ["No privacy is proved"]
-    assert "protection" not in " ".join(summary.privacy(result))
+    assert "protection" not in " ".join(privacy_answer.privacy(result))
 
 
 def test_a_guarantee_that_trusts_a_curator_is_not_said_to_hold_against_everyone():
@@ -132,3 +132,11 @@ def test_the_limit_on_a_test_is_stated_for_one_person():
     alone, helped = privacy_answer.statements(resampled())
     assert "at most 14 times in 100 when the same person has it" in alone.reason
     assert "up to 98 times in 100" in helped.reason
+
+
+def test_the_claim_follows_the_codes_of_a_result_and_not_the_words_of_its_methods():
+    misleading = "exact: a permutation with its own share of the noise"
+    views = [msgspec.structs.replace(one, method=misleading, method_code="bound") for one in resampled().views]
+    result = msgspec.structs.replace(resampled(), views=views, mechanism="resampling")
+    assert privacy_answer.statements(result) == privacy_answer.statements(resampled())
+    assert {one.method for one in privacy_answer.protections(result)} == {"upper bound"}

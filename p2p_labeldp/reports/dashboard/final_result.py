@@ -15,7 +15,7 @@ def closing_of(result: Result) -> dict[str, Any]:
     ``privacy`` answers in words how private the labels are. ``guarantee`` is a list of (adversary, epsilon, delta), and
     ``remarks`` are notes that must be shown with it. The page highlights the remarks that are also in ``warnings``.
     """
-    remarks = []
+    remarks, claims = [], privacy_answer.decided(result)
     if result.study:
         remarks.append(f"{STUDY}: anyone who knows seed {result.seed} can compute every flip")
     if not result.complete:
@@ -24,20 +24,19 @@ def closing_of(result: Result) -> dict[str, Any]:
         remarks.append(UNVERIFIED)
     if not result.views:
         remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
-    warnings = [*remarks, *[summary.OUTSIDE_PROOF] * (summary.OUTSIDE_PROOF in summary.other_rules(result))]
-    warnings += summary.unconverged(result)
+    warnings = [*remarks, *claims.caveats * claims.outside_proof, *summary.unconverged(result)]
     if (lost := result.turnout or result.conditions) is not None and lost.lost_clusters:
         warnings += summary.conditions(result)
-    if (rule := summary.rule(result)) is not None:
-        remarks += [str(rule), *summary.other_rules(result)]
-    remarks += summary.admission(result)
-    warnings += summary.admission(result) if result.open_to_all else []
+    if claims.rule is not None:
+        remarks += [str(claims.rule), *claims.caveats]
+    remarks += claims.admission
+    warnings += claims.admission if result.open_to_all else []
     remarks += [*summary.gossip(result), *summary.conditions(result), *summary.unconverged(result)]
     if not result.study and result.accuracy.private is not None:
         remarks.append(HELD_OUT)
     return {
         "outcomes": result.outcomes,
-        "guarantee": [_row(protection) for protection in summary.protections(result)],
+        "guarantee": [_row(protection) for protection in privacy_answer.protections(result)],
         "privacy": [(one.claim, one.reason) for one in privacy_answer.statements(result)],
         "scale": epsilon_scale.DESCRIPTION,
         "remarks": [*remarks, SCOPE],
@@ -47,7 +46,7 @@ def closing_of(result: Result) -> dict[str, Any]:
     }
 
 
-def _row(protection: summary.Protection) -> tuple[str, str, str]:
+def _row(protection: privacy_answer.Protection) -> tuple[str, str, str]:
     view = protection.guarantee
     epsilon = "no limit" if math.isinf(view.epsilon) else places_up(view.epsilon)
     return protection.adversary, epsilon, digits_up(view.delta)

@@ -1,7 +1,6 @@
 """Fills the templates of the HTML pages, and formats their numbers."""
 
 import math
-from collections.abc import Iterable, Sequence
 from importlib import resources
 
 import jinja2
@@ -46,21 +45,12 @@ def filled(template: str, **values: object) -> str:
     return _TEMPLATES.get_template(template).render({"style": STYLE} | values)
 
 
-def _part(macro: str, *arguments: object) -> str:
+def part(macro: str, *arguments: object) -> str:
+    """Returns the HTML of a macro in ``templates/parts.html``."""
     return str(getattr(_TEMPLATES.get_template("parts.html").module, macro)(*arguments))
 
 
 def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | None = None) -> str:
     """Returns a figure with its caption, by default the description ``said``; see ``svg_charts.framed``."""
     svg = svg_charts.framed(drawn, key=key, title=title, description=said)
-    return _part("figure", svg, said if caption is None else caption)
-
-
-def table(heads: Sequence[str], rows: Iterable[Sequence[str]], *, caption: str) -> str:
-    """Returns an HTML table. Its first column has the names of the rows."""
-    return _part("table", caption, heads, rows)
-
-
-def document(title: str, parts: Iterable[str], *, style: str) -> str:
-    """Returns a complete HTML page. Its content security policy forbids scripts and loading other files."""
-    return filled("document.html", title=title, body="\n".join(parts), style=style)
+    return part("figure", svg, said if caption is None else caption)

@@ -7,7 +7,7 @@ took place. Its first lines are in ``templates/first_lines.html``.
 from collections.abc import Sequence
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import result_warnings, summary
+from p2p_labeldp.reports import privacy_answer, result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup, sections
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results.result import Accuracy
@@ -32,7 +32,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
     """Returns a table with one column for each run, and a figure of their accuracies."""
     guarantees: dict[str, list[str]] = {}  # by the name of the adversary, since one view can mean several
     for column, run in enumerate(runs):
-        for one in summary.protections(run.result):
+        for one in privacy_answer.protections(run.result):
             stated = f"{markup.epsilon(one.guarantee.epsilon)} at δ {markup.delta(one.guarantee.delta)}"
             stated += f" ({run.result.claim})" if run.result.claim else ""
             guarantees.setdefault(one.adversary, ["-"] * len(runs))[column] = stated

@@ -60,6 +60,8 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         guaranteed=guaranteed,
         accuracies=_accuracies(run.result),
         privacy=privacy_answer.statements(run.result),
+        claims=privacy_answer.decided(run.result),
+        protections=privacy_answer.protections(run.result),
         cautions=result_warnings.due(run.result),
         mechanism=MECHANISMS.get(run.mechanism, ""),
         masked=kinds.is_masked(run.mechanism),

@@ -14,8 +14,8 @@ from rich.table import Table
 from rich.text import Text
 
 from p2p_labeldp.reports.measurements import audit_lines
+from p2p_labeldp.reports.privacy_answer import METHODS
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.reports.summary import plain_method
 from p2p_labeldp.results.adversaries import RuleClaims, name_of, rule_of
 
 _ALL_TAKE_PART = (
@@ -60,8 +60,8 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> li
         profile.add_row(f"{point['epsilon']:g}", digits_up(point["delta"]))
     views = columns("against", "epsilon", "at delta", "method", left=("against", "method"))
     for view in record["views"]:
-        name = name_of(view["view"], mechanism, rule)
-        views.add_row(name, places_up(view["epsilon"]), digits_up(view["delta"]), plain_method(view["method"]))
+        name, method = name_of(view["view"], mechanism, rule), METHODS[view.get("method_code", "bound")]
+        views.add_row(name, places_up(view["epsilon"]), digits_up(view["delta"]), method)
     parts: list[RenderableType] = [paired(rows)]
     if record["profile"]:
         parts += [Text(), profile]

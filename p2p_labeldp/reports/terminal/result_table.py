@@ -8,7 +8,7 @@ from typing import IO
 from rich.console import Console, Group, RenderableType
 from rich.text import Text
 
-from p2p_labeldp.reports import summary
+from p2p_labeldp.reports import privacy_answer, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.answers import aligned
 from p2p_labeldp.results.result import ClusterResult, Result
@@ -45,7 +45,7 @@ def _verdict(result: Result) -> list[Text]:
     return [
         Text(summary.usefulness(result), style="bold"),
         *(Text(doubt, style="bold red") for doubt, applies in doubts.items() if applies),
-        *map(Text, summary.privacy(result)),
+        *map(Text, privacy_answer.privacy(result)),
         *(Text(textwrap.fill(text, _WIDTH), style="yellow") for text in summary.unconverged(result)),
     ]
 
@@ -77,12 +77,13 @@ def _guarantees(result: Result) -> list[str]:
     if not result.views:
         return []
     rows = [["who learns what", "epsilon", "at delta", "method"]]
-    for one in summary.protections(result):
+    for one in privacy_answer.protections(result):
         rows.append([one.adversary, places_up(one.guarantee.epsilon), digits_up(one.guarantee.delta), one.method])
     seed = " without a seed" if result.study else ""
     worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
-    rule = textwrap.wrap(" ".join([str(summary.rule(result) or ""), *summary.other_rules(result)]), _WIDTH)
-    admission = textwrap.wrap(" ".join(summary.admission(result)), _WIDTH)
+    claims = privacy_answer.decided(result)
+    rule = textwrap.wrap(" ".join([str(claims.rule or ""), *claims.caveats]), _WIDTH)
+    admission = textwrap.wrap(" ".join(claims.admission), _WIDTH)
     return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><"), *rule, *admission]
 
 

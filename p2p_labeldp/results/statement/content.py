@@ -9,7 +9,7 @@ message.
 
 import json
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any, Literal, TypeVar
@@ -23,7 +23,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.results import json_text, peer_guarantee
-from p2p_labeldp.results.adversaries import SITE, RuleClaims, has_rule
+from p2p_labeldp.results.adversaries import SITE, RuleClaims, mechanism_code
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import ViewResult
@@ -127,7 +127,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
 
     def guarantee_of(self, *clusters: StatedCluster) -> PeerGuarantee | None:
         """Returns what holds for every peer of these clusters; None if there are none."""
-        exchange = has_rule(self.mechanism.kind, self.exchange)
+        exchange = mechanism_code(self.mechanism.kind, self.exchange) == "resampling"
         return peer_guarantee.of_clusters(clusters, open_to_all=self.open_to_all, exchange=exchange)
 
     def rule_for(self, *clusters: StatedCluster) -> RuleClaims | None:
@@ -243,12 +243,18 @@ def parsed(data: bytes, kind: type[_S], plain: Callable[[_S], Any]) -> tuple[_S,
     return statement, public, signature
 
 
+def as_signed(views: Iterable[ViewResult]) -> list[ViewResult]:
+    """Returns guarantees without their codes. Earlier versions would refuse a statement that has a further key."""
+    return [msgspec.structs.replace(view, method_code=None) for view in views]
+
+
 def _canonical(value: Any) -> bytes:
     return json.dumps(value, sort_keys=True, separators=(",", ":"), allow_nan=False).encode("ascii")
 
 
 def _plain(statement: Statement) -> Any:
     fields = msgspec.to_builtins(statement) | {"mechanism": config.written(statement.mechanism)}
+    fields["views"] = msgspec.to_builtins(as_signed(statement.views))
     for added in ("model", "rule"):  # earlier versions signed their statements without these keys
         if not fields[added]:
             del fields[added]

@@ -96,7 +96,7 @@ def state(facts: str, *, result: Result, config: Config, noisy: NoisyReports, ba
             )
             for cluster in result.groups or result.clusters
         ],
-        views=result.views,
+        views=content.as_signed(result.views),
         rule=result.rule,
         facts=facts,
         receipts=[] if evidence is None else sorted(_digest(receipt) for _, receipt in evidence.receipts),

@@ -15,6 +15,7 @@ from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.results import central_mechanisms, masked_rounds, saved_model, turnout
 from p2p_labeldp.results import result as results
+from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.statement import content, event_summary, evidence_checks, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed, unchecked
@@ -127,8 +128,12 @@ def _configuration(statement: Statement, saved: bytes) -> Check:
 
 def _result(statement: Statement, result: Result) -> Check:
     name = "result.json"
-    fields = ("peers", "outcomes", "views", "config_hash", "seed", "versions", "complete", "rule")
+    fields = ("peers", "outcomes", "config_hash", "seed", "versions", "complete", "rule")
     differing = [field for field in fields if getattr(result, field) != getattr(statement, field)]
+    if content.as_signed(result.views) != statement.views:
+        differing.append("views")
+    if result.mechanism not in (None, mechanism_code(statement.mechanism.kind, statement.exchange)):
+        differing.append("mechanism")
     shared = ("id", "size", "flip_probability", "epsilon", "delta", "local_epsilon", "adversary")
     stated, saved = (
         [[getattr(cluster, field) for field in shared] for cluster in clusters]

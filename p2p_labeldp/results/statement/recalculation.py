@@ -6,7 +6,7 @@ exceptions for the statements of version 0.1.0.
 """
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import zip_longest
 
 from p2p_labeldp.accounting import planning
@@ -20,7 +20,7 @@ from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
-from p2p_labeldp.results.adversaries import LEARNER, NAMES, RELAY, SITE, among_sites, name_of, ordered
+from p2p_labeldp.results.adversaries import LEARNER, NAMES, RELAY, SITE, among_sites, mechanism_code, name_of, ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
@@ -30,8 +30,11 @@ MAX_CLUSTER_SIZE = 10**7
 """Largest cluster that is calculated, so that a file cannot cause unlimited work."""
 
 
-def checks(statement: Statement) -> Iterator[Check]:
-    """Checks the stated settings, each cluster's parameters and epsilons, and the guarantee against each adversary."""
+def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[Check]:
+    """Checks the stated settings, each cluster's parameters and epsilons, and the guarantee against each adversary.
+
+    The codes of the views that are ``saved`` in the result are not signed, so they must be those of the signed methods.
+    """
     try:
         config = statement.terms()
         _check_ranges(statement)
@@ -55,7 +58,7 @@ def checks(statement: Statement) -> Iterator[Check]:
         yield failed("epsilons", f"cannot be calculated from the stated values: {exc}")
         return
     yield _epsilons(statement, clusters, corrected[0], config, sized=resampled or statement.has_groups)
-    yield _views(statement, views, corrected[1])
+    yield _views(statement, views, corrected[1], saved)
 
 
 def _parameters(statement: Statement) -> str:
@@ -171,7 +174,9 @@ def _largest(clusters: list[ClusterResult]) -> float:
     return max((cluster.epsilon for cluster in clusters), default=0.0)
 
 
-def _views(statement: Statement, views: list[ViewResult], corrected: list[ViewResult]) -> Check:
+def _views(
+    statement: Statement, views: list[ViewResult], corrected: list[ViewResult], saved: Sequence[ViewResult]
+) -> Check:
     names = {view.view for view in statement.views}
     if SITE in names:
         views, corrected = (among_sites(one, relay=RELAY in names) for one in (views, corrected))
@@ -185,10 +190,9 @@ def _views(statement: Statement, views: list[ViewResult], corrected: list[ViewRe
             if claimed != calculated and (name == "method" or not _same(claimed, calculated)):
                 text = f"{stated.view}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("views", text)
-    texts = []
-    mechanism: str = statement.mechanism.kind
-    if mechanism == central_mechanisms.RESAMPLING and statement.exchange == PERMUTE:
-        mechanism = PERMUTE
+    if any(one.method_code not in (None, found.method_code) for one, found in zip(saved, views, strict=False)):
+        return failed("views", "result.json has a method_code that contradicts the stated method")
+    texts, mechanism = [], mechanism_code(statement.mechanism.kind, statement.exchange)
     held = statement.guarantee_of(*statement.clusters)
     for view, true in zip(ordered(views), ordered(corrected), strict=True):
         correction = f" (corrected: {_number(true.epsilon)})" if true.epsilon > view.epsilon else ""

@@ -90,9 +90,10 @@ def _checks(
 ) -> Iterator[Check]:
     statement = stated.statement
     yield signature_check(statement, stated.signer, learner=learner, receipt=receipt)
-    yield from recalculation.checks(statement)
+    saved = None if directory is None else directory_checks.read(directory)
+    yield from recalculation.checks(statement, () if saved is None else saved.result.views)
     yield from _rule(statement, alone=directory is None)
-    if directory is None:
+    if directory is None or saved is None:
         closed = ", and that the round was closed," * (statement.open_to_all is False)
         yield unchecked("facts", f"sizes and counts{closed} can only be checked with the directory of the run")
         if statement.learner is not None:
@@ -100,7 +101,6 @@ def _checks(
         if statement.model:
             yield unchecked("model", "its digest is stated; this needs the directory of the run")
     else:
-        saved = directory_checks.read(directory)
         yield from directory_checks.checks(statement, saved)
         yield from evidence_checks.checks(statement, evidence_checks.read(directory), saved.facts)
         yield from directory_checks.further_files(statement, directory)

@@ -11,6 +11,8 @@ from support.results.verdicts import FILES, refused, statuses, why_not
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended, Listed, Signed
+from p2p_labeldp.legacy import stored_sentences
+from p2p_labeldp.results.result import from_json
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import Engine, Status, content, verify
 
@@ -187,3 +189,27 @@ def test_a_directory_without_a_statement_is_invalid_input(one):
         verify(directory)
     with claimed(directory.parent / "new"), pytest.raises(ConfigurationError):
         verify(directory.parent / "new")
+
+
+@pytest.mark.parametrize(
+    ("name", "stored", "forged", "check"),
+    [
+        ("virtual", '"method_code": "local"', '"method_code": "exact"', "views"),
+        ("cluster_rr", '"method_code": "bound"', '"method_code": "exact"', "views"),
+        ("permutation", '"mechanism": "permute"', '"mechanism": "resampling"', "result.json"),
+    ],
+)
+@pytest.mark.slow
+def test_an_unsigned_code_must_agree_with_the_statement(unsigned, tmp_path, name, stored, forged, check):
+    changed = shutil.copytree(unsigned / name, tmp_path / name)
+    assert "method_code" not in (changed / "guarantee.json").read_text()
+    (changed / "result.json").write_text((changed / "result.json").read_text().replace(stored, forged))
+    assert [name for name, status in statuses(verify(changed)).items() if status is Status.FAILED] == [check]
+
+
+@pytest.mark.slow
+def test_the_codes_of_a_result_are_those_that_the_words_of_its_methods_gave(unsigned):
+    for file in unsigned.glob("*/result.json"):
+        result = from_json(file.read_bytes())
+        assert result.mechanism is not None
+        assert stored_sentences.with_codes(result) == result

@@ -1,0 +1,39 @@
+"""Finds in the sentences of an earlier result what today's results store beside them.
+
+Up to version 0.3.0, a result named its mechanism and methods only in words. The patterns here are right for the
+sentences that those versions wrote, and need not follow today's wording.
+"""
+
+import msgspec
+
+from p2p_labeldp.mechanisms.kinds import MethodCode
+from p2p_labeldp.results.result import Result
+
+_METHODS: dict[str, MethodCode] = {
+    "local:": "local",
+    "the local value": "local",
+    "own share of the noise": "own_noise",
+    "encryption:": "encryption",
+    "trusted:": "trusted",
+    "no mechanism": "unchanged",
+    "exact:": "exact",
+}
+"""Code of a stored method that contains the key. The first match counts; every other method is a bound."""
+
+
+def method_code(stored: str) -> MethodCode:
+    """Returns the code of a method that is given in words."""
+    if stored.startswith("claimed by"):
+        return "claimed"
+    return next((code for part, code in _METHODS.items() if part in stored), "bound")
+
+
+def with_codes(result: Result) -> Result:
+    """Returns a result with the codes of its methods, and with a mechanism that has the same adversaries as its own."""
+    methods = " ".join(view.method for view in result.views)
+    if any(view.view == "mates" for view in result.views):
+        mechanism = "permute" if "permutation" in methods else "resampling"
+    else:
+        mechanism = "masked_counts" if "share of the noise" in methods else "uniform_rr"
+    views = [msgspec.structs.replace(view, method_code=method_code(view.method)) for view in result.views]
+    return msgspec.structs.replace(result, mechanism=result.mechanism or mechanism, views=views)
