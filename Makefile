@@ -11,7 +11,7 @@ WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
 # The package alone, unless the environment already has the tools too.
 PACKAGE := $(or $(wildcard $(BIN)/.installed),$(BIN)/.package)
 
-.PHONY: help install versions demo docs configuration check collect test test-all coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
+.PHONY: help install versions demo docs generated check collect test test-all coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -47,11 +47,11 @@ test-oldest:  ## the tests with the oldest releases that pyproject.toml allows, 
 demo: $(PACKAGE)  ## installs only the package, and runs one round with 455 peer processes
 	$(BIN)/p2p-labeldp run
 
-docs: install  ## builds the API reference from the docstrings: build/api/index.html
-	$(BIN)/python docs/generators/build.py build/api
+docs: install  ## builds the manual and the API reference as one site, build/site/index.html; a broken link is an error
+	$(BIN)/sphinx-build --quiet --fail-on-warning --fresh-env --conf-dir docs --doctree-dir build/doctrees . build/site
 
-configuration: $(PACKAGE)  ## writes docs/reference/configuration.md from the docstrings of the keys
-	$(BIN)/python docs/generators/configuration.py docs/reference/configuration.md
+generated: $(PACKAGE)  ## writes the pages of docs/reference that list commands, keys and names
+	PYTHONPATH=docs $(BIN)/python -m generators
 
 lint: install  ## style, and who may import whom
 	$(BIN)/ruff check .

@@ -17,7 +17,6 @@ Python code whose first line ends with a comment like ``# mine.py`` is also save
 
 import os
 import re
-import runpy
 import shlex
 import subprocess
 import sys
@@ -30,6 +29,7 @@ from support.commands import preloaded, unhurried
 from support.network.free_ports import free_ports
 
 import p2p_labeldp
+from generators.__main__ import PAGES as GENERATED
 from p2p_labeldp import config
 
 ROOT = Path(__file__).parents[1]
@@ -37,21 +37,21 @@ PAGES = sorted(path.relative_to(ROOT).as_posix() for path in ROOT.glob("docs/**/
 DOCUMENTS = ("README.md", "CONTRIBUTING.md", *PAGES)
 MINIMUM_BLOCKS = {
     "README.md": 1,
-    "docs/guide/measure.md": 11,
-    "docs/guide/conditions.md": 3,
-    "docs/reference/operations.md": 2,
+    "docs/guide/deploy.md": 3,
+    "docs/guide/measure.md": 8,
+    "docs/guide/python.md": 6,
+    "docs/guide/simulate.md": 7,
+    "docs/guide/tutorial.md": 15,
+    "docs/optional/audits.md": 9,
     "docs/optional/fault-search.md": 1,
-    "docs/guide/figures.md": 4,
-    "docs/guide/simulate.md": 2,
     "docs/optional/masked-sums.md": 3,
     "docs/optional/mechanisms.md": 4,
-    "docs/reference/proof.md": 1,
-    "docs/guide/python.md": 5,
-    "docs/reference/files.md": 3,
-    "docs/guide/deploy.md": 2,
     "docs/optional/sites.md": 1,
-    "docs/guide/tutorial.md": 15,
     "docs/optional/updates.md": 5,
+    "docs/optional/updates-in-depth.md": 5,
+    "docs/reference/files.md": 3,
+    "docs/reference/operations.md": 2,
+    "docs/reference/proof.md": 1,
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
 listed."""
@@ -184,20 +184,10 @@ def test_links_have_a_target(name):
     assert list(dead_links(name)) == []
 
 
-def with_whole_paths(line):
-    """In a row of the README's map of the code, puts the row's folder before each of its files."""
-    row = re.fullmatch(r"\| `([\w/]+/)` \|([^|]*)\|([^|]*)\|", line)
-    if row is None:
-        return line
-    return f"`{row[1]}`{row[2]}" + re.sub(r"`([\w/]+(?:\.py|\.html|\.js|/))`", rf"`{row[1]}\1`", row[3])
-
-
 @pytest.mark.parametrize("name", [*DOCUMENTS, "SECURITY.md"])
 def test_named_files_exist(name):
     """Paths in code style are relative to the repository, or to the package."""
     text = (ROOT / name).read_text(encoding="utf-8")
-    if name == "README.md":
-        text = "\n".join(map(with_whole_paths, text.splitlines()))
     for path in re.findall(r"`(?:python )?([\w.]+/[\w./]*(?:\.py|\.toml|/))(?: [^`]*)?`", text):
         if not path.startswith("runs/") and "NAME" not in path:
             assert any((root / path).exists() for root in (ROOT, ROOT / "p2p_labeldp")), path
@@ -217,9 +207,9 @@ def test_every_peer_of_the_tutorial_limits_its_epsilon():
     assert all("--max-epsilon" in line for line in peers)
 
 
-def test_the_page_of_configuration_keys_is_current():
-    page = runpy.run_path(ROOT / "docs/generators/configuration.py")["page"]()
-    assert (ROOT / "docs/reference/configuration.md").read_text(encoding="utf-8") == page, "run `make configuration`"
+@pytest.mark.parametrize("name", GENERATED)
+def test_generated_pages_are_current(name):
+    assert (ROOT / "docs/reference" / name).read_text(encoding="utf-8") == GENERATED[name](), "run `make generated`"
 
 
 def test_the_page_of_configuration_keys_has_every_key():

@@ -5,7 +5,8 @@ import dataclasses
 import doctest
 import inspect
 import re
-import runpy
+import subprocess
+import sys
 from itertools import pairwise
 
 import msgspec
@@ -14,6 +15,7 @@ from support.public_names import ENTRIES, REFERENCE
 
 import p2p_labeldp
 
+ROOT = REFERENCE.parents[1]
 PUBLIC = {entry.name: entry.value for entry in ENTRIES}
 EXAMPLES = {"p2p_labeldp": p2p_labeldp, **PUBLIC}
 SLOW = {"federate", "FederatedModel", "SharedResult", "open_round", "take_part", "measure", "MeasureResult", "Row"}
@@ -133,49 +135,57 @@ def test_a_missing_or_wrong_example_is_detected(text, fault):
     assert fault in faults_of_example(double)
 
 
-@pytest.fixture(scope="module")
-def build():
-    pytest.importorskip("pdoc")
-    return runpy.run_path(str(REFERENCE / "build.py"))["build"]
+def build(root, directory):
+    pytest.importorskip("sphinx")
+    command = [sys.executable, "-m", "sphinx", "--fail-on-warning", "--conf-dir", ROOT / "docs", root, directory]
+    return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
 @pytest.fixture(scope="module")
-def page(build, tmp_path_factory):
-    directory = tmp_path_factory.mktemp("api")
-    build(directory)  # a warning would be an error
-    assert [path.name for path in directory.iterdir()] == ["index.html"]
-    return (directory / "index.html").read_text(encoding="utf-8")
+def site(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("site")
+    done = build(ROOT, directory)
+    assert done.returncode == 0, done.stderr
+    return directory
+
+
+@pytest.fixture(scope="module")
+def page(site):
+    return (site / "docs/reference/api.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
 def test_the_page_has_the_public_names_in_their_order_each_with_its_example(page):
-    sections = re.findall(r'<section id="(\w+)">(.*?)</section>', page, re.DOTALL)
-    assert [name for name, _ in sections] == [entry.name for entry in ENTRIES]
-    assert [name for name, text in sections if "&gt;&gt;&gt;" not in text] == []
+    _, *parts = re.split(r'<dl class="py (?:class|function|exception)">\s*<dt [^>]*id="([\w.]+)"', page)
+    assert parts[::2] == [f"{entry.module}.{entry.name}" for entry in ENTRIES]
+    assert [name for name, text in zip(parts[::2], parts[1::2], strict=True) if "&gt;&gt;&gt;" not in text] == []
     assert "Seed of all random choices." in page
 
 
 @pytest.mark.slow
 def test_the_page_shows_inherited_methods_and_no_internal_member(page):
-    assert 'id="Simulated.frame"' in page
-    assert 'id="FederatedModel.save"' in page
-    for internal in ('id="FederatedModel.of"', "The finished run.", "_warns_of_texts"):
+    assert '.Simulated.frame"' in page
+    assert '.FederatedModel.save"' in page
+    for internal in ('.FederatedModel.of"', "The finished run.", "_warns_of_texts"):
         assert internal not in page
 
 
 @pytest.mark.slow
-def test_every_link_within_the_page_has_a_target(page):
-    assert set(re.findall(r'href="#([^"]+)"', page)) <= set(re.findall(r' id="([^"]+)"', page))
+def test_the_site_has_the_help_of_the_commands(site):
+    assert "--max-colluder-epsilon" in (site / "docs/reference/commands.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
-def test_the_page_needs_no_network(page):
-    assert not re.findall(r'<(?:script|link|img|iframe)[^>]* (?:src|href)="(\w+:)?//', page)
+def test_the_site_needs_no_network(site):
+    assert (site / "index.html").exists()
+    for path in site.rglob("*.html"):
+        text = path.read_text(encoding="utf-8")
+        assert not re.findall(r'<(?:script|link|img|iframe)[^>]* (?:src|href)="(\w+:)?//', text), path
 
 
 @pytest.mark.slow
-def test_a_warning_stops_the_build(build, tmp_path, monkeypatch):
-    monkeypatch.setitem(p2p_labeldp.load.__annotations__, "deployed", "NoSuchType")
-    with pytest.raises((RuntimeError, UserWarning), match="NoSuchType"):
-        build(tmp_path)
-    assert not list(tmp_path.iterdir())
+def test_broken_links_and_anchors_are_reported_by_the_build(tmp_path):
+    links = "[fine](README.md#here) [a](README.md#no-heading) [b](#no-section) [c](no-page.md)"
+    (tmp_path / "README.md").write_text(f"# Here\n\n{links}\n", encoding="utf-8")
+    warnings = build(tmp_path, tmp_path / "site").stderr
+    assert [name in warnings for name in ("no-heading", "no-section", "no-page", "'here'")] == [True, True, True, False]

@@ -1,14 +1,4 @@
-"""All commands, and how errors become messages and exit statuses.
-
-    exit status   meaning
-    0             the result is on stdout
-    1             a check found a fault (`verify`, `doctor`, ...), or something failed that the user did not cause
-    2             wrong usage or input; nothing was started
-    3, 4, 5, 143  a study ended without a report; see `sites.endings`
-    130           interrupted
-
-Every error is one line on stderr.
-"""
+"""All commands, and how an error becomes one line on stderr and an exit status."""
 
 from __future__ import annotations
 
@@ -34,7 +24,13 @@ from p2p_labeldp.plain_values import plain
 from p2p_labeldp.wording import printable
 
 NAME = "p2p-labeldp"
-FAILED, BAD_INPUT, INTERRUPTED = 1, 2, 130
+FAILED = 1
+"""Something failed that the user did not cause. A command that checks something, such as ``verify``, ``manifest check``
+or ``doctor --peers``, also uses this status if the answer is no, and prints its reasons on stdout."""
+BAD_INPUT = 2
+"""The input is invalid, and nothing was started."""
+INTERRUPTED = 130
+"""The command was interrupted."""
 NUMBERS = {"float_parsing": "a number", "int_parsing": "a whole number"}
 """Description of the expected value, for each type of pydantic's parsing errors."""
 

@@ -47,6 +47,7 @@ class LostCluster(msgspec.Struct, frozen=True, kw_only=True):
     id: int
     size: int
     cause: Cause
+    """Why the cluster has no report."""
     tolerated_loss_needed: float | None = None
     """Smallest tolerated loss, in hundredths, that its best pool would have met; null if none would have helped."""
 

@@ -14,14 +14,23 @@ Say: TypeAlias = Callable[[str], None]
 
 
 class Exit(IntEnum):
-    """Exit statuses of a site or learner in a study. As for every command, 2 means invalid input."""
+    """Exit statuses that say how a round went. As for every command, 2 means invalid input."""
 
     REPORTED = 0
+    """A site or peer has reported and has its receipts, or a learner has saved a result with reports. For a shard,
+    every peer has finished, with or without a report."""
     FAULT = 1
+    """There is a local fault, such as a full disk, or another process has locked the state file or ``--out``. Repair
+    the fault, and run the same command. The reports that a learner has accepted are safe in its state file."""
     FREE = 3
+    """There is no report, and the labels are free. For a learner, no roster was signed."""
     SPENT = 4
+    """There is no report, and the labels are spent. For a learner, rosters were signed, so labels may be spent."""
     REFUSED = 5
+    """A site or peer has refused, because of its limits, an earlier release of its labels, or a failed check. Read the
+    last line and decide whether to go on, and do not restart the command automatically."""
     STOPPED = 143
+    """SIGTERM, or in a study also Ctrl-C, has stopped the command. Run the same command to continue."""
 
 
 class Ending(msgspec.Struct, frozen=True):

@@ -63,6 +63,7 @@ class Feature(Part, frozen=True, kw_only=True):
     range: tuple[float, float]
     """Smallest and largest value. A value outside it is refused, because it usually has another unit."""
     unit: Annotated[str, Meta(max_length=80)] = ""
+    """Unit of the values. A cell with another unit is refused."""
     missing: float | None = None
     """Value for empty cells. By default empty cells are refused."""
 
@@ -82,36 +83,47 @@ class Clusters(Part, frozen=True, kw_only=True):
     """Public clusters of similar rows."""
 
     count: Annotated[int, Meta(ge=1, le=MAX_CLUSTERS)] = 1
+    """Number of clusters. With one cluster, the model learns only how common each class is."""
     table: str | None = None
-    """Table of public features that ``invite`` fits the clusters to, relative to the description."""
+    """Table of public features that ``invite`` fits the clusters to, relative to the description. It is needed for
+    more than one cluster."""
     minimum_size: Annotated[int, Meta(ge=0)] = 0
-    """Minimum number of rows in a roster; ``start.least`` applies if it is larger. Larger rosters need fewer flips."""
+    """Minimum number of rows in a roster; ``start.least`` applies if it is larger. The delta of the guarantee is 1
+    divided by the square of the minimum. Raise it if the sites have many rows, because larger rosters need fewer flips.
+    """
 
 
 class Study(Part, frozen=True, kw_only=True):
     """Everything that the parties of a study agree on."""
 
     title: Name
+    """Name of the study."""
     sites: Annotated[tuple[Name, ...], Meta(min_length=3, max_length=MAX_SITES)]
+    """Names of the sites that are invited."""
     label: Name
     """Name of the private column."""
     classes: tuple[Name, ...]
+    """Possible values of the label."""
     features: Annotated[dict[Name, Feature], Meta(min_length=1, max_length=MAX_FEATURES)]
+    """The public columns by their names. They must hold numbers."""
     last_day: date
     """No round starts after this day (UTC)."""
     start: Start
     learner: Service
     relays: Annotated[tuple[Service, ...], Meta(max_length=2)] = ()
+    """List of the relays, each with the same keys as ``learner``."""
     epsilon: Annotated[float, Meta(ge=0.01, le=20)] = 1.0
     """Target epsilon against the learner alone, for all attempts together."""
     attempts: Annotated[int, Meta(ge=1, le=5)] = 3
     """Maximum number of rounds in which a label is exchanged. Only one has reports."""
     tolerated_loss: Annotated[float, Meta(ge=0, le=0.25)] = 0.05
-    """Share of a cluster's rows whose sites may drop out of a round."""
+    """Share of a cluster's rows whose sites may drop out of a round. A round survives the loss of a site only if that
+    site has at most this share of the rows in every cluster."""
     max_rows: Annotated[int, Meta(ge=1, le=MAX_ROWS)] = 1
     """Maximum number of rows of one site."""
     clusters: Clusters = Clusters()
     model: ModelName = "logistic_regression"
+    """As ``learner.model`` in a configuration."""
     method: LearnerMethod | None = None
     """As ``learner.method`` in a configuration. Default: ``risk`` for two classes, and otherwise ``plain``."""
     networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()

@@ -121,7 +121,7 @@ class Separated:
         """Returns a report's mean squared Euclidean error for an update w of norm ``radius``, after w is clipped.
 
         For PrivUnitInfinity it applies to ``radius`` times a vector of signs. Any other w with that maximum norm has
-        a variance that is larger by radius^2 d - |w|^2.
+        a variance that is larger by ``radius^2 d - |w|^2``.
         """
         r = min(radius, self.magnitude.max_radius)
         return self.direction.second_moment * self.magnitude.variance(radius) + self.direction.variance * r * r

@@ -1,6 +1,4 @@
-"""Writes the page that lists all keys of a configuration, from the fields of ``p2p_labeldp.config``.
-
-    python docs/generators/configuration.py docs/reference/configuration.md
+"""The page with all keys of a configuration, from the fields of ``p2p_labeldp.config``.
 
 The default and the allowed values of a key are those of its field, and the meaning is the docstring below the field.
 Where the key applies comes from ``config/scopes.py``.
@@ -8,36 +6,30 @@ Where the key applies comes from ``config/scopes.py``.
 
 from __future__ import annotations
 
-import ast
-import inspect
 import json
-import re
-import sys
 from collections.abc import Iterator
-from itertools import pairwise
-from pathlib import Path
 
 import msgspec
 
+from generators import docstrings
 from p2p_labeldp.config import Config, Section, uses
 from p2p_labeldp.config.fields import OneOf, Real, Rule, Whole, fields
 from p2p_labeldp.config.scopes import SCOPES, Scope
 
 INTRODUCTION = """\
-<!-- `make configuration` writes this page. Edit the docstrings in p2p_labeldp/config/ instead. -->
+<!-- `make generated` writes this page. Edit the docstrings in p2p_labeldp/config/ instead. -->
 # Configuration
 
 This page is for looking up a setting. It lists every key with its default, its meaning and its allowed values.
-[Guarantees](../guide/guarantees.md) explains the terms that it uses, such as peer, learner, cluster, epsilon and delta.
 "The paper" is [Label differential privacy via clustering](https://arxiv.org/abs/2110.02159). In the section
-`[updates]`, "the paper" means [Bhowmick et al.](https://arxiv.org/abs/1812.00984) instead.
+`[updates]`, it means [Bhowmick et al.](https://arxiv.org/abs/1812.00984) instead.
 
 A configuration is a TOML file with the sections below, of which only `[data]` is required. A command takes the path of
 such a file, or the name of a built-in configuration; `p2p-labeldp configs` lists these names. An unknown key is an
 error, so that a misspelt privacy setting cannot go unnoticed.
 
-The seed and the [engine](../guide/simulate.md#choose-an-engine), which is the way a round is simulated, are not keys.
-You choose them with the options `--seed` and `--engine`.
+The seed and the [engine](../guide/simulate.md#choose-an-engine) are not keys. You choose them with the options `--seed`
+and `--engine`.
 
 To change one key on the command line, add `--set SECTION.KEY=VALUE`, for example `--set clusters.count=10`. The value
 `none` restores the key's default. The one exception is `mechanism.kind`, where `none` is the name of a mechanism.
@@ -63,23 +55,23 @@ def _sections(parent: type[Section]) -> Iterator[str]:
     """Yields a heading, a description and a table for each section below ``parent``."""
     for field in fields(parent).values():
         if section := field.section:
-            yield f"## `[{section.PATH}]`\n\n{_markdown(inspect.getdoc(section))}\n"
-            yield "\n".join(["| key | default | applies to | meaning |", "|---|---|---|---|", *_rows(section), ""])
+            yield f"## `[{section.PATH}]`\n\n{docstrings.markdown(section.__doc__)}\n"
+            yield docstrings.table(["key", "default", "applies to", "meaning"], _rows(section))
             yield from _sections(section)
 
 
-def _rows(section: type[Section]) -> Iterator[str]:
-    docstrings = _docstrings(section)
+def _rows(section: type[Section]) -> Iterator[tuple[str, str, str, str]]:
+    meanings = docstrings.of_attributes(section)
     for field in msgspec.structs.fields(section):
         rule = fields(section)[field.name].rule
         if rule is None:  # a section of its own
             continue
-        meaning = _markdown(docstrings[field.name])
+        meaning = meanings[field.name]
         if allowed := _allowed(rule, meaning):
             meaning += f"\n\nAllowed: {allowed}."
         default = "—" if field.default is None else f"`{json.dumps(field.default)}`"
         key = f"{section.PATH}.{field.name}"
-        yield f"| `{key}` | {default} | {_applies_to(SCOPES[key])} | {_cell(meaning)} |"
+        yield f"`{key}`", default, _applies_to(SCOPES[key]), meaning
 
 
 def _applies_to(scope: Scope) -> str:
@@ -106,27 +98,3 @@ def _allowed(rule: Rule, meaning: str) -> str:
         unlimited = rule.at_most == Whole(at_least=0).at_most
         return f"whole numbers from {rule.at_least:,}" + (" up" if unlimited else f" to {rule.at_most:,}")
     return rule.text().removeprefix("a number ") if isinstance(rule, Real) else ""
-
-
-def _docstrings(section: type[Section]) -> dict[str, str]:
-    """Returns the text below each field. Python does not keep it, so it is read from the source."""
-    body = ast.parse(inspect.getsource(section)).body[0].body
-    return {
-        field.target.id: inspect.cleandoc(below.value.value)
-        for field, below in pairwise(body)
-        if isinstance(field, ast.AnnAssign) and isinstance(below, ast.Expr)
-    }
-
-
-def _markdown(docstring: str) -> str:
-    return docstring.replace("``", "`").strip()
-
-
-def _cell(text: str) -> str:
-    """Returns the text on one line. Paragraphs and items of lists keep their line breaks."""
-    parts = re.split(r"\n\n|\n(?=- )", text)
-    return "<br>".join(" ".join(part.split()) for part in parts).replace("|", r"\|")
-
-
-if __name__ == "__main__":
-    Path(sys.argv[1]).write_text(page(), encoding="utf-8")

@@ -1,0 +1,71 @@
+"""The page of the public names in ``interface.py``.
+
+Internal modules are left out, because a name that the reference documents is public.
+"""
+
+import inspect
+import re
+from typing import Any
+
+from generators import docstrings
+from generators.interface import ENTRIES, TOPICS, Entry
+
+INTRODUCTION = """\
+<!-- `make generated` writes this page. Edit docs/generators/interface.py or the docstrings instead. -->
+# Python API
+
+This page lists the public functions and classes, which keep working in later releases. [Python](../guide/python.md)
+shows how to use them. Each has a docstring with all arguments and a tested example, which you can read with Python's
+`help` or in the site that `make docs` builds.
+"""
+
+
+def page() -> str:
+    parts = [INTRODUCTION]
+    for topic, entries in TOPICS.items():
+        rows = ((f"`{entry.name}`", f"`{entry.module}`", docstrings.summary(entry.value)) for entry in entries)
+        parts += [f"## {topic}\n", docstrings.table(["name", "import from", "purpose"], rows)]
+    return "\n".join(parts)
+
+
+def in_full() -> str:
+    """Returns the page for the site, in which Sphinx puts each docstring in place of a line of the tables."""
+    parts = [INTRODUCTION]
+    for topic, entries in TOPICS.items():
+        parts += [f"## {topic}\n", *map(_directive, entries)]
+    return "\n".join(parts)
+
+
+def _directive(entry: Entry) -> str:
+    lines = [f".. currentmodule:: {entry.module}"]
+    if inspect.isclass(entry.value):
+        lines.append(f".. autoclass:: {entry.name}{'()' * entry.returned}")  # programs do not create a result
+        if members := [name for name in entry.members() if _has_docstring(entry.value, name)]:
+            lines.append(f"   :members: {', '.join(members)}")
+        if issubclass(entry.value, BaseException):  # only these bases matter to a caller
+            lines.append("   :show-inheritance:")
+    else:
+        lines.append(f".. autofunction:: {entry.name}")
+    return "\n".join(["```{eval-rst}", *lines, "```", ""])
+
+
+def _has_docstring(owner: type, name: str) -> bool:
+    """Returns False for a field that the docstring of its class explains."""
+    member = inspect.getattr_static(owner, name, None)
+    if inspect.isfunction(member) or isinstance(member, property | classmethod | staticmethod):
+        return True
+    own = (base for base in owner.__mro__ if base.__module__.startswith("p2p_labeldp"))
+    return any(name in docstrings.of_attributes(base) for base in own)
+
+
+def adapt_docstring(app: Any, kind: str, name: str, value: Any, options: Any, lines: list[str]) -> None:
+    """Adds to a docstring where its name is imported from. For a result, shows the public arguments as attributes."""
+    entry = next((entry for entry in ENTRIES if f"{entry.module}.{entry.name}" == name), None)
+    if entry is None:
+        return
+    text = "\n".join([f"``from {entry.module} import {entry.name}``", "", *lines])
+    if entry.returned:
+        hidden = "|".join([r"_\w+", *entry.internal])
+        text = re.sub(r"^Args:", "Attributes:", text, flags=re.MULTILINE)
+        text = re.sub(rf"^    ({hidden}): .*\n(        .*\n)*", "", text, flags=re.MULTILINE)
+    lines[:] = text.split("\n")

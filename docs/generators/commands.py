@@ -1,0 +1,86 @@
+"""The page of the commands, from their help texts and from the constants of the exit statuses."""
+
+import re
+import textwrap
+from collections.abc import Iterator
+from typing import Any
+
+import typer
+
+from generators import docstrings
+from p2p_labeldp.cli import app
+from p2p_labeldp.sites.endings import Exit
+
+PAGE = """\
+<!-- `make generated` writes this page. Edit docs/generators/commands.py or the help texts instead. -->
+# Commands
+
+This page lists the commands of `p2p-labeldp` and their exit statuses. `p2p-labeldp COMMAND --help` prints all options
+of a command, with examples. In the site that `make docs` builds, this page continues with these texts.
+
+{commands}
+## Exit statuses
+
+A command that has finished exits with status 0, and its result is on stdout. An error is printed as one line on stderr.
+
+{errors}
+By default, a peer, a shard or a learner exits with status 0 whether or not there were reports. If a peer did not
+report, its last line on stderr gives the reason and says whether its label is spent.
+
+The following statuses say how a round went. They are always used by `join` and by the learner of a study. `peer`,
+`shard` and other learners use them with [the option `--exit-status`](operations.md#signals). Invalid input, which
+includes a port that is in use, still gives status 2.
+
+{endings}"""
+
+
+def page() -> str:
+    errors = docstrings.of_attributes(app)
+    commands = (
+        (f"`{name}`", group, summary) for group, summaries in app._GROUPS.items() for name, summary in summaries.items()
+    )
+    return PAGE.format(
+        commands=docstrings.table(["command", "topic", "what it does"], commands),
+        errors=docstrings.table(
+            ["status", "meaning"],
+            ((str(getattr(app, name)), errors[name]) for name in ("FAILED", "BAD_INPUT", "INTERRUPTED")),
+        ),
+        endings=docstrings.table(
+            ["status", "meaning"],
+            ((str(Exit[name].value), meaning) for name, meaning in docstrings.of_attributes(Exit).items()),
+        ),
+    )
+
+
+def in_full(page: str) -> str:
+    """Returns the page with the help of every command at its end, to which the first table links."""
+    program = typer.main.get_command(app.app)
+    parts = [re.sub(r"^\| `(\w+)` \|", r"| [`\1`](#\1) |", page, flags=re.MULTILINE)]
+    for group, summaries in app._GROUPS.items():
+        parts.append(f"## Commands: {group.lower()}\n")
+        for name in summaries:
+            parts += _help(program.commands[name], name)
+    return "\n".join(parts)
+
+
+def _help(command: Any, name: str) -> Iterator[str]:
+    """Yields the help of a command and of its subcommands."""
+    context = command.context_class(command, info_name=f"{app.NAME} {name}")
+    yield f"{'#' * (3 + name.count(' '))} `{name}`\n\n```text\n{command.get_usage(context)}\n```\n"
+    for paragraph in command.help.split("\n\n"):
+        text, _, verbatim = paragraph.partition("\b\n")  # the mark for lines that must not be wrapped
+        if text:
+            yield _escaped(text) + "\n"
+        if verbatim:
+            yield f"```text\n{textwrap.dedent(verbatim).rstrip()}\n```\n"
+    records = filter(None, (parameter.get_help_record(context) for parameter in command.params))
+    for option, meaning in records:
+        yield f"`{option}`\n:   {' '.join(_escaped(meaning).split())}\n"
+    for inner, subcommand in getattr(command, "commands", {}).items():
+        if not subcommand.hidden:
+            yield from _help(subcommand, f"{name} {inner}")
+
+
+def _escaped(text: str) -> str:
+    """Protects the signs of plain text that Markdown would interpret, except within backticks."""
+    return re.sub(r"`[^`]*`|[*\[<]", lambda found: found[0] if len(found[0]) > 1 else f"&#{ord(found[0])};", text)
