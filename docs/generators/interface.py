@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 import pkgutil
+import re
 from dataclasses import dataclass
 from typing import Any
 
@@ -45,7 +46,7 @@ class Entry:
         own = [base for base in self.value.__mro__ if base.__module__.startswith("p2p_labeldp")]
         names = dict.fromkeys(name for base in own for name in [*inspect.get_annotations(base), *vars(base)])
         # scikit-learn adds methods such as `set_fit_request` to each estimator.
-        return [name for name in names if not name.startswith(("_", "set_")) and name not in self.internal]
+        return [name for name in names if not re.fullmatch(r"_.*|set_\w+_request", name) and name not in self.internal]
 
 
 TOPICS = {
@@ -86,6 +87,7 @@ TOPICS = {
         Entry("api.comparing.Comparison", returned=True),
         Entry("api.comparing.Compared", returned=True),
     ),
+    "Run a protocol of your own": (Entry("Node"), Entry("Message"), Entry("run_nodes"), Entry("serve_node")),
     "Run a configuration": (
         Entry("load"),
         Entry("Config", returned=True),
