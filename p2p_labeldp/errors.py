@@ -50,6 +50,7 @@ class ConfigurationError(LabelDPError):
     Args:
         message: What is wrong, and what is allowed.
         field: Dotted name of the configuration key or parameter, if there is one.
+        code: A name for programs that treat this cause specially, such as ``one class``; otherwise empty.
 
     Example:
         >>> from p2p_labeldp import ConfigurationError, plan
@@ -60,9 +61,9 @@ class ConfigurationError(LabelDPError):
         epsilon
     """
 
-    def __init__(self, message: str, *, field: str | None = None) -> None:
-        super().__init__(f"{field}: {message}" if field else message)
-        self.field = field
+    def __init__(self, message: str, *, field: str | None = None, code: str = "") -> None:
+        super().__init__(f"{field}: {message}" if field else str(message))
+        self.message, self.field, self.code = message, field, code
 
 
 class InUse(ConfigurationError):
@@ -81,7 +82,7 @@ def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
         word = words.get(exc.field or "")
         if word is None:
             raise
-        raise ConfigurationError(str(exc).removeprefix(f"{exc.field}: "), field=word) from exc
+        raise ConfigurationError(exc.message, field=word, code=exc.code) from exc
 
 
 @contextmanager

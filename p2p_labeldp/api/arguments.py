@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 import inspect
 import json
-import re
 import reprlib
 from collections.abc import Callable, Mapping
 from numbers import Integral, Real
@@ -17,10 +16,10 @@ from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError, check_integer, warn_caller
 from p2p_labeldp.plain_values import plain_arguments
+from p2p_labeldp.remedies import for_python
 
 P = ParamSpec("P")
 T = TypeVar("T")
-_LEAVE_OUT = "remove it from X"
 
 ARGUMENTS = {
     "configuration": "data",
@@ -79,7 +78,7 @@ def _as_text(key: str, value: object) -> str:
 
 def check_keys(chosen: config.Config, use: Use, given: Given) -> None:
     """Warns the caller of the given keys that have no effect, or refuses them."""
-    warn_caller(map(in_python, unused_keys.check(chosen, use, given)), UserWarning)
+    warn_caller(map(for_python, unused_keys.check(chosen, use, given)), UserWarning)
 
 
 def check_audited_rounds(cluster_size: int, trials: int) -> None:
@@ -100,18 +99,6 @@ def conditions_of(given: Mapping[str, float]) -> config.Conditions:
     return config.from_mapping({"data": {"name": "iris"}, "conditions": section}).conditions
 
 
-def in_python(text: str) -> str:
-    """Rewrites a message for Python users: replaces command-line options by the matching arguments."""
-    from p2p_labeldp.data.user_tables.findings import without_options  # imports NumPy
-
-    text = re.sub(r"--set ([\w.]+\w)", lambda key: ARGUMENTS.get(key[1], key[1]), text)
-    text = re.sub(r"--engine (processes|virtual|population)", r"engine='\1'", text)
-    text = re.sub(r"\(--keep .* if it is not one", "(an array as X keeps it, if it is not one", text)
-    text = re.sub(r"--leave-out removes it|remove it with --leave-out|(?<=in, or )--leave-out .*", _LEAVE_OUT, text)
-    text = without_options(text).replace("--flip ", "--flip_probability ")
-    return re.sub(r"--(\w+)", r"\1=", text)
-
-
 def own_errors(function: Callable[P, T]) -> Callable[P, T]:
     """Decorator that applies ``plain_arguments``, checks numeric keywords, and makes errors name the arguments."""
     numbers = {
@@ -127,9 +114,8 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
         try:
             return function(*args, **kwargs)
         except ConfigurationError as exc:
-            message = in_python(str(exc).removeprefix(f"{exc.field}: "))
             key = (exc.field or "").removeprefix("--")
-            raise ConfigurationError(message, field=ARGUMENTS.get(key, key) or None) from exc
+            raise ConfigurationError(for_python(exc.message), field=ARGUMENTS.get(key, key) or None) from exc
 
     return plain_arguments(checked)
 

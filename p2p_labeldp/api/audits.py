@@ -27,6 +27,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
+from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.results import central_mechanisms
 
@@ -196,10 +197,11 @@ def audit(
         created = central_mechanisms.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
         return _result(cluster.of_stated(created, honest=honest) | {"claim": kind.claim})
     if epsilon is not None:
+        instead = (
+            Wording("give --flip", python="give flip_probability=") + " instead, which `plan` finds for an epsilon"
+        )
         raise ConfigurationError(
-            f"{epsilon} given, but this mechanism is audited at a flip probability; give --flip instead, which `plan`"
-            " finds for an epsilon",
-            field="epsilon",
+            f"{epsilon} given, but this mechanism is audited at a flip probability; " + instead, field="epsilon"
         )
     if code is not None:
         if has_peers:
@@ -230,7 +232,8 @@ def _check_pool(pool: int, size: int, engine: str, *, resampling_itself: bool) -
     if not resampling_itself:
         raise ConfigurationError(f"{pool} given, but only built-in resampling has a pool; leave it out", field="pool")
     if table.named(engine).has_processes:
-        raise ConfigurationError(f"{pool} given, but no process leaves its round; use --engine virtual", field="pool")
+        problem = f"{pool} given, but no process leaves its round"
+        raise ConfigurationError(problem + with_options("; use {}", "--engine virtual"), field="pool")
     if size > pools.LARGEST_SIZE:
         raise ConfigurationError(
             f"{size} given; with a pool, it must be at most {pools.LARGEST_SIZE}", field="cluster_size"

@@ -8,7 +8,7 @@ from typing import Any
 from p2p_labeldp import config as configs
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, check_keys, in_python, overrides_of, own_errors
+from p2p_labeldp.api.arguments import Default, check_keys, overrides_of, own_errors
 from p2p_labeldp.api.federated_model import FederatedModel
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.seeds import seed_of
@@ -17,6 +17,7 @@ from p2p_labeldp.config.public_features import given_updates
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.updates import experiment, given_rows, table_split
 from p2p_labeldp.updates.guarantees import compared_rows
@@ -142,7 +143,7 @@ def federate(
     return FederatedModel.of(
         experiment.finish(prepared, played),
         classes=values,
-        notes=[in_python(note) for note in prepared.notes],
+        notes=[for_python(note) for note in prepared.notes],
         warnings=prepared.warnings,
         keys=played.keys,
         manifest=played.manifest,

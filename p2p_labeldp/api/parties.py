@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
-import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
@@ -24,6 +23,7 @@ from p2p_labeldp.network import column_names, options
 from p2p_labeldp.network.stop_signals import first_of
 from p2p_labeldp.protocol.address import parse_place
 from p2p_labeldp.randomness import secure
+from p2p_labeldp.remedies import for_python
 
 _T = TypeVar("_T")
 _ARGUMENTS = {
@@ -87,20 +87,14 @@ async def listening(on_event: Callable[[Event], object] | None) -> AsyncIterator
                 left.close()
 
 
-def as_arguments(text: str) -> str:
-    """Replaces the options in a message, such as ``--trust-learner``, by the names of their arguments."""
-    return re.sub(r"--([\w-]+)", lambda option: option[1].replace("-", "_"), text)
-
-
 @contextmanager
 def naming_arguments() -> Iterator[None]:
     """Makes errors name arguments of these functions, instead of options and configuration keys."""
     try:
         yield
     except ConfigurationError as exc:
-        text = as_arguments(str(exc))
-        field, _, message = text.partition(": ") if exc.field else ("", "", text)
-        raise type(exc)(message, field=_ARGUMENTS.get(field, field) or None) from exc
+        field = (exc.field or "").removeprefix("--").replace("-", "_")
+        raise type(exc)(for_python(exc.message), field=_ARGUMENTS.get(field, field) or None) from exc
 
 
 def label_space_of(classes: Sequence[Any]) -> LabelSpace:

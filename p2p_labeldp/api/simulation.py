@@ -22,7 +22,6 @@ from p2p_labeldp.api.arguments import (
     DefaultText,
     check_keys,
     conditions_of,
-    in_python,
     overrides_of,
     own_errors,
 )
@@ -40,6 +39,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
+from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports import privacy_answer, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import central_mechanisms
@@ -301,12 +301,14 @@ def simulate(
     faults = {f"conditions.{name}": getattr(config.conditions, name) for name in conditions or {}}
     given = given_with_arguments(config, data, overrides_of({**(settings or {}), **faults}))
     check_keys(config, Use("run", engine=engine), given)
-    array_warnings.warn(array_warnings.about_table(table or experiment.own_table(config)))
+    own = table or experiment.own_table(config)
+    array_warnings.warn(array_warnings.about_table(own))
     done = experiment.run(config, engine=engine, seed=number, table=table, kind=kind, warn=False)
     label_space = experiment.split_of(config, seed=number, table=table).label_space
-    result = msgspec.structs.replace(done.result, notes=[in_python(note) for note in done.result.notes])
+    in_python = {note: for_python(note) for note in (own.notes if own else ())}
+    notes = [in_python.get(note, note) for note in done.result.notes]
     return Simulated(
-        result=result,
+        result=msgspec.structs.replace(done.result, notes=notes, plain_notes=None),
         noisy=done.noisy,
         model=done.model,
         label_space=label_space,

@@ -16,7 +16,6 @@ import numpy.typing as npt
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.parties import (
-    as_arguments,
     label_space_of,
     listening,
     names_of,
@@ -36,6 +35,7 @@ from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.plain_values import plain, plain_arguments
 from p2p_labeldp.protocol.address import parse_place
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.remedies import for_python, with_options
 from p2p_labeldp.reports import epsilon_scale
 from p2p_labeldp.results import peer_guarantee
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
@@ -332,4 +332,6 @@ def _outcome(ended: Ended, refusals: list[str], *, spent: bool, **guarantee: Any
     cause = "" if ended.outcome is Outcome.REPORTED else cause_of(ended)
     if ended.reason is Reason.POLICY and refusals:
         cause = f"the round does not fit this peer: {refusals[-1]}"
-    return PeerOutcome(outcome=ended.outcome, reason=ended.reason, spent=spent, cause=as_arguments(cause), **guarantee)
+        for option in ("--trust-learner", "--updates"):  # an event has only the words for a command
+            cause = cause.replace(option, with_options("{}", option).python)
+    return PeerOutcome(outcome=ended.outcome, reason=ended.reason, spent=spent, cause=for_python(cause), **guarantee)

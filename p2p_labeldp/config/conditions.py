@@ -6,6 +6,7 @@ import msgspec
 
 from p2p_labeldp.config.fields import Real, Section, Whole
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import with_options
 
 
 class Conditions(Section, frozen=True, kw_only=True):
@@ -60,6 +61,5 @@ class Conditions(Section, frozen=True, kw_only=True):
         """Raises an error that names the first key which is set. It remains for programs of earlier releases."""
         for field in msgspec.structs.fields(self):
             if (value := getattr(self, field.name)) != field.default:
-                raise ConfigurationError(
-                    f"{value:g} given, but it needs --engine virtual; remove the key", field=f"conditions.{field.name}"
-                )
+                needs = with_options("it needs {}; remove the key", "--engine virtual")
+                raise ConfigurationError(f"{value:g} given, but " + needs, field=f"conditions.{field.name}")

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use, Uses
+from p2p_labeldp.remedies import Wording
 
 
 class Need(NamedTuple):
@@ -100,7 +101,7 @@ _MASKS = Need("`updates.masked`", lambda config, _: config.updates.masked, _FEDE
 _NO_MASKS = Need("updates without masks", lambda config, _: not config.updates.masked, _FEDERATE)
 _RESAMPLES = Need("resampling without `permute`", lambda config, _: config.resamples, _LABELS - _COMPARE)
 _OWN_LIMITS = {"learner": "a deployed peer gets its limits from its owner, as options of `peer`"}
-_SIZES = {"measure": "--sizes decides the clusters"}
+_SIZES = {"measure": Wording("--sizes", python="sizes=") + " decides the clusters"}
 _ALL_MECHANISMS = {"compare": "a comparison runs all mechanisms; leave it out"}
 _POOL = {"audit": "an audit needs the same members in every round; remove the key, and set their number with --pool"}
 _ONE_REPORT = "the epsilon of one report is the sum of updates.epsilon_direction and updates.epsilon_magnitude"
@@ -228,7 +229,7 @@ SCOPES: dict[str, Scope] = {
         (_NO_MASKS,),
         refused=_FEDERATE,
         instead=("policy.local_epsilon",),
-        advice={"federate": "add --set updates.budget=none"},
+        advice={"federate": Wording("add --set updates.budget=none", python="add updates.budget=none")},
     ),
     "updates.breach_distance": Scope(
         _FEDERATE, (_NO_MASKS, Need("a built-in data set", lambda config, _: config.data.csv is None))

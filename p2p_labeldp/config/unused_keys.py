@@ -12,6 +12,7 @@ from p2p_labeldp.config.scopes import SCOPES
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import joined, with_options
 
 _SHARED_SECTIONS = ("data.", "network.", "updates.")
 
@@ -34,9 +35,9 @@ def check(config: Config, use: Use, given: Given | None = None) -> list[str]:
             if (need := SCOPES[key].lacks(config, use)) is None or need.switch not in given:
                 by_reason.setdefault(_reason(key, config, use), []).append(key)
     unused = [
-        f"{keys[0]} has no effect {reason}"
+        f"{keys[0]} has no effect " + reason
         if len(keys) == 1
-        else f"{', '.join(keys[:-1])} and {keys[-1]} have no effect {_plural(reason)}"
+        else f"{', '.join(keys[:-1])} and {keys[-1]} have no effect " + _reason(keys[0], config, use, several=True)
         for reason, keys in by_reason.items()
     ]
     return [*given.contradictions, *unused]
@@ -64,29 +65,26 @@ def _must_not_be_typed(key: str, config: Config, use: Use) -> bool:
     return not SCOPES[key].uses & uses.of("learner", "deploy", pipeline="updates")
 
 
-def _plural(reason: str) -> str:
-    return reason.replace("it needs", "they need").replace("it applies", "they apply").replace(" it out", " them out")
-
-
 def _error(key: str, config: Config, use: Use) -> ConfigurationError:
     value, reason = reprlib.repr(value_of(config, key)), _reason(key, config, use)
-    return ConfigurationError(f"{value} given, but it has no effect {reason}", field=key)
+    return ConfigurationError(f"{value} given, but it has no effect " + reason, field=key)
 
 
-def _reason(key: str, config: Config, use: Use) -> str:
+def _reason(key: str, config: Config, use: Use, *, several: bool = False) -> str:
     """Returns the end of a sentence that begins with "has no effect": where, and the remedy."""
     scope, engines = SCOPES[key], uses.engines_of(SCOPES[key].uses, use.command)
     need = scope.lacks(config, use)
     needed = "" if need is None else need.text.replace("`", "")
+    needs, applies, it = ("they need", "they apply", "them") if several else ("it needs", "it applies", "it")
     if use in scope.uses and need is not None:
-        where, remedy = f"here, because it needs {needed}", "leave it out"
+        where, remedy = f"here, because {needs} {needed}", f"leave {it} out"
     elif engines:
-        other = " or ".join(f"--engine {engine}" for engine in engines) + ("" if need is None else f" with {needed}")
-        return f"on the {use.engine} engine; use {other}, or leave it out"
+        other = joined(" or ", (with_options("{}", f"--engine {one}") for one in engines))
+        return f"on the {use.engine} engine; use " + other + (needed and f" with {needed}") + f", or leave {it} out"
     elif all(other.pipeline != use.pipeline for other in scope.uses):
-        where, remedy = "on private updates" if use.pipeline == "updates" else "on a round of labels", "leave it out"
+        where, remedy = "on private updates" if use.pipeline == "updates" else "on a round of labels", f"leave {it} out"
     else:
-        where, remedy = f"on `{use.command}`", f"leave it out (it applies to {uses.described(scope.uses)})"
+        where, remedy = f"on `{use.command}`", f"leave {it} out ({applies} to {uses.described(scope.uses)})"
     if similar := [other for other in scope.instead if SCOPES[other].includes(config, use)]:
         return f"{where}; set {similar[0]} instead"
-    return f"{where}; {scope.advice.get(use.command, remedy)}"
+    return f"{where}; " + scope.advice.get(use.command, remedy)

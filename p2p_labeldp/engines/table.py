@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import Wording, with_options
 
 
 class EngineKind(NamedTuple):
@@ -39,15 +40,15 @@ def named(engine: str) -> EngineKind:
 def check_peers(engine: str, peers: int | None) -> None:
     """Refuses a number of peers for each audited round if the engine has none."""
     if peers is not None and not named(engine).has_peers:
-        raise ConfigurationError(f"{peers} given; it needs --engine processes or --engine virtual", field="peers")
+        engines = with_options("{} or {}", "--engine processes", "--engine virtual")
+        raise ConfigurationError(f"{peers} given; it needs " + engines, field="peers")
 
 
 def check_processes(engine: str, *, peers: int, packed: int, most: int = MAX_PROCESSES) -> None:
     """Refuses a table whose rows would be more than ``most`` processes, with ``packed`` peers in each."""
     processes = -(-peers // packed)
     if named(engine).has_processes and processes > most:
-        raise ConfigurationError(
-            f"{peers} rows for training would be {processes} processes, more than {most}; use --engine population, or"
-            f" --set network.peers_per_process={-(-peers // most)}, or --set data.peers={most}",
-            field="engine",
-        )
+        packing, fewer = f"network.peers_per_process={-(-peers // most)}", f"data.peers={most}"
+        settings = Wording(f", or --set {packing}, or --set {fewer}", python=f", or {packing}, or {fewer}")
+        problem = f"{peers} rows for training would be {processes} processes, more than {most}"
+        raise ConfigurationError(problem + with_options("; use {}", "--engine population") + settings, field="engine")

@@ -18,10 +18,14 @@ from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
+from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.results import central_mechanisms
 
 ENGINES = table.ENGINES
 MAX_PROCESSES = table.MAX_PROCESSES
+
+_MINIMUM_SIZE = Wording("--set clusters.minimum_size", python="set minimum_size")
+_OR_SMALLER = ", or " + _MINIMUM_SIZE + " to a smaller size, which needs more noise"
 
 
 def with_kind(config: Config, kind: Kind | None) -> Config:
@@ -42,9 +46,8 @@ def check_supported(config: Config, engine: str) -> None:
     check_discovery(config, quorum=config.exchange.quorum != 0)
     if has_peers and kind not in central_mechanisms.RUN_BY_PEERS:
         keys = " and ".join(map(repr, central_mechanisms.RUN_BY_PEERS))
-        raise ConfigurationError(
-            f"{kind!r} given; peers run only {keys}; for other kinds add --engine population", field="mechanism.kind"
-        )
+        others = with_options("for other kinds add {}", "--engine population")
+        raise ConfigurationError(f"{kind!r} given; peers run only {keys}; " + others, field="mechanism.kind")
     if kind != kinds.RESAMPLING and config.exchange.kind == PERMUTE:
         raise ConfigurationError(
             f"{PERMUTE!r} given with mechanism.kind {kind!r}, which exchanges nothing; use kind 'resampling'",
@@ -131,11 +134,8 @@ def no_risks() -> ConfigurationError:
 def check_one_cluster(peers: int, least: int) -> None:
     """Checks that a user's table has enough rows for one cluster of the size ``least``."""
     if peers < least:
-        raise ConfigurationError(
-            f"{peers} rows are left for training, fewer than the {least} that one cluster needs; add rows, or --set"
-            " clusters.minimum_size to a smaller size, which needs more noise",
-            field="data.csv",
-        )
+        problem = f"{peers} rows are left for training, fewer than the {least} that one cluster needs"
+        raise ConfigurationError(f"{problem}; add rows" + _OR_SMALLER, field="data.csv")
 
 
 def check_rows(config: Config, peers: int, engine: str) -> None:
@@ -145,7 +145,7 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
     if count > max(1, peers // least):
         raise ConfigurationError(
             f"{count} given; {peers} rows for training allow at most {peers // least}, with {least} or more each; use"
-            " fewer clusters, or --set clusters.minimum_size to a smaller size, which needs more noise",
+            " fewer clusters" + _OR_SMALLER,
             field="clusters.count",
         )
     table.check_processes(engine, peers=peers, packed=config.network.peers_per_process, most=MAX_PROCESSES)

@@ -94,6 +94,7 @@ def learn_from_sites(
         messages=sent.messages_sent,
         bytes=sent.bytes_sent,
         notes=notes,
+        plain_notes={},
         learner=training.described(model, name, noisy, converged=fits.converged),
     )
     basis = _basis(collected, keys, len(classes))

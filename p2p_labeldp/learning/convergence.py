@@ -16,15 +16,17 @@ from dataclasses import dataclass
 
 from p2p_labeldp.errors import warn_caller
 
-NOT_CONVERGED = (
+ABOUT_THE_MODEL = (
     "The fit of the model did not converge, so the model may be less accurate than it could be. Privacy is not"
-    " affected. Try another model, such as random_forest, or leave out features that nearly repeat others. Fitting a"
-    " model to the same reports again costs no privacy, but a new round releases the labels again."
+    " affected.",
+    "Try another model, such as random_forest, or leave out features that nearly repeat others. Fitting a model to the"
+    " same reports again costs no privacy, but a new round releases the labels again.",
 )
-BASELINE_NOT_CONVERGED = (
-    "The fit of the model without privacy did not converge, so its accuracy may be too low. Try another model, such"
-    " as random_forest, to compare the two."
+ABOUT_THE_BASELINE = (
+    "The fit of the model without privacy did not converge, so its accuracy may be too low.",
+    "Try another model, such as random_forest, to compare the two.",
 )
+NOT_CONVERGED, BASELINE_NOT_CONVERGED = " ".join(ABOUT_THE_MODEL), " ".join(ABOUT_THE_BASELINE)
 
 
 def in_some_trials(which: str) -> str:

@@ -1,8 +1,11 @@
 """Finds in the sentences of an earlier result what today's results store beside them.
 
-Up to version 0.3.0, a result named its mechanism and methods only in words. The patterns here are right for the
-sentences that those versions wrote, and need not follow today's wording.
+Up to version 0.3.0, a result named its mechanism and methods only in words, and it had its notes and advice only as
+the terminal prints them, with options. The patterns here are right for the sentences that those versions wrote, and
+need not follow today's wording.
 """
+
+import re
 
 import msgspec
 
@@ -19,6 +22,16 @@ _METHODS: dict[str, MethodCode] = {
     "exact:": "exact",
 }
 """Code of a stored method that contains the key. The first match counts; every other method is a bound."""
+_IN_WORDS = (
+    (r"--mechanism (\w+)(?: --engine population)?", lambda found: f"the mechanism “{found[1].replace('_', ' ')}”"),
+    (r"the command compare", "a comparison"),
+    (r"mechanism\.tolerated_loss=", "a tolerated loss of "),
+    (r"mechanism\.tolerated_loss", "the tolerated loss"),
+    (r"updates\.central_epsilon=", "a central epsilon of "),
+    (r"updates\.epsilon_(direction|magnitude)=([\d.e+]*\d)", r"an epsilon of \2 for the \1 of an update"),
+)
+_REMEDY = re.compile(r"(?:; | \(| Then |(?<=\?) )[^;(?]*?(?<![\w'\"-])--[a-z].*")
+"""The end of a note on a table, from the clause on that names an option."""
 
 
 def method_code(stored: str) -> MethodCode:
@@ -37,3 +50,10 @@ def with_codes(result: Result) -> Result:
         mechanism = "masked_counts" if "share of the noise" in methods else "uniform_rr"
     views = [msgspec.structs.replace(view, method_code=method_code(view.method)) for view in result.views]
     return msgspec.structs.replace(result, mechanism=result.mechanism or mechanism, views=views)
+
+
+def for_lay_readers(text: str) -> str:
+    """Returns a sentence with settings in words, and without an ending that only says which option to give."""
+    for pattern, words in _IN_WORDS:
+        text = re.sub(pattern, words, text)
+    return _REMEDY.sub("", text)

@@ -3,6 +3,7 @@
 ``old_names.DEFINITIONS`` says in which module a program finds each of them.
 """
 
+import re
 from typing import Protocol
 
 import numpy as np
@@ -47,3 +48,20 @@ def real(field: str, value: float, possible: str, *, least: float, most: float) 
 def roster_method(plan: RosterPlan) -> str:
     """Returns the ``method`` text of a roster's guarantee against the learner alone."""
     return against_learner(plan, 0.0).method
+
+
+def without_options(text: str) -> str:
+    """Removes the end of a note that suggests options, for a command or function that does not have them."""
+    return re.sub(r"(?:; | \(| Then )[^;(?]*?--(?:read|keep|leave-out)\b.*", "", text)
+
+
+def in_python(text: str) -> str:
+    """Rewrites a message for Python users: replaces command-line options by the matching arguments."""
+    from p2p_labeldp.api.arguments import ARGUMENTS  # imports the configuration, which no other name here needs
+
+    text = re.sub(r"--set ([\w.]+\w)", lambda key: ARGUMENTS.get(key[1], key[1]), text)
+    text = re.sub(r"--engine (processes|virtual|population)", r"engine='\1'", text)
+    text = re.sub(r"\(--keep .* if it is not one", "(an array as X keeps it, if it is not one", text)
+    leave_out = r"--leave-out removes it|remove it with --leave-out|(?<=in, or )--leave-out .*"
+    text = without_options(re.sub(leave_out, "remove it from X", text)).replace("--flip ", "--flip_probability ")
+    return re.sub(r"--(\w+)", r"\1=", text)

@@ -14,6 +14,7 @@ from typing import Any, Literal
 
 from p2p_labeldp import mechanisms
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import with_options
 
 RESAMPLING, OWN = "resampling", "own"
 CLAIMED = "claimed by {}, not proved"
@@ -86,9 +87,7 @@ def is_masked(key: str) -> bool:
 def named(key: str) -> Kind:
     """Returns the ``Kind`` of a key. Raises ``ConfigurationError`` if the table does not have it."""
     if key not in table():
-        raise ConfigurationError(
-            f"{key!r} given; it must be one of {', '.join(table())}; for a mechanism of your own, give the argument"
-            " --mechanism FILE.py:NAME",
-            field="mechanism.kind",
-        )
+        own = with_options("for a mechanism of your own, give the argument {}", "--mechanism FILE.py:NAME")
+        problem = f"{key!r} given; it must be one of {', '.join(table())}; "
+        raise ConfigurationError(problem + own, field="mechanism.kind")
     return table()[key]

@@ -24,6 +24,7 @@ from p2p_labeldp.network.tls import Tls
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.remedies import with_options
 
 
 @contextmanager
@@ -76,11 +77,9 @@ def opened(
     )
     with closing(kept):
         if kept.contributions():
-            raise ConfigurationError(
-                "it has taken part in private updates, but a round of labels would send the features; add --updates,"
-                " or use a new key if the features are public",
-                field="--key",
-            )
+            problem = "it has taken part in private updates, but a round of labels would send the features; "
+            remedy = with_options("add {}, or use a new key if the features are public", "--updates")
+            raise ConfigurationError(problem + remedy, field="--key")
         yield PeerSetup(
             keys=keys,
             coins=randomness,

@@ -14,6 +14,7 @@ from pathlib import Path
 from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.remedies import with_options
 
 STATE_SUFFIX, USED_SUFFIX = ".state", ".used"
 
@@ -41,15 +42,17 @@ def open_beside(
     path = Path(f"{key}{STATE_SUFFIX}" if state is None else state)
     mark = Path(f"{key}{USED_SUFFIX}" if used is None else used)
     known = _state_of(mark, peer_id)
-    remedy = "if it is lost, --new-state creates a new one, and the label can then be released a second time"
+    remedy = with_options(
+        "if it is lost, {} creates a new one, and the label can then be released a second time", "--new-state"
+    )
     if known is not None and not path.exists() and not new_state:
-        raise ConfigurationError(f"{str(path)!r} is missing, but the key was used before; {remedy}", field="--state")
+        raise ConfigurationError(f"{str(path)!r} is missing, but the key was used before; " + remedy, field="--state")
     store = Store(path, peer_id=peer_id, another_roster=another_roster, label_budget=label_budget)
     try:
         if known != store.state_id:
             if known is not None and not new_state:
                 raise ConfigurationError(
-                    f"{str(path)!r} is not the state file that this key was used with; {remedy}", field="--state"
+                    f"{str(path)!r} is not the state file that this key was used with; " + remedy, field="--state"
                 )
             _mark(mark, peer_id, store.state_id)
     except BaseException:

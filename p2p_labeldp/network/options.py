@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, refusing_path, renaming_field
+from p2p_labeldp.remedies import with_options
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.tls import Tls
@@ -111,9 +112,8 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
     if certificate is None and key is None and authority is None:
         return None
     if certificate is None or key is None or authority is None:
-        raise ConfigurationError(
-            "works only together with --tls-key and --tls-authority; give all three or none", field="--tls-certificate"
-        )
+        problem = "works only together with {} and {}; give all three or none"
+        raise ConfigurationError(with_options(problem, "--tls-key", "--tls-authority"), field="--tls-certificate")
     from p2p_labeldp.network import tls
 
     return tls.load(certificate=certificate, key=key, authority=authority)

@@ -1,10 +1,11 @@
 """Says in words why a deployed peer did not report. Commands and Python programs share these sentences."""
 
 from p2p_labeldp.events import Ended, Outcome, Reason
+from p2p_labeldp.remedies import with_options
 
 _CAUSES: dict[Outcome | Reason, str] = {
     Outcome.LATE: "joining had ended",
-    Outcome.UNREACHABLE: "the learner did not answer; check --learner",
+    Outcome.UNREACHABLE: with_options("the learner did not answer; check {}", "--learner"),
     Reason.CLOCK_SKEW: "this clock differs too much from the learner's; set it (Linux: timedatectl set-ntp true)",
     Reason.CLUSTER_TOO_SMALL: "the cluster had too few members",
     Reason.CRASHED: "this peer was away for too long, or could not store its state",
@@ -12,10 +13,11 @@ _CAUSES: dict[Outcome | Reason, str] = {
     Reason.NO_POOL: "the cluster agreed on no pool that is large enough; too many members or the learner were away",
     Reason.NO_RECEIPT: "the learner sent no receipt; it may have the report",
     Reason.NOT_ADMITTED: "the round needs another enrolment",
-    Reason.NOT_CALLED: "no call reached this peer's address; check --listen and the firewall",
+    Reason.NOT_CALLED: with_options("no call reached this peer's address; check {} and the firewall", "--listen"),
     Reason.NOT_IN_POOL: "this peer or its selected member is not in the pool, or a member of the pool did not answer",
     Reason.POLICY: "the round does not fit this peer's limits",
-    Reason.ROSTER_MISMATCH: "the roster does not fit the members that this peer knows; can they reach --listen?",
+    Reason.ROSTER_MISMATCH: "the roster does not fit the members that this peer knows; "
+    + with_options("can they reach {}?", "--listen"),
 }
 
 

@@ -7,25 +7,26 @@ from collections.abc import Sequence
 
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.events import SHORT_ID
+from p2p_labeldp.remedies import Wording, joined
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, tolerated_loss_for_all
 
 _MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3
+_WAIT_LONGER = Wording("raise exchange.patience", plain="let the round wait longer")
+_FEWER_CLUSTERS = Wording("use a smaller clusters.count", plain="use fewer clusters")
+_THEIR_IDS = Wording("result.json and --json have", plain="the saved result has") + " their ids"
 _CAUSES = {
-    Cause.TOO_SMALL: ("too few members joined, so they refuse the roster", "use a smaller clusters.count"),
+    Cause.TOO_SMALL: ("too few members joined, so they refuse the roster", _FEWER_CLUSTERS),
     Cause.TOO_FEW_PRESENT: ("too many members fell silent", ""),
     Cause.NOT_REACHED: (
         "the members were there, but did not reach each other in time",
-        "check that they can call each other's addresses, or raise exchange.patience",
+        "check that they can call each other's addresses, or " + _WAIT_LONGER,
     ),
-    Cause.NOT_ENDORSED: (
-        "no majority endorsed the pool in time",
-        "if the members were only slow, raise exchange.patience",
-    ),
+    Cause.NOT_ENDORSED: ("no majority endorsed the pool in time", "if the members were only slow, " + _WAIT_LONGER),
     Cause.NOT_REPORTED: (
         "the members agreed on a pool, but no report arrived",
-        "if they were only slow, raise exchange.patience",
+        "if they were only slow, " + _WAIT_LONGER,
     ),
     Cause.STOPPED: ("the round was stopped early", ""),
     Cause.UNKNOWN: ("the members do not tell the learner why", "the last line of each peer's output has its reason"),
@@ -61,12 +62,17 @@ def _simulated(result: Result) -> list[str]:
     ]
     if found.lost_clusters:
         would = "would probably" if found.settings.affect_messages else "would"  # other messages would be lost
-        remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} {would} have saved them"
+        remedy: str = _tolerating(found.tolerated_loss_needed) + f" {would} have saved them"
         if found.tolerated_loss_needed is None:
-            other = "a larger exchange.patience" if found.settings.affect_messages else "larger clusters"
-            remedy = f"no tolerated loss would have saved them all; try {other}"
-        said.append(f"lost clusters: {len(found.lost_clusters):,} ({as_ids(found.lost_clusters)}); {remedy}")
+            patience = Wording("a larger exchange.patience", plain="a longer wait")
+            remedy = "no tolerated loss would have saved them all; try "
+            remedy += patience if found.settings.affect_messages else "larger clusters"
+        said.append(f"lost clusters: {len(found.lost_clusters):,} ({as_ids(found.lost_clusters)}); " + remedy)
     return said
+
+
+def _tolerating(loss: float | None) -> Wording:
+    return Wording(f"mechanism.tolerated_loss={loss}", plain=f"a tolerated loss of {loss}")
 
 
 def _described(settings: Conditions) -> str:
@@ -84,15 +90,15 @@ def _real(turnout: Turnout) -> list[str]:
     said = [f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of a roster, reported or not"]
     if turnout.silent:
         said.append(
-            f"members that fell silent: {len(turnout.silent):,}; they left, were cut off or refused their roster;"
-            " result.json and --json have their ids"
+            f"members that fell silent: {len(turnout.silent):,}; they left, were cut off or refused their roster; "
+            + _THEIR_IDS
         )
     if unreached := turnout.unreached:
         first = ", ".join(str(member)[:SHORT_ID] for member in unreached[:_NAMED_MEMBERS])
         said.append(
             f"members that answered no call of another member: {len(unreached):,}"
             f" ({first}{', ...' * (len(unreached) > _NAMED_MEMBERS)}); they reached the learner, so check their"
-            " firewalls and logs; result.json and --json have their ids"
+            " firewalls and logs; " + _THEIR_IDS
         )
     if unknown := turnout.outcomes.get(UNKNOWN):
         said.append(f"members with an unknown outcome: {unknown:,}; the learner only knows that no report arrived")
@@ -108,9 +114,9 @@ def _lost(clusters: list[LostCluster]) -> str:
     happened, advice = _CAUSES[cause]
     remedy = ""
     if needed is not None:
-        remedy = f"mechanism.tolerated_loss={needed} would have saved {'them' if clusters[1:] else 'it'}"
+        remedy = _tolerating(needed) + f" would have saved {'them' if clusters[1:] else 'it'}"
     elif cause in (Cause.TOO_FEW_PRESENT, Cause.NOT_REACHED):
         remedy = "no tolerated loss would have been enough"
     lost = f"{len(clusters):,} clusters are lost" if clusters[1:] else "1 cluster is lost"
     which = f"{lost} ({as_ids([cluster.id for cluster in clusters])})"
-    return f"{which}: " + "; ".join(filter(None, (happened, advice, remedy)))
+    return f"{which}: " + joined("; ", filter(None, (happened, advice, remedy)))

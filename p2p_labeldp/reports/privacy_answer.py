@@ -12,6 +12,7 @@ import math
 from dataclasses import dataclass
 
 from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.remedies import Wording
 from p2p_labeldp.reports import epsilon_scale, explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import peer_guarantee
@@ -29,9 +30,10 @@ METHODS = {
     "unchanged": "labels are unchanged",
 }
 """Printed name of a method, by its code."""
+_MALICIOUS = Wording("exchange.adversary=malicious", plain="the rule for a malicious learner")
 OUTSIDE_PROOF = (
     "In this run, calls between members could fail, which that proof does not cover. So only the local epsilon is"
-    " proved here. With exchange.adversary=malicious, the proof holds on any network."
+    " proved here. With " + _MALICIOUS + ", the proof holds on any network."
 )
 _HELP = {
     "resampling": "a malicious participant or an observer of the network helps the learner",

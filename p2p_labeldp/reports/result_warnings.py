@@ -159,9 +159,8 @@ def _about_the_round(result: Result) -> Iterator[Caution]:
             " members, whose labels may nevertheless count as released.",
             remedy="Before the next round, read the lines on lost clusters in the result. They say what to try.",
         )
-    for sentences in summary.unconverged(result):
-        text, advice, rest = sentences.partition("Try another model")
-        yield Caution(code="not-converged", text=text.strip(), remedy=advice + rest)
+    for text, remedy in summary.convergence_warnings(result):
+        yield Caution(code="not-converged", text=text, remedy=remedy)
     if not result.complete:
         yield Caution(
             code="incomplete",

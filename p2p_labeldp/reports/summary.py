@@ -4,6 +4,7 @@ The terminal, the report page and the dashboard all show these texts. ``privacy_
 """
 
 from p2p_labeldp.learning import convergence
+from p2p_labeldp.remedies import Wording
 from p2p_labeldp.reports import losses
 from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.result import Result
@@ -17,7 +18,8 @@ def usefulness(result: Result) -> str:
         return f"The model has an accuracy of {result.accuracy.private:.3f} on held-out rows."
     if result.accuracy.held_out == 0 and result.outcomes.get("reported"):
         if result.turnout is not None:  # a real learner
-            return "The learner has no labels to test the model; `predict` tests it on a table that has them."
+            tested = Wording("`predict` tests it", plain="it can be tested")
+            return "The learner has no labels to test the model; " + tested + " on a table that has them."
         return "The model was not tested, because no rows were held out."
     return "No model was trained: there were no reports."
 
@@ -32,11 +34,16 @@ def training(result: Result) -> list[str]:
 
 def unconverged(result: Result) -> list[str]:
     """Says that a fit did not converge, and what to do; empty if all fits converged."""
+    return [" ".join(warning) for warning in convergence_warnings(result)]
+
+
+def convergence_warnings(result: Result) -> list[tuple[str, str]]:
+    """Like ``unconverged``, with the remedy apart."""
     if (learner := result.learner) is None:
         return []
     if not learner.converged:
-        return [convergence.NOT_CONVERGED]
-    return [convergence.BASELINE_NOT_CONVERGED] if learner.baseline_converged is False else []
+        return [convergence.ABOUT_THE_MODEL]
+    return [convergence.ABOUT_THE_BASELINE] if learner.baseline_converged is False else []
 
 
 def risk_lines(result: Result) -> list[tuple[str, str]]:

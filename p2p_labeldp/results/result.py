@@ -237,6 +237,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     enrolments by another key. Left out for simulations and studies, and in results of earlier versions."""
     mechanism: str | None = None
     """The ``mechanism.kind``, or ``permute`` for a trusted shuffler; left out in results of earlier versions."""
+    plain_notes: dict[str, str] | None = None
+    """The words of the report page for each of the ``notes`` that names an option; not in earlier results."""
 
     @property
     def study(self) -> bool:

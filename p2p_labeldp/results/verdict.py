@@ -18,6 +18,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.remedies import Wording, plain_words
 from p2p_labeldp.results.risk_figures import NORMAL, RiskFigures, share_interval
 
 Labels = npt.NDArray[np.integer[Any]]
@@ -65,6 +66,13 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Suggestions for getting a better model; empty if the model is useful."""
     risk: RiskFigures | None = None
     """Ranking and calibration; only for a user's table with two classes, if the held-out rows have both."""
+    plain_advice: dict[str, str] | None = None
+    """The words of the report page for each ``advice`` that names an option; not in earlier results."""
+
+    def advising(self, advice: Sequence[str]) -> Verdict:
+        """Returns the verdict with this advice."""
+        plain = plain_words(advice) if advice else None
+        return msgspec.structs.replace(self, advice=list(map(str, advice)), plain_advice=plain)
 
     def __str__(self) -> str:
         """Returns the verdict as it is printed, with a second sentence if the risks cannot be taken at face value."""
@@ -80,6 +88,7 @@ def verdict_of(
     commonest: int,
     flip: float,
     risk: RiskFigures | None = None,
+    source: str = "held-out rows",
 ) -> Verdict:
     """Judges the predictions for held-out rows.
 
@@ -93,6 +102,7 @@ def verdict_of(
         commonest: Index of the most frequent class.
         flip: Largest flip probability of a cluster.
         risk: How well the model ranks these rows. If it is given, it decides instead of the recall.
+        source: What the sentence calls these rows.
     """
     names = label_space.classes
     rows = np.bincount(labels, minlength=len(names))
@@ -106,14 +116,14 @@ def verdict_of(
     skill = (float((correct[present] / rows[present]).mean()) - 1 / count) / (1 - 1 / count) if count > 1 else 0.0
     margin = NORMAL * error / (1 - 1 / count) if count > 1 else 1.0
     other = f"always predicting {names[commonest]!r}"
-    compared = f"{hits} of {total} held-out rows are right; {other} gets {baseline}"
+    compared = f"{hits} of {total} {source} are right; {other} gets {baseline}"
     if missed := [repr(names[i]) for i in np.flatnonzero((rows > 0) & (correct == 0))]:
         compared += f"; the model finds no row of {', '.join(missed)}"
     like_guessing = skill <= margin if risk is None else risk.auc.low <= 0.5
     if like_guessing:
-        usefulness, reason = Usefulness.NONE, f"no better than {other}, as far as {total} held-out rows show"
+        usefulness, reason = Usefulness.NONE, f"no better than {other}, as far as {total} {source} show"
     elif risk is not None:
-        usefulness, reason = _by_ranking(risk, names, rows)
+        usefulness, reason = _by_ranking(risk, names, rows, source)
     elif skill < SMALL_SKILL or hits < baseline:
         usefulness, reason = Usefulness.HARDLY, compared
     else:
@@ -127,19 +137,21 @@ def verdict_of(
         ],
         commonest=names[commonest],
         interval=share_interval(hits, total),
-        advice=[] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names)),
+        advice=[],
         risk=risk,
-    )
+    ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names)))
 
 
-def _by_ranking(risk: RiskFigures, names: Sequence[str], rows: npt.NDArray[np.int64]) -> tuple[Usefulness, str]:
+def _by_ranking(
+    risk: RiskFigures, names: Sequence[str], rows: npt.NDArray[np.int64], source: str
+) -> tuple[Usefulness, str]:
     """Rates a model whose AUC is significantly above 1/2, and gives the reason."""
     auc, other = risk.auc, names[1 - names.index(risk.case)]
     reason = f"a row with {risk.case!r} ranks above a row with {other!r} in {100 * auc.value:.0f} of 100 pairs"
     if auc.value < USEFUL_AUC:
         return Usefulness.HARDLY, reason
     if auc.low <= _USEFUL_LOW or auc.value < 0.5 + _CHANCE * _shuffled_error(rows):
-        return Usefulness.HARDLY, f"{reason}, but the held-out rows are too few to be sure"
+        return Usefulness.HARDLY, f"{reason}, but the {source} are too few to be sure"
     return Usefulness.USEFUL, reason
 
 
@@ -178,17 +190,21 @@ def _advice(rows: npt.NDArray[np.int64], flip: float, num_classes: int) -> list[
         advice.append(f"up to {100 * flip:.0f} % of the labels are replaced: larger clusters or a larger epsilon help")
     if _rare(rows).any() and num_classes > 2:
         advice.append("one class is rare, and each class adds noise to all labels: merge it with another class")
-    compare = "the command compare shows whether another mechanism does better at the same epsilon"
-    return [*advice, *mechanisms_by_trust(), compare]
+    compare = Wording("the command compare", plain="a comparison")
+    return [
+        *advice,
+        *mechanisms_by_trust(),
+        compare + " shows whether another mechanism does better at the same epsilon",
+    ]
 
 
 def mechanisms_by_trust() -> list[str]:
     """Says which mechanism fits which trust. This depends on no label."""
-    return [
-        f"--mechanism {kind.key}{'' if kind.by_peers else ' --engine population'} fits if {kind.fits}"
-        for kind in kinds.table().values()
-        if kind.fits
-    ]
+    found: list[str] = []
+    for kind in (kind for kind in kinds.table().values() if kind.fits):
+        options = f"--mechanism {kind.key}{'' if kind.by_peers else ' --engine population'}"
+        found.append(Wording(options, plain=f"the mechanism “{kind.key.replace('_', ' ')}”") + f" fits if {kind.fits}")
+    return found
 
 
 def commonest_class(labels: Labels, clusters: Labels, flips: Mapping[int, float], num_classes: int) -> int:

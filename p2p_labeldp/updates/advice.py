@@ -22,6 +22,7 @@ from scipy.stats import binom
 from p2p_labeldp.config import Updates
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning.terms import Floats
+from p2p_labeldp.remedies import Wording, joined
 from p2p_labeldp.results.risk_figures import auc
 from p2p_labeldp.results.verdict import SMALL_SKILL, USEFUL_AUC
 from p2p_labeldp.updates import table_settings
@@ -36,7 +37,11 @@ _MORE_ROWS = (2, 4, 8, 16, 32, 64, 256)
 _LARGER_EPSILONS = ((2, 1), (4, 1), (2, 2), (4, 4), (8, 8))  # factors of the central epsilon and of a report's
 _TRAINING = ("budget", "learning_rate", "sampling_rate", "max_radius", "projection", "rounds")
 """Keys that can spoil a model, although they make the central epsilon no smaller."""
-_EPSILONS = ("central_epsilon", "epsilon_direction", "epsilon_magnitude")
+_EPSILONS = {
+    "central_epsilon": "a central epsilon of {:g}",
+    "epsilon_direction": "an epsilon of {:g} for the direction of an update",
+    "epsilon_magnitude": "an epsilon of {:g} for the magnitude of an update",
+}
 _KEYS = (*_TRAINING, *_EPSILONS, "sigma")
 _DECIDE_THE_NOISE = ("central_epsilon", "sampling_rate", "rounds", "sigma")
 _AGAIN = "a further run spends privacy again"
@@ -62,8 +67,8 @@ def for_a_useful_model(public: PublicRows, parameters: FederationTerms, chosen: 
         """Names the first of these settings without which the run would be useful, or else all of them."""
         for harmful in [*([key] for key in keys), *[keys] * (len(keys) > 1)]:
             if trial.is_useful(peers, trial.without(harmful)):
-                named = ", ".join(f"updates.{key}={getattr(chosen, key):g}" for key in harmful)
-                return [f"{basis}, the present rows reach {goal} without {named}; {_AGAIN}"]
+                named = _settings({key: getattr(chosen, key) for key in harmful})
+                return [f"{basis}, the present rows reach {goal} without " + named + f"; {_AGAIN}"]
         return []
 
     advice = blaming(trial.own(_TRAINING))
@@ -79,6 +84,13 @@ def for_a_useful_model(public: PublicRows, parameters: FederationTerms, chosen: 
         return advice or blaming(trial.own(_EPSILONS)) or [nothing_helps]
     more_rows = f"{basis}, about {float(f'{rows:.2g}'):,.0f} protected rows reach {goal} at this epsilon"
     return [more_rows, *(advice or [_with_larger_epsilons(trial, peers, chosen)])]
+
+
+def _settings(values: dict[str, float]) -> Wording:
+    named = {key: f"updates.{key}={value:g}" for key, value in values.items()}
+    return joined(
+        ", ", (Wording(text, plain=_EPSILONS.get(key, text).format(values[key])) for key, text in named.items())
+    )
 
 
 def _worse_than_expected(public: PublicRows) -> str:
@@ -99,9 +111,8 @@ def _with_larger_epsilons(trial: _Trial, peers: int, chosen: Updates) -> str:
                 larger["budget"] = report * chosen.budget
         try:
             if trial.is_useful(peers, msgspec.structs.replace(chosen, sigma=None, **larger)):
-                settings = ", ".join(f"updates.{name}={value:g}" for name, value in larger.items())
-                settings += " and no updates.sigma" * (chosen.sigma is not None)
-                return f"with the present rows it takes {settings}; {_AGAIN}"
+                settings = _settings(larger) + " and no updates.sigma" * (chosen.sigma is not None)
+                return "with the present rows it takes " + settings + f"; {_AGAIN}"
         except ConfigurationError:  # an epsilon above the mechanism's limit
             break
     return f"with the present rows, even {_LARGER_EPSILONS[-1][0]} times the epsilons are not enough"

@@ -10,6 +10,7 @@ from p2p_labeldp.config import Config, Updates
 from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group
+from p2p_labeldp.remedies import with_options
 from p2p_labeldp.updates.accounting.epsilon import Rounds
 from p2p_labeldp.updates.mechanisms.masked_average import GRID, MaskedAverage
 from p2p_labeldp.updates.result import Central, Masks
@@ -24,9 +25,9 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
     the peers add discrete noise and the accountant assumes continuous noise.
     """
     if table.named(engine).has_processes or (table.named(engine).has_peers and peers > MAX_GROUP):
+        engines = with_options("add {}, or {}", "--engine population", "--engine virtual")
         raise ConfigurationError(
-            "not supported with this engine and number of peers; add --engine population, or --engine virtual for up "
-            f"to {MAX_GROUP} peers",
+            "not supported with this engine and number of peers; " + engines + f" for up to {MAX_GROUP} peers",
             field="updates.masked",
         )
     if dimension > MAX_DIMENSION:

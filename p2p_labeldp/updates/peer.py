@@ -32,6 +32,7 @@ from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import RunClosed
 from p2p_labeldp.protocol.waiting import PATIENCE_SECONDS
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.remedies import with_options
 from p2p_labeldp.updates.engines.interface import ContributorSpec, computes_of
 from p2p_labeldp.updates.protocol.contributor import Contributor, PeerRandomness
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_federation
@@ -130,11 +131,12 @@ def policy_of(limits: Policy, **unused: object) -> UpdatePolicy:
     unused |= {"colluders": limits.colluders is not None, "trust_learner": limits.trust_learner}
     unused["mechanism"] = limits.mechanism
     unused["minimum_size"] = limits.minimum_size != Policy().minimum_size
+    own_limits = with_options("{} for one report and {} for all", "--max-epsilon", "--max-local-epsilon")
     for name, given in unused.items():
         if given:
             raise ConfigurationError(
                 "given, but a peer of private updates does not use it; leave it out. Such a peer listens on no port,"
-                " and its limits are --max-epsilon for one report and --max-local-epsilon for all",
+                " and its limits are " + own_limits,
                 field=f"--{name.replace('_', '-')}",
             )
     with renaming_field({"epsilon": "--max-epsilon", "budget": "--max-local-epsilon"}):

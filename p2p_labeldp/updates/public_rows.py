@@ -20,6 +20,7 @@ from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable, prote
 from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import plain_words
 
 Source: TypeAlias = Literal["held-out rows", "public rows"]
 _INDICATOR_SCALE = 0.5
@@ -38,6 +39,7 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
         labels: Index of each row's class; empty if the rows have no labels. A model is then not tested.
         source: Whether the rows were held out of the protected table, or given separately.
         notes: How the columns were read, in words that files may hold.
+        plain_notes: The words of the report page for each note that names an option.
     """
 
     reading: TableReading
@@ -47,6 +49,7 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
     labels: tuple[int, ...]
     source: Source = "public rows"
     notes: tuple[str, ...] = ()
+    plain_notes: dict[str, str] | None = None
 
     @classmethod
     def of(
@@ -62,7 +65,8 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
             features=tuple(map(tuple, features.tolist())),
             labels=tuple(np.asarray(labels, dtype=np.int64).tolist()),
             source=source,
-            notes=tuple(notes),
+            notes=tuple(map(str, notes)),
+            plain_notes=plain_words(notes),
         )
 
     @classmethod

@@ -102,6 +102,8 @@ class SharedResult(msgspec.Struct, frozen=True, kw_only=True):
     """Seed of all random choices. Anyone who knows it can compute every update, so only null protects the rows."""
     versions: dict[str, str]
     """Versions of the software."""
+    plain_notes: dict[str, str] | None = None
+    """The words of the report page for each of the ``notes`` that names an option; not in earlier results."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -151,6 +153,7 @@ def finished(
         accuracy=None if verdict is None else sum(one.found for one in verdict.classes) / len(public.labels),
         verdict=verdict,
         notes=list(public.notes),
+        plain_notes=public.plain_notes,
         parameters_digest=hashlib.sha256(model_parameters.astype("<f8").tobytes()).hexdigest(),
         config_hash=config_hash(config),
         seed=seed,
@@ -196,9 +199,9 @@ def _verdict(model: SavedModel, public: PublicRows, parameters: FederationTerms,
         risk = figures_of(
             scores[:, found.case], labels == found.case, case=case, threshold=found.threshold, calibrated=False
         )
-    space = public.reading.label_space
+    space, predicted = public.reading.label_space, model.predicted(scores)
     verdict = verdict_of(
-        model.predicted(scores), labels, label_space=space, commonest=public.commonest, flip=0, risk=risk
+        predicted, labels, label_space=space, commonest=public.commonest, flip=0, risk=risk, source=public.source
     )
     if verdict.usefulness is Usefulness.USEFUL:
         remedies = []
@@ -206,5 +209,4 @@ def _verdict(model: SavedModel, public: PublicRows, parameters: FederationTerms,
         remedies = [f"the AUC may be good enough already; about {rows:,} unprotected rows would show whether it is"]
     else:
         remedies = advice.for_a_useful_model(public, parameters, chosen)
-    sentence = verdict.sentence.replace("held-out rows", public.source)
-    return msgspec.structs.replace(verdict, sentence=sentence, advice=remedies)
+    return verdict.advising(remedies)

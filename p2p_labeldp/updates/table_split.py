@@ -21,6 +21,7 @@ from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import Choices, UnsettledTable, UserTable, divided_rows, protected_rows, table_pairs
 from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.divided_rows import Words
+from p2p_labeldp.data.user_tables.label_column import CLASSES_OPTION
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
@@ -143,7 +144,7 @@ def _encoded(
         public=found,
         features=protected_rows.features_of(protected, found.reading, form),
         labels=protected_rows.labels_of(protected, found.reading, choices=choices, otherwise=found.commonest),
-        remarks=tuple(f"in the {source}: {finding.text}" for finding in table.findings),
+        remarks=tuple(f"in the {source}: " + finding.text for finding in table.findings),
     )
 
 
@@ -154,10 +155,9 @@ def naming(source: Source, count: int) -> Iterator[None]:
     try:
         yield
     except UnsettledTable as exc:
-        raise UnsettledTable(replace(one, text=f"{where}: {one.text}") for one in exc.findings) from exc
+        raise UnsettledTable(replace(one, text=f"{where}: " + one.text) for one in exc.findings) from exc
     except ConfigurationError as exc:
-        problem = str(exc).removeprefix(f"{exc.field}: ")
-        if exc.field not in ("data.csv", "data.label") or problem.startswith("no column '"):
+        if exc.field not in ("data.csv", "data.label") or exc.code == "no column":
             raise
-        remedy = ", so name them with --classes or hold out more rows" * ("two classes or more" in problem)
-        raise ConfigurationError(f"{where}: {problem}{remedy}", field=exc.field) from exc
+        remedy = ", so name them with " + CLASSES_OPTION + " or hold out more rows" if exc.code == "one class" else ""
+        raise ConfigurationError(f"{where}: " + exc.message + remedy, field=exc.field) from exc

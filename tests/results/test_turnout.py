@@ -6,10 +6,10 @@ from support.results.example_runs import changed, kept
 
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.events import Accepted, Listed, Settled, Signed
+from p2p_labeldp.remedies import plainly
 from p2p_labeldp.reports import losses
 from p2p_labeldp.reports.dashboard.final_result import closing_of
 from p2p_labeldp.reports.html import page
-from p2p_labeldp.reports.html.lay_text import for_lay_readers
 from p2p_labeldp.results import result, turnout
 from p2p_labeldp.results.turnout import Cause
 
@@ -92,6 +92,6 @@ def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_member
     assert result.from_json(result.to_json(done)) == done
     assert "1-19" in msgspec.to_builtins(done)["turnout"]["silent"]
     html = page.render([kept(done)], [[]])
-    assert all(for_lay_readers(line) in html and line in closing_of(done)["remarks"] for line in said)
+    assert all(plainly(line) in html and line in closing_of(done)["remarks"] for line in said)
     assert closing_of(done)["warnings"] == said
     assert "1-19" not in html

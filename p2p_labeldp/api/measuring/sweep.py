@@ -12,6 +12,7 @@ from p2p_labeldp.api.measuring.saved_rows import SavedRows
 from p2p_labeldp.engines import table, tasks
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import with_options
 
 
 def check(question: MeasureSettings, *, sizes: Sequence[int], jobs: int = 1, dask: str | None = None) -> list[int]:
@@ -21,10 +22,8 @@ def check(question: MeasureSettings, *, sizes: Sequence[int], jobs: int = 1, das
         raise ConfigurationError("none given; at least one is needed", field="sizes")
     check_count(jobs, "jobs")
     if table.named(question.engine).has_processes and jobs > 1:
-        raise ConfigurationError(
-            "--engine processes runs one round at a time, because its peers share this machine; leave this option out",
-            field="jobs",
-        )
+        problem = "{} runs one round at a time, because its peers share this machine; leave this option out"
+        raise ConfigurationError(with_options(problem, "--engine processes"), field="jobs")
     if dask is not None:
         tasks.import_dask(dask)
     return wanted

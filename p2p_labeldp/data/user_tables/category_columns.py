@@ -9,6 +9,7 @@ from p2p_labeldp.data.user_tables.column_readings import CategoryColumn
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.spellings import abbreviated, is_slip, merged, mistyped
+from p2p_labeldp.remedies import remedy
 from p2p_labeldp.wording import counted
 
 MAX_CATEGORIES = 20
@@ -66,16 +67,17 @@ def _spelling_notes(column: Column, ambiguous: list[tuple[str, str]], counts: di
     if words:
         answer = [argument for text, word in words.items() for argument in column.read_as(f"{text}={word}")]
         pairs = ", ".join(f"{text!r} for {word!r}" for text, word in words.items())
-        asked = f"{column.name!r}: short forms, {pairs}? Then {quoted(answer)}"
+        asked = f"{column.name!r}: short forms, {pairs}?" + remedy(f" Then {quoted(answer)}")
         findings.append(column.note(asked, *answer, kind="short forms"))
     for text, other in ambiguous:
         if text not in words:
             two = f"{column.name!r}: {text!r} and {other!r} are two categories"
-            findings.append(column.note(f"{two}; {column.say_read(f'{text}={other}')} makes them one", kind="spelling"))
+            hint = remedy(f"; {column.say_read(f'{text}={other}')} makes them one")
+            findings.append(column.note(two + hint, kind="spelling"))
     for text, meant in mistyped(counts):
         if counts[text] <= _MOST_SLIPS and text not in column.choice.texts:
             answer = list(column.read_as(f"{text}={meant}"))
             found = f"{column.name!r}: {text!r} in {counted(counts[text], 'row')}"
-            asked = f"{found}, did you mean {meant!r}? Then {quoted(answer)}"
+            asked = f"{found}, did you mean {meant!r}?" + remedy(f" Then {quoted(answer)}")
             findings.append(column.note(asked, *(answer if is_slip(text, meant) else ()), kind="typing error"))
     return findings

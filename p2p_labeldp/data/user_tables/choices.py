@@ -10,6 +10,7 @@ from p2p_labeldp.data.user_tables.findings import Finding, quoted, short, table_
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import Wording
 
 READ = "data.read"
 HIDDEN_ROWS = "hidden rows"
@@ -69,7 +70,7 @@ def check_column(name: str, rows: Rows, key: str) -> str:
     near += sorted((other for other in names if len(given) > 2 and given in other), key=len)
     guess = f" did you mean {names[near[0]]!r}?" if near else ""
     listed = ", ".join(short(other, 60) for other in rows.names[:12]) + (", ..." if len(rows.names) > 12 else "")
-    raise ConfigurationError(f"no column {name!r};{guess} the columns are {listed}", field=key)
+    raise ConfigurationError(f"no column {name!r};{guess} the columns are {listed}", field=key, code="no column")
 
 
 def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
@@ -93,14 +94,16 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
         return rows, []
     leave_out, keep = ("--leave-out", HIDDEN_ROWS), ("--keep", HIDDEN_ROWS)
     if len(rows.hidden_rows) == len(rows):
-        raise table_error(f"the workbook hides all rows; remove its filter, or add {quoted(keep)}")
+        option = Wording(f"add {quoted(keep)}", python=f"name {HIDDEN_ROWS!r} in data.keep")
+        raise table_error("the workbook hides all rows; remove its filter, or " + option)
     hides = f"the workbook hides {len(rows.hidden_rows)} of {len(rows)} rows, first {rows.place(rows.hidden_rows[0])}"
     if HIDDEN_ROWS in choices.leave_out:
         note = Finding(text=f"{hides}; they take no part", saved="hidden rows take no part", kind="hidden")
         return rows.visible(), [note]
-    ask = f"say whether they take part: {quoted(leave_out)} or {quoted(keep)}"
+    python = f"name {HIDDEN_ROWS!r} in data.leave_out or data.keep"
+    ask = "; say whether they take part: " + Wording(f"{quoted(leave_out)} or {quoted(keep)}", python=python)
     question = Finding(
-        text=f"{hides}; {ask}", saved=f"the workbook has hidden rows; {ask}", answer=leave_out, open=True, kind="hidden"
+        text=hides + ask, saved="the workbook has hidden rows" + ask, answer=leave_out, open=True, kind="hidden"
     )
     return rows.visible(), [question]
 

@@ -12,6 +12,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.data.user_tables.number_formats import Signs, number, signs
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import remedy
 
 SAMPLE = 50  # distinct texts that are sampled to decide whether a column holds numbers
 
@@ -92,12 +93,13 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
     name, text = commas or points or ("", "")
     assert text
     whole, fraction = text.replace(",", "").replace(".", ""), text.replace(",", ".")
+    python = "; convert the column to numbers, or set data.decimal for a file"
+    use = f"; use --decimal {',' if commas else '.'} for {fraction}, or --decimal {'.' if commas else ','} for {whole}"
     return ".", [
         _finding(
             name,
-            f"{text!r} in {name!r} can have a thousands separator or a decimal sign; use --decimal "
-            f"{',' if commas else '.'} for {fraction}, or --decimal {'.' if commas else ','} for {whole}",
-            saved="its numbers can have a thousands separator or a decimal sign; use --decimal",
+            f"{text!r} in {name!r} can have a thousands separator or a decimal sign" + remedy(use, python=python),
+            saved="its numbers can have a thousands separator or a decimal sign" + remedy("; use --decimal"),
         )
     ]
 
@@ -109,16 +111,18 @@ def _noted(name: str, evidence: Signs, sign: str, because: str) -> list[Finding]
     read = number(text, sign)
     other = "." if sign == "," else ","
     value = f"{read.value:.15g}" if read else text
-    shown = f"{text!r} in {name!r} is read as {value}, because {because}; --decimal {other} reads it otherwise"
-    saved = f"{sign!r} is taken for the decimal sign; --decimal {other} reads its numbers otherwise"
+    shown = f"{text!r} in {name!r} is read as {value}, because {because}"
+    shown += remedy(f"; --decimal {other} reads it otherwise")
+    saved = f"{sign!r} is taken for the decimal sign" + remedy(f"; --decimal {other} reads its numbers otherwise")
     return [_finding(name, shown, saved=saved, open=False)]
 
 
 def _mixed(name: str, one: Signs) -> Finding:
     found = f"{one.comma!r} in {name!r} has a decimal comma and {one.point!r} a decimal point"
-    saved = "it has decimal commas and decimal points; use one sign, or choose one with --decimal"
-    return _finding(name, f"{found}; use one sign in all rows, or choose one with --decimal", saved=saved)
+    choose = remedy(", or choose one with --decimal")
+    saved = "it has decimal commas and decimal points; use one sign" + choose
+    return _finding(name, f"{found}; use one sign in all rows" + choose, saved=saved)
 
 
 def _finding(name: str, text: str, *, saved: str, open: bool = True) -> Finding:
-    return Finding(text=text, column=name, open=open, saved=f"{name!r}: {saved}", kind="decimal sign")
+    return Finding(text=text, column=name, open=open, saved=f"{name!r}: " + saved, kind="decimal sign")

@@ -66,7 +66,7 @@ class Column:
 
         ``answer`` has the options that would settle it. ``saved`` follows the column's name in files; see ``Finding``.
         """
-        saved = saved and f"{self.name!r}: {saved}"
+        saved = saved and f"{self.name!r}: " + saved
         return Finding(text=text, column=self.name, answer=answer, open=open, saved=saved, kind=kind)
 
     def read_as(self, what: str) -> tuple[str, str]:
@@ -79,7 +79,7 @@ class Column:
 
     def left_out(self, why: str, *answer: str, hint: str = "") -> Decision:
         """Returns the decision to leave this column out, with a note that gives the reason."""
-        note = self.note(f"left out {self.name!r}: {why}{hint}", *answer, kind="left out")
+        note = self.note(f"left out {self.name!r}: {why}" + hint, *answer, kind="left out")
         return Decision(summary=self.summary("left out", why=why), findings=[note])
 
     def summary(

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp import remedies
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.feature_columns import Features
@@ -51,12 +52,11 @@ def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> li
     ``remedy`` says what to do about a column, for a command that has no ``--leave-out``.
     """
     lines = []
+    advice = f"; {remedy}" if remedy else remedies.remedy("; --leave-out removes it", python="; remove it from X")
     kept = set(found.source)
     for name in rows.names:
         if name != label and name in kept and (_PERSONAL.search(name) or _PLACE.search(words(name))):
-            lines.append(
-                f"{name!r} may identify a person, and features are public; {remedy or '--leave-out removes it'}"
-            )
+            lines.append(f"{name!r} may identify a person, and features are public" + advice)
     lines += named_like_the_label(kept, label, remedy=remedy)
     for name, cells in zip(rows.names, rows.columns, strict=True):
         if name != label and (repeats := _rows_of_one_person(name, cells)) > 1:
@@ -69,9 +69,9 @@ def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> li
 
 def named_like_the_label(columns: Iterable[str], label: str, *, remedy: str = "") -> list[str]:
     """Returns a warning for each column whose name contains that of the label column."""
+    advice = f": {remedy}" if remedy else remedies.remedy(": remove it with --leave-out", python=": remove it from X")
     return [
-        f"{name!r} contains the name of the label column; if it reveals the label, no label is protected: "
-        f"{remedy or 'remove it with --leave-out'}"
+        f"{name!r} contains the name of the label column; if it reveals the label, no label is protected" + advice
         for name in sorted(columns)
         if _names_the_label(name, label)
     ]

@@ -3,7 +3,7 @@
 import codecs
 import re
 
-from p2p_labeldp.data.user_tables.findings import table_error
+from p2p_labeldp.data.user_tables.findings import as_key, table_error
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_LINE = 8 << 20
@@ -49,7 +49,7 @@ def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
     if name not in ("cp1252", "latin-1"):
         return name, []
     _check_damage(data)
-    return name, [f"read as {name}, because the file is not UTF-8; if names look wrong, use --encoding"]
+    return name, [f"read as {name}, because the file is not UTF-8; if names look wrong, use " + as_key("encoding")]
 
 
 def text_of(data: bytes, given: str | None, *, otherwise: str | None = None) -> str:
@@ -92,7 +92,7 @@ def _check_damage(data: bytes) -> None:
     except UnicodeDecodeError as exc:
         raise table_error(
             f"line {data.count(10, 0, exc.start) + 1} has a byte that is not UTF-8, unlike the rest of the file; "
-            "correct the text there, or name the encoding with --encoding"
+            "correct the text there, or name the encoding with " + as_key("encoding")
         ) from exc
 
 

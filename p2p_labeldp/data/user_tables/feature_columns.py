@@ -22,6 +22,7 @@ from p2p_labeldp.data.user_tables.index_columns import index_columns
 from p2p_labeldp.data.user_tables.number_columns import number_column
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.remedies import Wording, remedy
 
 MAX_MISSING = 0.3
 _MOST_NAMED = 20  # columns that one question names
@@ -91,9 +92,9 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
             found.readings.append(decision.reading)
             for feature, values in zip(decision.reading.features, decision.features, strict=True):
                 found.add(feature, values, name)
-            remedy = f"use fewer rows, or leave columns out, for example with --leave-out {name[:4] + '*'!r}"
-            check_features(len(rows), len(found.columns), remedy)
-    found.findings = _grouped(found.findings)
+            example = remedy(f", for example with --leave-out {name[:4] + '*'!r}")
+            check_features(len(rows), len(found.columns), "use fewer rows, or leave columns out" + example)
+    found.findings = _grouped(found.findings, {one.name: one.missing / max(len(rows), 1) for one in found.summaries})
     found.notes = [finding.text for finding in found.findings if not finding.open]
     if not found.columns and not any(finding.open for finding in found.findings):
         other = f" other than {label!r}" if label else ""
@@ -113,14 +114,13 @@ def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
 
 def _hidden(column: Column) -> Decision:
     keep, leave_out = ("--keep", column.name), ("--leave-out", column.name)
-    hint = f"; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public"
+    hint = remedy(f"; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public")
     return column.left_out("it is hidden in the workbook", *leave_out, hint=hint)
 
 
 def _index(column: Column) -> Decision:
-    hint = (
-        f", which can show an earlier order of the rows and so their labels ({quoted(['--keep', column.name])} if not)"
-    )
+    keep = remedy(f" ({quoted(['--keep', column.name])} if not)")
+    hint = ", which can show an earlier order of the rows and so their labels" + keep
     return column.left_out("the index of a data frame", hint=hint)
 
 
@@ -139,22 +139,21 @@ def _decided(column: Column) -> Decision:
     return decision or category_column(column)
 
 
-def _grouped(findings: list[Finding]) -> list[Finding]:
+def _grouped(findings: list[Finding], empty_shares: dict[str, float]) -> list[Finding]:
     """Merges the questions about columns with too many empty cells into one question."""
     empty = [item for item in findings if item.kind == "mostly empty"]
     if not empty:
         return findings
     names = [str(item.column) for item in empty]
     answer = tuple(argument for item in empty for argument in item.answer)
+    more = " ..." if len(empty) > _MOST_NAMED else ""
+    python = "remove them from X" if names[1:] else "remove it from X"
     if len(empty) == 1:
-        text = f"column {names[0]!r} is {empty[0].text}, more than {MAX_MISSING:.0%}; fill it in, or {quoted(answer)}"
+        text = f"column {names[0]!r} is {empty[0].text}, more than {MAX_MISSING:.0%}; fill it in, or "
     else:
-        listed = ", ".join(f"{item.column!r} ({item.text.split()[2]})" for item in empty[:_MOST_NAMED])
-        more = " ..." if len(empty) > _MOST_NAMED else ""
-        text = (
-            f"{len(names)} columns are empty in more than {MAX_MISSING:.0%} of the rows: {listed}{more}; fill them in,"
-            f" or {quoted(answer[: 2 * _MOST_NAMED])}{more}"
-        )
+        listed = ", ".join(f"{name!r} ({empty_shares[name]:.0%})" for name in names[:_MOST_NAMED]) + more
+        text = f"{len(names)} columns are empty in more than {MAX_MISSING:.0%} of the rows: {listed}; fill them in, or "
+    text += Wording(quoted(answer[: 2 * _MOST_NAMED]) + more, python=python)
     first = findings.index(empty[0])
     question = Finding(text=text, column=None if names[1:] else names[0], answer=answer, open=True, kind="mostly empty")
     return [*findings[:first], question, *(item for item in findings[first:] if item.kind != "mostly empty")]

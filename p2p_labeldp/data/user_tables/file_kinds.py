@@ -14,7 +14,9 @@ from typing import IO
 
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.remedies import Wording
 
+SHEET_OPTION = Wording("--sheet NAME", python="data.sheet")
 MAX_BYTES = 1 << 30
 """Maximum size of a file, before and after unpacking. The whole file is read into memory."""
 MAX_RATIO = 200
@@ -129,10 +131,8 @@ def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Conte
         chosen = [file for file in tables if member in (None, file.filename, Path(file.filename).name)]
         if len(chosen) != 1:
             listed = ", ".join(repr(file.filename) for file in tables[:10]) or "nothing"
-            raise ConfigurationError(
-                f"{name!r} holds {listed}; choose one with --sheet NAME" if tables else f"{name!r} is an empty archive",
-                field=SHEET if member else FIELD,
-            )
+            problem = f"holds {listed}; choose one with " + SHEET_OPTION if tables else "is an empty archive"
+            raise ConfigurationError(f"{name!r} " + problem, field=SHEET if member else FIELD)
         try:
             with archive.open(chosen[0]) as packed:
                 inner = _bounded(packed, max(1, chosen[0].compress_size), name)

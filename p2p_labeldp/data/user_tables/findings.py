@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import Wording, joined
 
 FIELD = "data.csv"
 MOST_WORDS = 8  # categories that a summary names
@@ -17,7 +18,8 @@ class Finding:
     """A note or a question about a table, for its user.
 
     Args:
-        text: The sentence. It names the column and, where one cell is meant, its value and line.
+        text: The sentence. It names the column and, where one cell is meant, its value and line. A remedy that needs
+            an option is marked as in ``remedies``.
         column: Name of the column; None if the whole table is meant.
         answer: Command-line arguments that would resolve it. ``look`` adds them to the command that it suggests.
         open: Whether it is a question that the user must answer before the table can be used.
@@ -43,9 +45,9 @@ def table_error(text: str) -> ConfigurationError:
     return ConfigurationError(text, field=FIELD)
 
 
-def without_options(text: str) -> str:
-    """Removes the end of a note that suggests options, for a command or function that does not have them."""
-    return re.sub(r"(?:; | \(| Then )[^;(?]*?--(?:read|keep|leave-out)\b.*", "", text)
+def as_key(name: str) -> Wording:
+    """Returns an option that says how a file is read. In Python, it is a key of the section ``data``."""
+    return Wording(f"--{name}", python=f"data.{name}")
 
 
 def saved_notes(findings: Iterable[Finding]) -> tuple[str, ...]:
@@ -101,8 +103,8 @@ class UnsettledTable(ConfigurationError):
         if len(self.questions) == 1:
             super().__init__(self.questions[0].text, field=self.questions[0].field)
         else:
-            listed = "; ".join(f"({i}) {question.text}" for i, question in enumerate(self.questions, 1))
-            super().__init__(f"{len(self.questions)} questions: {listed}", field=FIELD)
+            listed = joined("; ", (f"({i}) " + question.text for i, question in enumerate(self.questions, 1)))
+            super().__init__(f"{len(self.questions)} questions: " + listed, field=FIELD)
 
     @property
     def answers(self) -> str:

@@ -22,11 +22,13 @@ from p2p_labeldp.data.user_tables.column_readings import MISSING
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short
 from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.remedies import Wording, remedy
 
 MAX_MISSING = 0.3
 MAX_READ = 20  # classes read from a column; more are a measurement, or must be given
 FEW = 10  # with three or more classes, a class with fewer rows gets a note
 FIELD, CLASSES = "data.label", "data.classes"
+CLASSES_OPTION = Wording("--classes", python="classes=")
 UNLABELLED = MISSING - {"-", "--", "."}
 """Texts for a missing label, unless the user gives them as classes. A dash can be a class: some tables have + and -."""
 
@@ -90,7 +92,7 @@ def examine(
         findings.append(Finding(text=text, column=name, kind="no label"))
     if word := next(filter(str.isalpha, gaps), None):
         text = f"{word!r} in {name!r} is read as no label, and it is public who has none; if it is a class, name all"
-        findings.append(questions.note("no label", f"{text} classes with --classes"))
+        findings.append(questions.note("no label", f"{text} classes with " + CLASSES_OPTION))
     if classes is None:
         space, more = _read(counts, questions)
         findings += more
@@ -148,7 +150,8 @@ class _Questions:
         """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
         answer = self.read(text, other)
         found = f"column {self.name!r} has the classes {other!r} and {text!r}; if they are the same class"
-        return self.note("spelling", f"{found}, add {quoted(answer)}; if not, rename one", *answer, open=True)
+        merge = Wording(f"add {quoted(answer)}", python="write them alike")
+        return self.note("spelling", f"{found}, " + merge + "; if not, rename one", *answer, open=True)
 
     def mistyped(self, text: str, meant: str, rows: int) -> Finding:
         """Returns a question about a label that looks like a typing error or abbreviation of the class ``meant``."""
@@ -157,7 +160,7 @@ class _Questions:
         options = f"{quoted(answer)}, or {quoted(self.read(text, text))} if it is a class"
         # Only the user can answer for other pairs.
         sure = spellings.is_slip(text, meant) or spellings.abbreviated([text, meant])
-        asked = f"label {text!r} occurs {often}; did you mean {meant!r}? Then {options}"
+        asked = f"label {text!r} occurs {often}; did you mean {meant!r}?" + remedy(f" Then {options}")
         return self.note("typing error", asked, *(answer if sure else ()), open=True)
 
     def rare(self, text: str, rows: int) -> Finding:
@@ -165,7 +168,7 @@ class _Questions:
         often = f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
         merge, drop = quoted(self.read(text, "OTHER")), quoted(self.read(text, ""))
         cost = f"label {text!r} has {often}: every further class needs more noise for all labels"
-        return self.note("rare class", f"{cost}; {merge} merges it into class OTHER, {drop} leaves it out")
+        return self.note("rare class", cost + remedy(f"; {merge} merges it into class OTHER, {drop} leaves it out"))
 
 
 def _given(classes: tuple[str, ...]) -> LabelSpace:
@@ -184,13 +187,12 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     classes = _ordered(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
     if len(classes) == 1:
         where = "every row" if rows == len(questions.cells) else "every row that has a label"
-        raise ConfigurationError(
-            f"column {name!r} says {classes[0][:40]!r} in {where}; two classes or more are needed", field=FIELD
-        )
+        problem = f"column {name!r} says {classes[0][:40]!r} in {where}; two classes or more are needed"
+        raise ConfigurationError(problem, field=FIELD, code="one class")
     if len(classes) > MAX_READ or (len(classes) > 2 and len(classes) > rows / 5):
         raise ConfigurationError(
             f"column {name!r} has {len(classes)} different values, too many for classes; group them into ranges (low,"
-            f" high), or name up to {MAX_CLASSES} with --classes",
+            f" high), or name up to {MAX_CLASSES} with " + CLASSES_OPTION,
             field=FIELD,
         )
     words = spellings.abbreviated(classes)
@@ -209,10 +211,9 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
         findings += [questions.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in typos]
     if any(finding.open for finding in findings):
         return None, findings
-    public = (
-        f"classes {', '.join(short(one, 40) for one in classes)}: taken from column {name!r}, so it is public that "
-        "they occur; to avoid this, name them with --classes"
-    )
+    listed = ", ".join(short(one, 40) for one in classes)
+    public = f"classes {listed}: taken from column {name!r}, so it is public that they occur"
+    public += remedy("; to avoid this, name them with " + CLASSES_OPTION)
     return LabelSpace(classes=classes), [Finding(text=public, column=name, kind="classes"), *findings]
 
 

@@ -18,6 +18,7 @@ from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.number_formats import Number, number, unit_of
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import Wording, remedy
 from p2p_labeldp.wording import counted
 
 _Forms: TypeAlias = dict[int, Number | None]
@@ -73,11 +74,10 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Fo
     unit = min((form.unit for form in unusual.values() if form and form.unit), default="")
     if not column.keep and not unit:
         if is_identifier(name, distinct, rows=rows):
-            return column.left_out("an identifier", hint=f" ({quoted(['--keep', name])} if it is not one)")
+            keep = Wording(quoted(["--keep", name]), python="an array as X keeps it,")
+            return column.left_out("an identifier", hint=remedy(" (" + keep + " if it is not one)"))
         if len(distinct) == rows - column.missing and may_be_identifier(distinct):
-            text = f"{name!r} has a different whole number in every row, like an identifier: features are public"
-            options = f"{quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
-            notes.append(column.note(f"{text}; {options}", kind="identifier"))
+            notes.append(column.note(like_an_identifier(name, ": features are public"), kind="identifier"))
     if gaps:
         text = f"{name!r}: the median fills {counted(gaps, 'gap')}, and an extra feature marks such rows"
         notes.append(column.note(text, kind="gaps"))
@@ -132,6 +132,12 @@ def _with_value_labels(column: Column, reading: NumberColumn) -> tuple[NumberCol
     return msgspec.structs.replace(reading, texts={**scale, **reading.texts}), [note] if scale else []
 
 
+def like_an_identifier(name: str, risk: str = "") -> str:
+    """Returns the note on a column that may identify the rows. ``risk`` says why that matters."""
+    options = f"; {quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
+    return f"{name!r} has a different whole number in every row, like an identifier{risk}" + remedy(options)
+
+
 def _replacements(column: Column) -> dict[str, float | None]:
     """Returns the user's ``--read`` replacements for this column as numbers. None means a missing value."""
     found: dict[str, float | None] = {}
@@ -181,9 +187,10 @@ def _question(column: Column, words: list[int]) -> Decision:
     answers = [argument for word in texts for argument in column.read_as(f"{word}=")]
     if few and column.counts[words].sum() > _COMMON * len(column.cells) and column.choice.kind is None:
         answers = list(column.read_as("category"))
+    found = f"{text[:40]!r} in {column.place(words[0])}{more}"
+    options = f"{column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}"
     finding = column.note(
-        f"column {name!r} holds numbers, but {text[:40]!r} in {column.place(words[0])}{more}; put a number or nothing"
-        f" there; or {column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}",
+        f"column {name!r} holds numbers, but {found}; put a number or nothing there" + remedy(f"; or {options}"),
         *(answers if len(words) <= MAX_CODES else ("--leave-out", name)),
         open=True,
         saved="its numbers are mixed with texts",
@@ -202,12 +209,12 @@ def _codes(column: Column) -> Decision | None:
         return None
     if int(column.present.sum()) <= MAX_CODES:
         decision = category_column(column)
-        hint = f"{column.say_read('number')} reads numbers"
-        text = f"{column.name!r}: {found[0]!r} is read as a name; {hint}"
-        decision.findings.append(column.note(text, saved=f"its codes are read as names; {hint}", kind="codes"))
+        hint = remedy(f"; {column.say_read('number')} reads numbers")
+        text = f"{column.name!r}: {found[0]!r} is read as a name" + hint
+        decision.findings.append(column.note(text, saved="its codes are read as names" + hint, kind="codes"))
         return decision
     if any(code[0] != "0" for code in found):
-        hint = f" ({column.say_read('number')} if it is a number)"
+        hint = remedy(f" ({column.say_read('number')} if it is a number)")
         return column.left_out("codes with an E between digits", hint=hint)
     return None
 
@@ -218,7 +225,8 @@ def _units(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
     codes = sorted({unit_of(unit): spelt[unit] for unit in sorted(spelt, key=lambda unit: -spelt[unit])}.values())
     if len(codes) > 1:
         found = " and ".join(f"{texts[code]!r} in {column.place(code)}" for code in codes[:2])
-        text = f"column {name!r} has several units: {found}; convert them to one; or {quoted(['--leave-out', name])}"
+        text = f"column {name!r} has several units: {found}; convert them to one"
+        text += remedy(f"; or {quoted(['--leave-out', name])}")
         return [column.note(text, "--leave-out", name, open=True, saved="it has several units", kind="several units")]
     saved = "its numbers are read without their unit"
     notes = [
@@ -244,7 +252,8 @@ def _limits(column: Column, values: Floats, unusual: _Forms) -> list[Finding]:
     more = "" if len(codes) == 1 else f", and {counted(len(codes) - 1, 'other text')} alike"
     found = f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more}"
     saved = f"a limit or estimate is read as its number in {column.how_often(codes)}"
-    return [column.note(f"{found}; {column.say_read(f'{text}=')} reads it as missing", saved=saved, kind="limit")]
+    found += remedy(f"; {column.say_read(f'{text}=')} reads it as missing")
+    return [column.note(found, saved=saved, kind="limit")]
 
 
 def _dates(column: Column, values: Floats) -> list[Finding]:
@@ -254,8 +263,8 @@ def _dates(column: Column, values: Floats) -> list[Finding]:
         return []
     days = [datetime.date(1899, 12, 30) + datetime.timedelta(days=day) for day in (first, last)]
     found = f"{column.name!r}: {first:.0f} to {last:.0f} can be dates of a spreadsheet, {days[0]} to {days[1]}"
-    remedy = f"{quoted(['--leave-out', column.name])} removes them"
-    return [column.note(f"{found}; they are read as a number of days; {remedy}", kind="dates")]
+    hint = remedy(f"; {quoted(['--leave-out', column.name])} removes them")
+    return [column.note(f"{found}; they are read as a number of days" + hint, kind="dates")]
 
 
 def missing_codes(values: Floats) -> list[float]:
@@ -285,6 +294,6 @@ def _notes_on_codes(column: Column, reading: NumberColumn, values: Floats) -> li
         # -1 and 88 are often real values. A code in many rows says something, and the column would be lost with it.
         sure = (abs(value) > 90 or value == -9) and column.counts[codes].sum() <= _COMMON * len(column.cells)
         found = f"{text} in {column.how_often(codes)}, all others are {others.min():.15g} to {others.max():.15g}"
-        asked = f"{column.name!r}: {found}; a code for missing? Then {column.say_read(f'{text}=')}"
+        asked = f"{column.name!r}: {found}; a code for missing?" + remedy(f" Then {column.say_read(f'{text}=')}")
         findings.append(column.note(asked, *(column.read_as(f"{text}=") if sure else ()), kind="missing code"))
     return findings

@@ -27,12 +27,14 @@ from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, CategoryColumn
 from p2p_labeldp.data.user_tables.dates import same_dates
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes
 from p2p_labeldp.data.user_tables.label_column import FIELD, MAX_MISSING, labelled_rows
+from p2p_labeldp.data.user_tables.number_columns import like_an_identifier
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.data.user_tables.table import UserTable, look_at
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import Wording
 
 _ABOUT_LABELS = ("classes", "no label", "rare class", "disclosure")
 """Kinds of notes that are true of a round of labels only, where features are public and labels are flipped."""
@@ -73,14 +75,16 @@ def examined(rows: Rows, *, label: str, choices: Choices, recoded: Collection[st
     found = look_at(rows, label=label, choices=known)
     missing = next(column.missing for column in found.columns if column.kind == "label") / len(found.rows)
     if missing > MAX_MISSING and UNLABELLED_ROWS not in choices.leave_out:
+        option = Wording(
+            f"add {quoted(['--leave-out', UNLABELLED_ROWS])}", python=f"name {UNLABELLED_ROWS!r} in data.leave_out"
+        )
         raise ConfigurationError(
             f"column {label!r} is empty in {missing:.0%} of the rows, and protected rows without a label would count as"
-            f" the most frequent class; remove such rows, or add {quoted(['--leave-out', UNLABELLED_ROWS])}, which"
-            " does not hide who has a label",
+            " the most frequent class; remove such rows, or " + option + ", which does not hide who has a label",
             field=FIELD,
         )
     findings = [
-        replace(one, text=one.text.replace(": features are public", ""))
+        replace(one, text=like_an_identifier(str(one.column))) if one.kind == "identifier" else one
         for one in found.findings
         if one.open or one.kind not in _ABOUT_LABELS
     ]

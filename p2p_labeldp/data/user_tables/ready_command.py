@@ -57,7 +57,7 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     try:
         last, chosen = settled(first, choices, look_again)
     except ConfigurationError as exc:  # for example, the answers leave no column
-        why = f"the suggested answers are not enough: {str(exc).removeprefix(f'{exc.field}: ')}"
+        why = f"the suggested answers are not enough: {exc.message}"
         return replace(first, findings=(*findings, Finding(text=why, reads_labels=True, kind="unsettled"))), None
     unread = {None, *(one.column for one in first.questions)}
     findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in unread))

@@ -88,7 +88,7 @@ def check_features(rows: int, features: int, remedy: str) -> None:
     """Refuses a matrix of features that would need too much memory."""
     if features > (possible := min(MAX_FEATURES, MAX_CELLS // max(1, rows))):
         problem = f"more than {possible:,} features, the maximum for {rows:,} rows (each category is a feature)"
-        raise table_error(f"{problem}; {remedy}")
+        raise table_error(f"{problem}; " + remedy)
 
 
 def _regular(

@@ -23,7 +23,7 @@ from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.decimal_signs import evident_signs
 from p2p_labeldp.data.user_tables.encodings import shows_encoding, text_of
 from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content, content
-from p2p_labeldp.data.user_tables.findings import FIELD, UnsettledTable, quoted
+from p2p_labeldp.data.user_tables.findings import FIELD, UnsettledTable, as_key, quoted
 from p2p_labeldp.data.user_tables.label_column import FIELD as LABEL
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -31,6 +31,7 @@ from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.data.user_tables.table_layout import names_found
 from p2p_labeldp.data.user_tables.table_reading import TableReading
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import Wording, joined
 
 PUBLIC_TABLE = "updates.public_table"
 _FORM = ("sheet", "encoding", "separator", "decimal")
@@ -68,7 +69,8 @@ class Pair:
         """
         own, public, given = self.protected.rows, self.public.rows, self.protected.choices.decimal
         for column in reading.columns:
-            with named(self.protected.name, remedy=f"; add it, or give {quoted(['--leave-out', column.name])}"):
+            option = Wording(f"give {quoted(['--leave-out', column.name])}", python="name it in data.leave_out")
+            with named(self.protected.name, remedy="; add it, or " + option):
                 check_column(column.name, own, FIELD)
         evident = evident_signs(public.columns)
         if given is not None:  # if it is the public table's sign, it may have been meant for that table alone
@@ -82,7 +84,7 @@ class Pair:
             raise ConfigurationError(
                 f"missing; {self.protected.name} has another form than the public one, and its cells are not examined."
                 f" In {wide!r}, a number such as 1,250 or 1.250 could mean 1250 or 1.25, so give that table's decimal"
-                " sign with --decimal",
+                " sign with " + as_key("decimal"),
                 field="data.decimal",
             )
         return NumberForm(sign="," if own.separator == ";" != public.separator else ".", doubtful=".,")
@@ -152,11 +154,11 @@ def named(table: str, *, path: str | None = None, field: str = FIELD, remedy: st
     try:
         yield
     except UnsettledTable as exc:
-        raise UnsettledTable(replace(one, text=f"in {table}: {one.text}") for one in exc.findings) from exc
+        raise UnsettledTable(replace(one, text=f"in {table}: " + one.text) for one in exc.findings) from exc
     except ConfigurationError as exc:
-        problem = str(exc).removeprefix(f"{exc.field}: ")
-        where = "" if path is not None and repr(path) in problem else f"in {table}: "
-        raise ConfigurationError(f"{where}{problem}{remedy}", field=field if exc.field == FIELD else exc.field) from exc
+        where = "" if path is not None and repr(path) in exc.message else f"in {table}: "
+        key = field if exc.field == FIELD else exc.field
+        raise ConfigurationError(where + exc.message + remedy, field=key) from exc
 
 
 def _is_unicode(found: Content) -> bool:
@@ -231,10 +233,11 @@ def _recoded(public: Table) -> tuple[str, ...]:
 
 def _notes(own: Table, public: Table, given: Choices, recoded: tuple[str, ...]) -> Iterator[str]:
     for table in (own, public):
-        if unused := [f"--{name}" for name in _FORM if getattr(table.choices, name) != getattr(given, name)]:
-            yield f"{table.name} has another form, so it is read without {' and '.join(unused)}"
+        if unused := [as_key(name) for name in _FORM if getattr(table.choices, name) != getattr(given, name)]:
+            yield f"{table.name} has another form, so it is read without " + joined(" and ", unused)
     for name in recoded:
-        yield f"--read recodes {name!r} in the protected table only, because the public one has the new codes already"
+        why = "because the public one has the new codes already"
+        yield as_key("read") + f" recodes {name!r} in the protected table only, {why}"
     left_out = columns_named(own.choices.leave_out, own.rows, "data.leave_out")
     if only_own := [name for name in own.rows.names if public.rows.find(name) is None and name not in left_out]:
         listed = ", ".join(map(repr, only_own[:10])) + ", ..." * (len(only_own) > 10)

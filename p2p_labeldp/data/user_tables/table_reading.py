@@ -28,11 +28,12 @@ from p2p_labeldp.data.user_tables.column_readings import (
 from p2p_labeldp.data.user_tables.dates import same_dates
 from p2p_labeldp.data.user_tables.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.decisions import Column
-from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, table_error, without_options
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, table_error
 from p2p_labeldp.data.user_tables.number_columns import known_numbers
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.remedies import plainly
 
 _AMBIGUOUS = (
     "is a date in another format than in the training table, and the order of day and month is unclear; write the dates"
@@ -113,7 +114,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
             if isinstance(rules, NumberColumn):
                 column = Column(name, cells, rows, decimal=decimals[name], choice=ColumnChoice(), keep=True)
                 values, more = known_numbers(column, rules)
-                findings += [replace(finding, text=without_options(finding.text), answer=()) for finding in more]
+                findings += [replace(finding, text=plainly(finding.text), answer=()) for finding in more]
             else:
                 dated, ambiguous, more = _with_dates(rules, cells)
                 values = dated.columns(cells, others=others)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from p2p_labeldp.data.user_tables.cells import Percent
-from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content
+from p2p_labeldp.data.user_tables.file_kinds import SHEET, SHEET_OPTION, Content
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.hidden_cells import FAULTY, hidden_in
 from p2p_labeldp.data.user_tables.records import Body, Part, check_size
@@ -106,7 +106,7 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: Known) -> tuple[Cala
     if len(tables) > 1:
         listed = ", ".join(repr(sheet.name) for sheet in tables[:12])
         raise ConfigurationError(
-            f"{len(tables)} sheets hold tables: {listed}; choose one with --sheet NAME", field=SHEET
+            f"{len(tables)} sheets hold tables: {listed}; choose one with " + SHEET_OPTION, field=SHEET
         )
     note = f"sheet {tables[0].name!r} is read; the workbook has {len(names)} sheets"
     if book.sheets_metadata[names.index(tables[0].name)].visible != SheetVisibleEnum.Visible:

@@ -4,8 +4,11 @@ import sys
 
 from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import with_options
 
-NOT_ON_WINDOWS = "'processes' does not run on Windows; use --engine virtual, which gives the same result, or WSL"
+NOT_ON_WINDOWS = with_options(
+    "'processes' does not run on Windows; use {}, which gives the same result, or WSL", "--engine virtual"
+)
 
 
 def check_system() -> None:

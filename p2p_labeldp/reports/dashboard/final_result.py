@@ -39,8 +39,8 @@ def closing_of(result: Result) -> dict[str, Any]:
         "guarantee": [_row(protection) for protection in privacy_answer.protections(result)],
         "privacy": [(one.claim, one.reason) for one in privacy_answer.statements(result)],
         "scale": epsilon_scale.DESCRIPTION,
-        "remarks": [*remarks, SCOPE],
-        "warnings": warnings,
+        "remarks": [*map(str, remarks), SCOPE],
+        "warnings": list(map(str, warnings)),
         "accuracy": None if result.accuracy.private is None else f"{result.accuracy.private:.3f}",
         "seconds": result.seconds.get("total"),
     }

@@ -5,8 +5,9 @@ from importlib import resources
 
 import jinja2
 
+from p2p_labeldp.remedies import plainly
 from p2p_labeldp.reports import epsilon_scale, explanations
-from p2p_labeldp.reports.html import lay_text, svg_charts
+from p2p_labeldp.reports.html import svg_charts
 from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
@@ -27,6 +28,15 @@ def delta(value: float) -> str:
     return f"{digits_up(value).replace('-', HYPHEN)} ({explanations.one_in(value)})"
 
 
+def _stored_plainly(texts: list[str], plain: dict[str, str] | None) -> list[str]:
+    """Returns the sentences of a result in its ``plain`` words, for readers who will never run a command."""
+    if plain is None:
+        from p2p_labeldp.legacy.stored_sentences import for_lay_readers  # legacy: an old result has no plain words
+
+        return [for_lay_readers(text) for text in texts]
+    return [plain.get(text, text) for text in texts]
+
+
 _TEMPLATES = jinja2.Environment(
     loader=jinja2.PackageLoader(__package__),
     autoescape=True,
@@ -36,7 +46,7 @@ _TEMPLATES = jinja2.Environment(
     keep_trailing_newline=True,
 )
 _TEMPLATES.filters.update(epsilon=epsilon, delta=delta, digits_up=digits_up, thousands="{:,}".format)
-_TEMPLATES.filters["lay"] = lay_text.for_lay_readers
+_TEMPLATES.filters.update(plainly=plainly, stored=_stored_plainly)
 _TEMPLATES.globals["scale"] = epsilon_scale.DESCRIPTION
 
 

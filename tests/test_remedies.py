@@ -1,0 +1,126 @@
+"""A sentence has the right words for each reader, and no option reaches a reader who cannot give it."""
+
+import ast
+import copy
+import pickle
+import re
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+
+import p2p_labeldp
+from p2p_labeldp import ConfigurationError, simulate
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.errors import renaming_field
+from p2p_labeldp.legacy import stored_sentences
+from p2p_labeldp.remedies import Wording, for_python, plainly, remedy, with_options
+
+PACKAGE = Path(p2p_labeldp.__file__).parent
+ONLY_FOR_COMMANDS = (
+    *("cli/", "deployment/", "legacy/", "sites/", "engines/fault_simulation/", "reports/", "results/statement/"),
+    *("data/user_tables/", "updates/attack_summary.py", "updates/table_comparison.py"),
+)
+"""Code that no Python function reaches. ``data/user_tables`` puts its options together, so its notes are tested."""
+UNMARKED = {
+    # Advice for the commands `audit` and `deploy`.
+    "config/scopes.py": ["--pool", "--flip", "--shards"],
+    # Advice that a result stores as the commands print it.
+    "results/verdict.py": ["--mechanism", "--engine"],
+    "updates/advice.py": ["--public-table"],
+    "updates/table_split.py": ["--public-table"],
+    # What a learner tells its operator about the commands of the peers.
+    "experiment/deployed_learner.py": ["--trust-learner"],
+    "experiment/tolerated_colluders.py": ["--colluders", "--max-colluder-epsilon"],
+    "updates/deployed_learner.py": ["--max-epsilon", "--max-local-epsilon", "--updates"],
+    # Texts of events. `take_part` names the arguments.
+    "network/peers.py": ["--updates"],
+    "protocol/peer/policy.py": ["--trust-learner"],
+}
+
+
+def test_the_parts_of_a_sentence_keep_their_words_when_they_are_joined_copied_and_sent():
+    text = "'--x' is lost; " + with_options("use {} or {}", "--new-state", "--engine virtual") + remedy(" (--keep)")
+    for same in (text, copy.deepcopy(text), pickle.loads(pickle.dumps(ConfigurationError(text))).message):
+        assert same == "'--x' is lost; use --new-state or --engine virtual (--keep)"
+        assert for_python(same) == "'--x' is lost; use new_state or engine='virtual'"
+        assert plainly(same) == "'--x' is lost; use --new-state or --engine virtual"
+
+
+def test_an_error_keeps_its_words_and_code_under_another_field():
+    with pytest.raises(ConfigurationError) as caught, renaming_field({"a": "b"}):
+        raise ConfigurationError(Wording("--x", python="x"), field="a", code="cause")
+    assert (str(caught.value), for_python(caught.value.message), caught.value.code) == ("b: --x", "x", "cause")
+
+
+def unmarked_options(source):
+    """Returns the sentences that name an option outside of a ``Wording``. Quoted commands are right for everyone."""
+    tree, marked = ast.parse(source), set()
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Call) and ast.unparse(node.func) in ("Wording", "with_options", "remedy"):
+            marked.update(ast.walk(node))
+        elif isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+            marked.add(node.value)
+    texts = [one.value for one in ast.walk(tree) if isinstance(one, ast.Constant) and one not in marked]
+    sentences = [re.sub("`.*?`", "", text) for text in texts if isinstance(text, str) and " " in text]
+    return [option for text in sentences for option in re.findall(r"(?<![\w-])--[a-z][\w-]+", text)]
+
+
+def test_every_sentence_that_can_reach_python_marks_its_options():
+    assert unmarked_options('raise ConfigurationError(f"{x} given; use --engine virtual")') == ["--engine"]
+    files = {path.relative_to(PACKAGE).as_posix(): path for path in PACKAGE.rglob("*.py")}
+    found = {
+        name: options
+        for name, path in files.items()
+        if not name.startswith(ONLY_FOR_COMMANDS) and (options := unmarked_options(path.read_text(encoding="utf-8")))
+    }
+    assert {name: options for name, options in found.items() if set(options) - set(UNMARKED.get(name, ()))} == {}
+
+
+def untidy_table(rows=400):
+    rng = np.random.default_rng(0)
+    return pd.DataFrame(
+        {
+            "id": np.arange(rows) + 1000,
+            "a--b": np.where(np.arange(rows) % 50, rng.integers(20, 80, rows), 999),
+            "crp": ["<5" if row % 40 == 0 else f"{rng.uniform(5, 90):.1f}" for row in range(rows)],
+            "ward": ["nroth" if row == 7 else rng.choice(["north", "south"]) for row in range(rows)],
+            "street": rng.choice(["a", "b", "c"], rows),
+            "visit": rng.integers(44000, 44300, rows),
+            "ill_before": rng.integers(0, 2, rows),
+            "ill": rng.choice(["no", "yes"], rows),
+        }
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::UserWarning")
+def test_notes_in_python_name_no_option_and_keep_the_names_of_columns():
+    table = untidy_table()
+    notes = "\n".join(simulate(X=table.drop(columns="ill"), y=table["ill"], seed=0).result.notes)
+    assert re.findall(r"\S*--\S*", notes) == ["'a--b':"]
+    assert "features are public; remove it from X" in notes
+
+
+def test_python_is_asked_every_question_about_a_table():
+    table = untidy_table()[["crp", "visit", "ill"]].astype(str)
+    table.loc[3, ["crp", "visit"]] = "haemolytic", "postponed"
+    with pytest.raises(ConfigurationError, match=r"2 questions: .*'haemolytic'.*'postponed'") as caught:
+        simulate(X=table.drop(columns="ill"), y=table["ill"], seed=0)
+    assert "--" not in str(caught.value)
+
+
+@pytest.mark.slow
+def test_the_page_of_a_new_run_has_no_option_and_needs_no_pattern(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delattr(stored_sentences, "for_lay_readers")
+    monkeypatch.delattr(stored_sentences, "with_codes")
+    untidy_table().to_csv("table.csv", index=False)
+    assert main(["run", "table.csv", "--label", "ill", "--engine", "population", "--seed", "0", "--out", "run"]) == 0
+    assert main(["report", "run", "--out", "page.html"]) == 0
+    assert "--leave-out removes it" in Path("run/result.json").read_text()
+    page = Path("page.html").read_text(encoding="utf-8").partition("<main>")[2]
+    assert re.findall(r"(?<!\w)--[a-z]+", page) == []
+    assert "if it reveals the label, no label is protected</li>" in page
+    assert "the mechanism “masked counts” fits if" in page
