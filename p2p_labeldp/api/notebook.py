@@ -1,4 +1,4 @@
-"""Functions for notebooks: ``account``, ``plan``, ``measure`` and ``compare``; and ``simulate`` from its own module.
+"""Functions for notebooks: ``account``, ``measure`` and ``compare``; and ``plan`` and ``simulate`` from their modules.
 
 They take keywords and return results with a ``frame()``.
 """
@@ -7,14 +7,13 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Literal
 
 import msgspec
 import numpy.typing as npt
 
-from p2p_labeldp.accounting import planning, targets, views
+from p2p_labeldp.accounting import planning, views
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
@@ -27,7 +26,8 @@ from p2p_labeldp.api.comparing import Comparison
 from p2p_labeldp.api.measuring import MeasureSettings, printed_tables, result_files, saved_rows
 from p2p_labeldp.api.notebook_results import AccountResult as AccountResult
 from p2p_labeldp.api.notebook_results import MeasureResult as MeasureResult
-from p2p_labeldp.api.notebook_results import PlanResult as PlanResult
+from p2p_labeldp.api.planning import PlanResult as PlanResult
+from p2p_labeldp.api.planning import plan as plan
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
@@ -125,62 +125,6 @@ def account(
     accountant = Accountant()
     accountant.record(*[release] * (rounds if anew else 1))
     return AccountResult(guarantees=tuple(guarantees), accountant=accountant, rule=rule)
-
-
-@own_errors
-@warns_without_rule
-def plan(
-    *,
-    cluster_size: int,
-    epsilon: float,
-    delta: float | None = None,
-    num_classes: int = 2,
-    local_epsilon: float | None = None,
-    colluders: int = 0,
-    colluder_epsilon: float | None = None,
-    tolerated_loss: float | None = None,
-    adversary: Adversary | None = None,
-    rule: Rule | str | None = None,
-) -> PlanResult:
-    """Returns the smallest flip probability at which a cluster meets your targets for epsilon.
-
-    Args:
-        cluster_size: Number of members, s.
-        epsilon: Target against the learner alone, at ``delta``.
-        delta: Delta at which the targets must hold. Default: 1/s^2.
-        num_classes: Number of classes; for more than two the flip probability follows from an upper bound.
-        local_epsilon: Target against the learner with all other members. Default: no such target.
-        colluders: Number of members that collude with the learner and follow the protocol.
-        colluder_epsilon: Target against the learner with the colluding members, at ``delta``. Default: ``epsilon``.
-        tolerated_loss: Share of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
-        adversary: ``malicious`` or ``curious`` for a real round, in place of the rule of that name.
-        rule: The ``Rule`` of the round. Without it and without ``adversary``, the rule is ``all_answer``, or ``0.2.0``
-            if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
-
-    Raises:
-        ConfigurationError: A target or a share is out of range.
-        ClusterTooSmall: The cluster has one member, and no delta is given.
-
-    Example:
-        >>> from p2p_labeldp import plan
-        >>> plan(cluster_size=100, epsilon=1.0, adversary="malicious").flip_probability
-        0.027279
-        >>> plan(cluster_size=100, epsilon=1.0, rule="all_answer").flip_probability
-        0.023421
-    """
-    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
-    found = targets.plan(
-        cluster_size=cluster_size,
-        target_epsilon=epsilon,
-        delta=delta,
-        num_classes=num_classes,
-        local_target=local_epsilon,
-        colluders=colluders,
-        coalition_target=colluder_epsilon,
-        tolerated_loss=tolerated_loss,
-        rule=rule,
-    )
-    return PlanResult(**asdict(found))
 
 
 @own_errors

@@ -1,8 +1,8 @@
-"""What ``account``, ``plan`` and ``measure`` return: results that a notebook shows as tables."""
+"""What ``account`` and ``measure`` return: results that a notebook shows as tables."""
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from typing import Any
 
 import msgspec
@@ -56,38 +56,6 @@ class AccountResult(Tabular):
             f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner{conditions}\n"
             f"frame() and guarantees also have: {others}"
         )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PlanResult(Tabular):
-    """Result of ``plan``: the smallest flip probability, and the guarantees that it gives. ``frame()`` has one row.
-
-    Args:
-        flip_probability: Probability that a member flips its label.
-        epsilon: Epsilon at ``delta`` against the learner, with the colluding members that were planned for.
-        delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
-        local_epsilon: Epsilon against the learner with all other members.
-        binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
-        holding_minimum: Number of members that must remain for any of them to report; None if all answer.
-        rule: The ``Rule`` under which the plan holds.
-
-    Example:
-        >>> from p2p_labeldp import plan
-        >>> planned = plan(cluster_size=100, epsilon=1.0, local_epsilon=3.0, adversary="malicious")
-        >>> planned.binding, round(planned.flip_probability, 3), planned.holding_minimum
-        ('local', 0.047, 75)
-    """
-
-    flip_probability: float
-    epsilon: float
-    delta: float
-    local_epsilon: float
-    binding: str
-    holding_minimum: int | None
-    rule: Rule = Rule.ALL_ANSWER
-
-    def _rows(self) -> list[dict[str, Any]]:
-        return [asdict(self)]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)

@@ -8,7 +8,9 @@ each peer has to send. This is the only module that imports networkx.
 from __future__ import annotations
 
 import random
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp import randomness
 from p2p_labeldp.data import edge_list
@@ -71,6 +73,26 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
         even = kind == "small_world" or size % 2 == 1
         graph = _random(kind, size, _feasible_degree(degree, size, even=even), rng)
     return [sorted(graph[ordinal]) for ordinal in range(size)]
+
+
+class LazyGraph(Sequence[list[int]]):  # noqa: PLW1641  like a list, it has no hash
+    """The result of ``draw``, which is called at the first use. A run without messages thus never imports networkx."""
+
+    def __init__(self, draw: Callable[[], list[list[int]]]) -> None:
+        self._draw = draw
+
+    @cached_property
+    def _neighbours(self) -> list[list[int]]:
+        return self._draw()
+
+    def __getitem__(self, peer: Any) -> Any:
+        return self._neighbours[peer]
+
+    def __len__(self) -> int:
+        return len(self._neighbours)
+
+    def __eq__(self, other: object) -> bool:
+        return self._neighbours == other
 
 
 def _feasible_degree(degree: int, size: int, *, even: bool) -> int:

@@ -7,23 +7,14 @@ names, the order is all that is known, and the values stay as they are.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
-from http import HTTPStatus
 
-from p2p_labeldp.crypto.http_signatures import ClockSkew
-from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.data.labels import Example
-from p2p_labeldp.errors import MalformedMessage, PeerUnreachable, TransportError
-from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.network.http.client import Refused
-from p2p_labeldp.network.manifest_request import RETRY_SECONDS, first_reply
-from p2p_labeldp.protocol import waiting, wire
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.messages import Columns, GetColumns
+from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.messages import Columns
 
 _SHOWN = 40  # characters of a name in a refusal; the learner could choose very long ones
 
@@ -40,31 +31,6 @@ def reply(names: Sequence[str]) -> bytes:
         wire.decode(encoded := wire.encode(Columns(real(names))))
         return encoded
     return wire.encode(Columns(()))
-
-
-async def fetch(client: HttpClient, key: SigningKey, learner: Address) -> tuple[str, ...]:
-    """Returns the names of the round's features; none if the learner has none, or is of a version without the message.
-
-    Raises:
-        ClockSkew: The clocks of peer and learner differ too much.
-        PeerUnreachable: The learner did not answer.
-    """
-    loop, post = asyncio.get_running_loop(), partial(client.post, key, learner, wire.encode(GetColumns()))
-    began = loop.time()
-    end = began + waiting.GONE_SECONDS  # the learner has just sent its manifest
-    while loop.time() < end:
-        try:
-            if isinstance(found := wire.decode(await first_reply(post, end, lambda: None)), Columns):
-                return found.names
-        except ClockSkew:
-            raise
-        except Refused as exc:
-            if exc.status == HTTPStatus.BAD_REQUEST:
-                return ()
-        except TransportError:
-            pass
-        await asyncio.sleep(RETRY_SECONDS[0] + waiting.pause_after(loop.time() - began))
-    raise PeerUnreachable("the learner did not send the names of its features")
 
 
 def difference(ours: Sequence[str], theirs: Sequence[str]) -> str | None:

@@ -22,7 +22,7 @@ from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.http.client import Refused
 from p2p_labeldp.protocol import retries, wire
 from p2p_labeldp.protocol.address import Address, format_address
-from p2p_labeldp.protocol.messages import GetManifest, ManifestReply
+from p2p_labeldp.protocol.messages import Columns, GetColumns, GetManifest, ManifestReply
 from p2p_labeldp.protocol.waiting import GONE_SECONDS, QUIET_SECONDS, pause_after
 
 RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
@@ -120,3 +120,28 @@ async def fetch_manifest(
         await asyncio.sleep(spread + pause_after(loop.time() - slow_from + QUIET_SECONDS))
         pause = min(RETRY_GROWTH * pause, longest)
     raise PeerUnreachable(f"the learner sent no manifest in {patience:g} s: {last_error or _NO_ROUND}") from last_error
+
+
+async def fetch_columns(client: HttpClient, key: SigningKey, learner: Address) -> tuple[str, ...]:
+    """Returns the names of the round's features; none if the learner has none, or is of a version without the message.
+
+    Raises:
+        ClockSkew: The clocks of peer and learner differ too much.
+        PeerUnreachable: The learner did not answer.
+    """
+    loop, post = asyncio.get_running_loop(), partial(client.post, key, learner, wire.encode(GetColumns()))
+    began = loop.time()
+    end = began + GONE_SECONDS  # the learner has just sent its manifest
+    while loop.time() < end:
+        try:
+            if isinstance(found := wire.decode(await first_reply(post, end, lambda: None)), Columns):
+                return found.names
+        except ClockSkew:
+            raise
+        except Refused as exc:
+            if exc.status == HTTPStatus.BAD_REQUEST:
+                return ()
+        except TransportError:
+            pass
+        await asyncio.sleep(RETRY_SECONDS[0] + pause_after(loop.time() - began))
+    raise PeerUnreachable("the learner did not send the names of its features")

@@ -13,12 +13,12 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import STATE_BYTES, GetManifest
+from p2p_labeldp.protocol.parties import masking_peer
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn
-from p2p_labeldp.protocol.summing.peer import SummingPeer
 from p2p_labeldp.randomness import Randomness
 
 A_MOMENT_SECONDS = 0.1  # after the end of a round, so that rounding of clock readings does not matter
@@ -163,7 +163,7 @@ class PeerSetup:
 
         ``fan_out`` is that of the learner's ``ManifestReply``.
         """
-        kind = Peer if opened.manifest.masking is None else SummingPeer
+        kind = Peer if opened.manifest.masking is None else masking_peer()
         return kind.restore(
             () if self.store is None else self.store.facts(),
             opened=opened,

@@ -8,7 +8,6 @@ from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.events import Adversary, Counted, Name
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.report import AcceptedReport
-from p2p_labeldp.protocol.summing.collector import SumCollector
 
 
 class CollectedRoster(msgspec.Struct, frozen=True, array_like=True):
@@ -71,5 +70,5 @@ def collected(collector: Collector) -> Collected:
     rosters = [
         CollectedRoster.of(cluster, one.plan, one.adversary) for cluster, one in sorted(collector.rosters.items())
     ]
-    counted = tuple(one for _, one in sorted(collector.counted.items())) if isinstance(collector, SumCollector) else ()
+    counted = tuple(one for _, one in sorted(collector.counted.items()))
     return Collected(rosters=tuple(rosters), reports=_in_order(collector), complete=collector.whole, counted=counted)

@@ -10,7 +10,7 @@ from support.commands import unhurried
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.api.parties import listening
 from p2p_labeldp.data.labels import Example
-from p2p_labeldp.network import column_names
+from p2p_labeldp.network import column_names, manifest_request
 from p2p_labeldp.network.http.client import Refused
 from p2p_labeldp.protocol import timetable
 
@@ -75,7 +75,7 @@ async def test_an_older_learner_names_no_features():
         async def post(self, *_arguments, **_options):
             raise Refused("unknown message", status=HTTPStatus.BAD_REQUEST)
 
-    assert await column_names.fetch(Client(), None, None) == ()
+    assert await manifest_request.fetch_columns(Client(), None, None) == ()
 
 
 async def test_a_callback_that_cannot_run_is_an_error():

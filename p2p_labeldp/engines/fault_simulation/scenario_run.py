@@ -36,10 +36,10 @@ from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, ManifestReply, Receipt, Report
+from p2p_labeldp.protocol.parties import collector_for
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.round_outcome import collected
-from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import MAX_SEED, Stream
 
 AFTERWARDS = 60.0  # seconds after the round, for parties that restart late

@@ -28,7 +28,7 @@ from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
-from p2p_labeldp.events import SHORT_ID, Adversary, Event, Opened, Pooled, Settled
+from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Opened, Pooled, Settled
 from p2p_labeldp.protocol import report, waiting
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import address_of
@@ -108,6 +108,7 @@ class Collector(RosterSigner):
         self._only_pools = False  # whether it has stopped waiting for members of clusters that form no pool
         self.whole = False  # whether the round ran to its end
         self.reports: dict[bytes, AcceptedReport] = {}
+        self.counted: dict[int, Counted] = {}  # noisy counts by cluster, if the mechanism has any
         self.accepts_from = self._deadlines.closing  # seconds since the round opened; a timetable makes it earlier
         self._round_keys: KeyRing | None = round_keys
         self._pools = Pools(machine=self, manifest=opened.manifest, keys=keys)

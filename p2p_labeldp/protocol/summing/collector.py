@@ -24,7 +24,6 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.state import CollectorState
-from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, GetRoster, Message, NoSum, Receipt, Refusal, Report
 from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.retries import Retries, Try
@@ -38,17 +37,11 @@ TICK_PERIODS = 0.5  # gossip periods between two beats on which requests are rep
 NOTICE_PERIODS = 2  # gossip periods of the long pause before a receipt is repeated
 
 
-def collector_for(opened: OpenedManifest) -> type[Collector]:
-    """Returns the class of the learner's state machine for the mechanism of a round."""
-    return Collector if opened.manifest.masking is None else SumCollector
-
-
 class SumCollector(Collector):
     """The learner in one round of masked counts. It takes the arguments of ``Collector``."""
 
     def __init__(self, **brought: Any) -> None:
         super().__init__(**brought)
-        self.counted: dict[int, Counted] = {}  # by cluster
         self.ended: dict[int, SumEnded] = {}  # by group
         self._sums: dict[int, GroupSum] = {}  # in progress
         self._to_notify: list[bytes] = []  # members that do not know yet how their sum ended

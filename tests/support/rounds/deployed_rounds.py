@@ -20,9 +20,9 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
+from p2p_labeldp.protocol.parties import collector_for
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.results.run_directory import claimed
 

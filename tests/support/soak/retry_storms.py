@@ -25,7 +25,7 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.messages import GetManifest
-from p2p_labeldp.protocol.summing.collector import collector_for
+from p2p_labeldp.protocol.parties import collector_for
 
 try:
     from p2p_labeldp.protocol import retries

@@ -1,0 +1,101 @@
+"""``plan``, which needs only the accountant. It has a module of its own, so that importing it loads nothing else."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass
+from typing import Any
+
+from p2p_labeldp.accounting import targets
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
+from p2p_labeldp.api.arguments import own_errors
+from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.events import Adversary
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanResult(Tabular):
+    """Result of ``plan``: the smallest flip probability, and the guarantees that it gives. ``frame()`` has one row.
+
+    Args:
+        flip_probability: Probability that a member flips its label.
+        epsilon: Epsilon at ``delta`` against the learner, with the colluding members that were planned for.
+        delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
+        local_epsilon: Epsilon against the learner with all other members.
+        binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
+        holding_minimum: Number of members that must remain for any of them to report; None if all answer.
+        rule: The ``Rule`` under which the plan holds.
+
+    Example:
+        >>> from p2p_labeldp import plan
+        >>> planned = plan(cluster_size=100, epsilon=1.0, local_epsilon=3.0, adversary="malicious")
+        >>> planned.binding, round(planned.flip_probability, 3), planned.holding_minimum
+        ('local', 0.047, 75)
+    """
+
+    flip_probability: float
+    epsilon: float
+    delta: float
+    local_epsilon: float
+    binding: str
+    holding_minimum: int | None
+    rule: Rule = Rule.ALL_ANSWER
+
+    def _rows(self) -> list[dict[str, Any]]:
+        return [asdict(self)]
+
+
+@own_errors
+@warns_without_rule
+def plan(
+    *,
+    cluster_size: int,
+    epsilon: float,
+    delta: float | None = None,
+    num_classes: int = 2,
+    local_epsilon: float | None = None,
+    colluders: int = 0,
+    colluder_epsilon: float | None = None,
+    tolerated_loss: float | None = None,
+    adversary: Adversary | None = None,
+    rule: Rule | str | None = None,
+) -> PlanResult:
+    """Returns the smallest flip probability at which a cluster meets your targets for epsilon.
+
+    Args:
+        cluster_size: Number of members, s.
+        epsilon: Target against the learner alone, at ``delta``.
+        delta: Delta at which the targets must hold. Default: 1/s^2.
+        num_classes: Number of classes; for more than two the flip probability follows from an upper bound.
+        local_epsilon: Target against the learner with all other members. Default: no such target.
+        colluders: Number of members that collude with the learner and follow the protocol.
+        colluder_epsilon: Target against the learner with the colluding members, at ``delta``. Default: ``epsilon``.
+        tolerated_loss: Share of members that may fail to answer. Default: 0.25 (``malicious``) or 0.05.
+        adversary: ``malicious`` or ``curious`` for a real round, in place of the rule of that name.
+        rule: The ``Rule`` of the round. Without it and without ``adversary``, the rule is ``all_answer``, or ``0.2.0``
+            if a tolerated loss is given. Neither holds for a real round, and a ``FutureWarning`` says so.
+
+    Raises:
+        ConfigurationError: A target or a share is out of range.
+        ClusterTooSmall: The cluster has one member, and no delta is given.
+
+    Example:
+        >>> from p2p_labeldp import plan
+        >>> plan(cluster_size=100, epsilon=1.0, adversary="malicious").flip_probability
+        0.027279
+        >>> plan(cluster_size=100, epsilon=1.0, rule="all_answer").flip_probability
+        0.023421
+    """
+    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
+    found = targets.plan(
+        cluster_size=cluster_size,
+        target_epsilon=epsilon,
+        delta=delta,
+        num_classes=num_classes,
+        local_target=local_epsilon,
+        colluders=colluders,
+        coalition_target=colluder_epsilon,
+        tolerated_loss=tolerated_loss,
+        rule=rule,
+    )
+    return PlanResult(**asdict(found))

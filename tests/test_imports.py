@@ -1,0 +1,48 @@
+"""A task loads only the code that it needs. Each test looks at the modules of a new interpreter."""
+
+import subprocess
+import sys
+
+import pytest
+
+pytestmark = pytest.mark.slow
+OPTIONAL = ("updates", "sites", "protocol.sites", "protocol.summing", "engines.fault_simulation")
+
+
+def loaded_by(program):
+    """Returns the modules after a program has run; those of the package without its name."""
+    listing = f"{program}\nimport sys; print(); print(*sys.modules)"
+    done = subprocess.run([sys.executable, "-c", listing], check=True, capture_output=True, text=True)
+    return {name.replace("p2p_labeldp.", ".") for name in done.stdout.splitlines()[-1].split()}
+
+
+def test_plan_loads_only_the_accountant_and_the_layers_below_it():
+    loaded = loaded_by("from p2p_labeldp import plan; plan(cluster_size=20, epsilon=1.0, adversary='malicious')")
+    folders = {name.split(".")[1] for name in loaded if name.startswith(".") and name.count(".") > 1}
+    assert folders <= {"accounting", "api", "config", "legacy", "mechanisms"}
+    assert {name for name in loaded if name.startswith(".api.")} == {".api.arguments", ".api.frames", ".api.planning"}
+    assert not loaded & {"aiohttp", "cryptography", "networkx", "pandas", "sklearn"}
+
+
+@pytest.mark.parametrize(
+    "program",
+    [
+        "from p2p_labeldp import load, run; run(load('iris'), engine='population', seed=0)",
+        "from p2p_labeldp import simulate; simulate(data='iris', engine='population', seed=0)",
+        "from p2p_labeldp.cli import main; assert not main(['run', 'iris', '--engine', 'population', '--out', 'o'])",
+    ],
+    ids=["run", "simulate", "command"],
+)
+def test_the_population_engine_loads_no_network_library(program, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert not loaded_by(program) & {"aiohttp", "networkx"}
+
+
+def test_a_round_of_labels_loads_no_optional_part():
+    loaded = loaded_by("from p2p_labeldp import load, run; run(load('iris'), engine='virtual', seed=0)")
+    assert not loaded & {f".{part}" for part in (*OPTIONAL, "reports")}
+
+
+def test_a_protocol_of_your_own_loads_nothing_of_the_label_protocol():
+    loaded = loaded_by("from p2p_labeldp import Message, Node, run_nodes; import p2p_labeldp.api.node_processes")
+    assert not loaded & {".accounting", ".protocol.messages", ".protocol.peer", ".protocol.stored_events"}
