@@ -171,8 +171,9 @@ class _WithOldNames(Loader):
                 if new in names.get("__all__", ()):
                     names["__all__"] = [*names["__all__"], old]
         for method in METHODS.get(short, ()):
+            method, _, function = method.partition(":")
             owner, name = method.split(".")
-            setattr(names[owner], name, _OldMethod(name))
+            setattr(names[owner], name, _OldMethod(function or name))
         for attribute, path in ATTRIBUTES.get(short, {}).items():
             owner, name = attribute.split(".")
             setattr(names[owner], name, _old_attribute(path))

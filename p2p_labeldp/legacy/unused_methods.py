@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from p2p_labeldp.events import Name
+    from p2p_labeldp.engines.virtual_network import VirtualNetwork, VirtualParty
+    from p2p_labeldp.events import Event, Name
     from p2p_labeldp.network.host import Host
     from p2p_labeldp.protocol.address import Address
+    from p2p_labeldp.protocol.codec import Message
     from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
     from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
     from p2p_labeldp.protocol.peer.phase import Transition
@@ -29,6 +31,31 @@ FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
 def address(self: Address) -> Address:
     """Returns this address unchanged. The addresses of a local run once had a type of their own."""
     return self
+
+
+def add(
+    self: VirtualNetwork,
+    machine: VirtualParty,
+    address: Address,
+    *,
+    store: Callable[[Event], None] | None = None,
+    skew: float = 0.0,
+    disk_seconds: float = 0.0,
+) -> None:
+    """Does the same as ``begin``."""
+    from p2p_labeldp.engines.virtual_network import VirtualNetwork
+
+    VirtualNetwork.begin(self, machine, address, store=store, skew=skew, disk_seconds=disk_seconds)
+
+
+def remove(self: VirtualNetwork, peer_id: bytes) -> None:
+    """Does the same as ``kill``, but raises ``KeyError`` if the party has no process."""
+    self.kill(self._processes[peer_id].address.peer_id)
+
+
+def deliver(self: VirtualNetwork, to: bytes, message: Message, sender: bytes) -> Message | None:
+    """Does the same as ``reached``, but raises ``KeyError`` if the receiver has no process."""
+    return self.reached(self._processes[to].address.peer_id, message, sender)
 
 
 def hasten(self: Host, alarm: str) -> None:

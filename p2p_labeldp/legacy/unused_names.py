@@ -14,7 +14,7 @@ from p2p_labeldp.accounting.views import against_learner
 from p2p_labeldp.errors import check_integer, check_number
 from p2p_labeldp.mechanisms import staged_rr
 
-MANY, TRIED_ROWS = 1000, 20_000  # have no effect
+MANY, TRIED_ROWS, PIPE_WAIT_SECONDS = 1000, 20_000, 0.1  # have no effect
 OPEN_FILES = 1 << 20  # maximum open files of a process, unless fs.nr_open was raised
 Prior = npt.NDArray[np.float64]
 STAGED = {

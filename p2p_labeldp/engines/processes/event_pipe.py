@@ -18,7 +18,6 @@ from p2p_labeldp.events import Event, Exchanged, Met
 if sys.platform == "win32":
     raise ImportError("the engine 'processes' needs Linux or macOS")
 
-WAIT_SECONDS = 0.1  # has no effect any more
 DELAYED = (Exchanged, Met)
 FIRST, MIDDLE, LAST = b"<", b"-", b">"
 PIECE_BYTES = select.PIPE_BUF - 32  # process ids have 10 digits or fewer

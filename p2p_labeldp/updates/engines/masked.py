@@ -46,8 +46,8 @@ class MaskedRun:
         network = VirtualNetwork(rng=random.Random(self._seed))  # noqa: S311  latencies are no secret
         learner, peers = self.parties()
         for address, peer in peers.items():
-            network.add(peer, address)
-        network.add(learner, LEARNER)
+            network.begin(peer, address)
+        network.begin(learner, LEARNER)
         forwarded = 0
         while (due := learner.wake_at()) is not None:
             network.run(until=due)

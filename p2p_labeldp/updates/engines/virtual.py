@@ -49,7 +49,7 @@ def play(study: UpdateStudy, *, latency: tuple[float, float] = DEFAULT_LATENCY) 
     rng = random.Random(randomness.study_word(study.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
     network = VirtualNetwork(rng=rng, latency=latency)
     aggregator, peers = cast(study)
-    network.add(aggregator, LEARNER)
+    network.begin(aggregator, LEARNER)
     for spec, keys in peers:
         network.at(joins_at(study.seed, spec.ordinal), partial(join, network, aggregator.opened, spec, keys))
     manifest = aggregator.opened.manifest
@@ -61,4 +61,4 @@ def play(study: UpdateStudy, *, latency: tuple[float, float] = DEFAULT_LATENCY) 
 def join(network: VirtualNetwork, opened: OpenedFederation, spec: ContributorSpec, keys: KeyRing) -> None:
     """Adds a peer to the in-memory network and starts it at the current virtual time."""
     name = hashlib.sha256(keys.peer_id).hexdigest()[:8]
-    network.add(spec.contributor(opened, keys=keys), Address(keys.peer_id, f"peer-{name}", 1))
+    network.begin(spec.contributor(opened, keys=keys), Address(keys.peer_id, f"peer-{name}", 1))
