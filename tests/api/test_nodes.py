@@ -259,11 +259,11 @@ class Claiming(SigningKey):
     ("key", "body", "outcome"),
     [
         (ADA, encode(Note([1])), "done"),
-        (STRANGER, encode(Note([1])), "not_for_this_node"),
+        (STRANGER, encode(Note([1])), "not_for_a_peer"),
         (Claiming(), encode(Note([1])), "authentication_failed"),
         (ADA, msgspec.msgpack.encode(["Note", ["text"]]), "malformed"),
         (ADA, msgspec.msgpack.encode(["manifest?", "host", 1]), "malformed"),
-        (ADA, msgspec.msgpack.encode(["done"]), "not_for_this_node"),
+        (ADA, msgspec.msgpack.encode(["done"]), "not_for_a_peer"),
         (ADA, encode(Note([0] * MAX_MESSAGE_BYTES)), "size"),
     ],
     ids=["valid", "unlisted", "forged", "wrong type", "other protocol", "a reply", "too long"],
