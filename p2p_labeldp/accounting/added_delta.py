@@ -1,7 +1,6 @@
 """Two small terms of a roster's delta: for the bias of 64-bit random numbers, and for peers that are cut off."""
 
 from p2p_labeldp.accounting.roster_cases import Case
-from p2p_labeldp.legacy.cut_off import cut_off_delta
 from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
@@ -29,4 +28,6 @@ def added_delta(
     if case is Case.POOL:  # a peer that is cut off does not report, whatever it selected
         return bias
     # legacy: under the rule of 0.2.0, a learner gains by cutting peers off
+    from p2p_labeldp.legacy.cut_off import cut_off_delta
+
     return bias + cut_off_delta(size, holding_minimum, flip_probability, epsilon, num_classes, case=case)

@@ -31,9 +31,8 @@ from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import deployed_learner, public_round, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
-from p2p_labeldp.legacy import signed_rounds
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.learner import LearnerSetup, signed_manifest
+from p2p_labeldp.network.learner import LearnerSetup
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
@@ -205,13 +204,8 @@ async def open_round(
                 lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)
             else:
                 assert prepared is not None
-                prepared = signed_rounds.as_signed(  # legacy: an earlier version may have begun this round
-                    prepared,
-                    public,
-                    signed_manifest(setup),
-                    loss_is_given=gives_tolerated_loss(None, overrides_of(settings)),
-                    say=_log.warning,
-                )
+                is_given = gives_tolerated_loss(None, overrides_of(settings))
+                prepared = deployed_learner.as_begun(prepared, public, setup, _log.warning, loss_is_given=is_given)
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
                 lead = _lead_labels(prepared, setup, stopped, out=directory, classes=classes)

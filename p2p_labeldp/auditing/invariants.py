@@ -15,7 +15,6 @@ import numpy as np
 from p2p_labeldp.auditing import no_repeats, p_values, pool_invariants
 from p2p_labeldp.auditing.witnessed import Given, RosterSeen, Rules, Witnessed, holding_minimum
 from p2p_labeldp.events import Accepted, Asked, Committed, Ended, Flipped, Name, Outcome, Reason, Signed
-from p2p_labeldp.legacy import invariants as earlier_invariants
 
 __all__ = [
     "AFTER_ACCEPTANCE",
@@ -37,14 +36,17 @@ AFTER_ACCEPTANCE = (None, Reason.NO_RECEIPT, Reason.CRASHED)  # possible for a p
 
 def broken(seen: Witnessed) -> list[str]:
     """Returns one line for each violated rule and party. The list is empty after a correct round."""
-    # legacy: the rule of 0.2.0 has invariants of its own
-    of_its_rule = earlier_invariants if seen.rules.adversary is None else pool_invariants
+    of_its_rule = pool_invariants.violations
+    if seen.rules.adversary is None:  # legacy: the rule of 0.2.0 has invariants of its own
+        from p2p_labeldp.legacy import invariants
+
+        of_its_rule = invariants.violations
     violations = {
         *no_repeats.violations(seen.facts, reports=seen.reports, liars=seen.liars),
         *_check_outcomes(seen),
         *_check_single_sends(seen),
         *_check_accepted_reports(seen),
-        *of_its_rule.violations(seen),
+        *of_its_rule(seen),
         *_check_rosters(seen),
         *_check_made_up_members(seen),
     }

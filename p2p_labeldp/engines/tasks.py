@@ -116,12 +116,13 @@ def _on_worker(version: str, python: str, work: bytes, item: bytes) -> tuple[str
 
     This function travels as text, and the task as bytes. So the scheduler does not need this package.
     """
+    import importlib
     import pickle
     import sys
 
     try:
-        from p2p_labeldp import __version__ as found
-    except ImportError:
+        found = importlib.import_module("p2p_labeldp").__version__  # the worker's own copy, of any version
+    except (ImportError, AttributeError):
         found = ""
     running = f"{sys.version_info.major}.{sys.version_info.minor}"
     if (found, running) != (version, python):

@@ -28,7 +28,6 @@ from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
 from p2p_labeldp.experiment.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
-from p2p_labeldp.legacy import signed_rounds
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_outcome import Collected
@@ -210,8 +209,22 @@ def prepared_for(
     A round that an earlier version has signed keeps that version's defaults. The tolerated loss is one of them, unless
     ``loss_is_given``.
     """
+    return as_begun(prepare_deployed(config), config, setup, say, loss_is_given=loss_is_given)
+
+
+def as_begun(
+    planned: PreparedRun,
+    config: Config | PublicRound,
+    setup: LearnerSetup,
+    say: Callable[[str], None],
+    *,
+    loss_is_given: bool,
+) -> PreparedRun:
+    """Returns the round that was ``planned`` from ``config``, with the defaults of the version that has begun it."""
     from p2p_labeldp.network import learner
 
-    signed, planned = learner.signed_manifest(setup), prepare_deployed(config)
-    # legacy: an earlier version may have begun this round
+    if (signed := learner.signed_manifest(setup)) is None or signed.patience:
+        return planned
+    from p2p_labeldp.legacy import signed_rounds  # legacy: no earlier version signed a patience
+
     return signed_rounds.as_signed(planned, config, signed, loss_is_given=loss_is_given, say=say)

@@ -21,33 +21,13 @@ if TYPE_CHECKING:
     from p2p_labeldp.protocol.manifest import Manifest, Masking
 
 
-def deployed_masking(prepared: PreparedRun) -> Masking | None:
-    """Returns the parameters of masked counts for a learner that expects ``exchange.quorum`` peers; None without masks.
-
-    The rows of the public data say nothing about the number of peers. If each cluster is a group, the learner does not
-    know the groups' sizes either, and only a configured number counts.
-    """
-    masking, mechanism, config = prepared.study.terms.masking, prepared.mechanism, prepared.config
-    if masking is None:
-        return None
-    assert isinstance(mechanism, MaskedCounts)
-    peers, share = config.exchange.quorum or 0, masking.colluding_share
-    masking = msgspec.structs.replace(masking, one_group=mechanism.is_one_group(peers))
-    if config.mechanism.colluders is not None or not masking.one_group:
-        return masking
-    colluders = colluders_among(peers, share)
-    if colluders <= colluders_among(prepared.study.terms.minimum_size, share):
-        return masking  # every roster tolerates so many anyway, and peers of 0.2.0 could not read the number
-    return msgspec.structs.replace(masking, colluders=colluders)
-
-
 def as_signed(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
     """Returns the round with the number of its manifest in the configuration, so that its guarantees use this number.
 
     ``signed`` is the manifest if the round is already proposed or begun. Its number is kept, because version 0.2.0
     signed none, and such a round must be able to finish.
     """
-    planned, mechanism = deployed_masking(prepared), prepared.mechanism
+    planned, mechanism = prepared.deployed_masking, prepared.mechanism
     if planned is None or prepared.config.mechanism.colluders is not None:
         return prepared
     colluders = (planned if signed is None or signed.masking is None else signed.masking).colluders

@@ -24,16 +24,16 @@ from p2p_labeldp.protocol.manifest import Manifest
 def as_signed(
     planned: PreparedRun,
     source: Config | PublicRound,
-    signed: Manifest | None,
+    signed: Manifest,
     *,
     loss_is_given: bool,
     say: Callable[[str], None],
 ) -> PreparedRun:
     """Returns ``planned`` with the split of a table and the defaults that an earlier version has ``signed``."""
-    if signed is not None and not signed.patience and planned.config.exchange.patience is None:
+    if planned.config.exchange.patience is None:
         planned = _without_patience(planned)
     seed, has_table = None, isinstance(source, Config) and source.data.csv is not None
-    if has_table and signed is not None and signed.clustering != planned.study.terms.clustering:
+    if has_table and signed.clustering != planned.study.terms.clustering:
         earlier = prepare_deployed(source, seed=preparation.PUBLIC_SEED)
         if earlier.study.terms.clustering != signed.clustering:
             return planned  # the learner refuses the round, and says why
@@ -54,7 +54,7 @@ def _without_patience(planned: PreparedRun) -> PreparedRun:
 def _with_earlier_defaults(
     planned: PreparedRun,
     source: Config | PublicRound,
-    signed: Manifest | None,
+    signed: Manifest,
     *,
     loss_is_given: bool,
     say: Callable[[str], None],
@@ -64,7 +64,7 @@ def _with_earlier_defaults(
 
     ``planned`` was prepared with ``seed``. Any other difference remains, so that the learner refuses the round.
     """
-    if signed is None or not planned.config.resamples:
+    if not planned.config.resamples:
         return planned
     config, parameters, pace, kept = planned.config, planned.study.terms, planned.pace, []
     change = tolerated_loss.IF_ALL_STAY, tolerated_loss.IF_PEERS_LEAVE

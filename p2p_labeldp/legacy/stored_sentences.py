@@ -7,10 +7,7 @@ need not follow today's wording.
 
 import re
 
-import msgspec
-
 from p2p_labeldp.mechanisms.kinds import MethodCode
-from p2p_labeldp.results.result import Result
 
 _METHODS: dict[str, MethodCode] = {
     "local:": "local",
@@ -41,15 +38,12 @@ def method_code(stored: str) -> MethodCode:
     return next((code for part, code in _METHODS.items() if part in stored), "bound")
 
 
-def with_codes(result: Result) -> Result:
-    """Returns a result with the codes of its methods, and with a mechanism that has the same adversaries as its own."""
-    methods = " ".join(view.method for view in result.views)
-    if any(view.view == "mates" for view in result.views):
-        mechanism = "permute" if "permutation" in methods else "resampling"
-    else:
-        mechanism = "masked_counts" if "share of the noise" in methods else "uniform_rr"
-    views = [msgspec.structs.replace(view, method_code=method_code(view.method)) for view in result.views]
-    return msgspec.structs.replace(result, mechanism=result.mechanism or mechanism, views=views)
+def mechanism_code(methods: dict[str, str]) -> str:
+    """Returns a mechanism that has the same adversaries as a result with these methods, given by view."""
+    words = " ".join(methods.values())
+    if "mates" in methods:
+        return "permute" if "permutation" in words else "resampling"
+    return "masked_counts" if "share of the noise" in words else "uniform_rr"
 
 
 def for_lay_readers(text: str) -> str:

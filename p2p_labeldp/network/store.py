@@ -26,7 +26,6 @@ import msgspec
 from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.events import Event, Flipped
-from p2p_labeldp.legacy.state_files import MIGRATIONS
 from p2p_labeldp.network import open_files
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
@@ -138,7 +137,12 @@ class Store:
             if version > SCHEMA_VERSION:
                 readable = f"this program reads versions up to {SCHEMA_VERSION}"
                 raise _unusable(self.path, f"has version {version}; {readable}; update p2p-labeldp")
-            for script in MIGRATIONS[version:] if version else [_SCHEMA]:  # legacy: upgrades an older file
+            scripts = [] if version else [_SCHEMA]
+            if 0 < version < SCHEMA_VERSION:
+                from p2p_labeldp.legacy.state_files import MIGRATIONS  # legacy: upgrades an older file
+
+                scripts += MIGRATIONS[version:]
+            for script in scripts:
                 for statement in filter(str.strip, script.split(";")):
                     db.execute(statement)
             db.execute(f"PRAGMA user_version={SCHEMA_VERSION}")

@@ -273,6 +273,11 @@ def probes(choices: Randomness, *, round_id: bytes, roster: bytes) -> random.Ran
     return generator
 
 
+def node_generator(seed: int | None, stream: Stream, number: int) -> random.Random:
+    """Returns a generator for a seeded run of a user's nodes; without a seed, that of the operating system."""
+    return random.SystemRandom() if seed is None else random.Random(word(seed, stream, number, 0))  # noqa: S311
+
+
 def curator(seed: int | None) -> random.Random:
     """Returns the generator for a trusted curator's mechanism: seeded, or the operating system's without a seed."""
     if seed is None:

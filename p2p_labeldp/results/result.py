@@ -255,9 +255,12 @@ def with_codes(result: Result) -> Result:
     """Returns a result with the codes of its mechanism and methods, also if an earlier version has saved it."""
     if result.mechanism is not None and all(view.method_code for view in result.views):
         return result
-    from p2p_labeldp.legacy import stored_sentences  # legacy: such a result has only the words of its methods
+    # legacy: such a result has only the words of its methods
+    from p2p_labeldp.legacy.stored_sentences import mechanism_code, method_code
 
-    return stored_sentences.with_codes(result)
+    mechanism = result.mechanism or mechanism_code({view.view: view.method for view in result.views})
+    views = [msgspec.structs.replace(view, method_code=method_code(view.method)) for view in result.views]
+    return msgspec.structs.replace(result, mechanism=mechanism, views=views)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

@@ -9,7 +9,6 @@ from collections.abc import Collection
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.mechanisms.randomized_response import largest_flip
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
@@ -52,6 +51,8 @@ def covers(invitation: Invitation, size: int) -> bool:
     study, flip = invitation.study, invitation.flip_probability
     if invitation.adversary is None:
         # legacy: an earlier invitation has another formula
+        from p2p_labeldp.legacy.sites import votes
+
         rule = Rule.VERSION_0_1 if invitation.earlier else Rule.VERSION_0_2
         return votes.covers_all_attempts(study, size, flip, rule=rule)
     return _fits(study, size, flip)
@@ -61,8 +62,11 @@ def epsilon(invitation: Invitation, sizes: Collection[int] = ()) -> float:
     """Returns the epsilon against the learner alone. For an earlier invitation it can exceed the study's own, and is
     calculated for the planned sizes of rosters and for ``sizes``."""
     study = invitation.study
-    # legacy: an invitation of 0.1.0 can miss its own epsilon
-    return votes.epsilon_at(study, invitation.flip_probability, sizes) if invitation.earlier else study.epsilon
+    if not invitation.earlier:
+        return study.epsilon
+    from p2p_labeldp.legacy.sites import votes  # legacy: an invitation of 0.1.0 can miss its own epsilon
+
+    return votes.epsilon_at(study, invitation.flip_probability, sizes)
 
 
 def sentences(invitation: Invitation, sizes: Collection[int] = ()) -> list[str]:

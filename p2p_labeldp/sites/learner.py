@@ -1,12 +1,14 @@
 """The learner of a study: runs the lobby, and opens rounds until one has reports. It never calls a site."""
 
+from __future__ import annotations
+
 import asyncio
 import math
 import os
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
 
@@ -16,8 +18,6 @@ from p2p_labeldp.errors import ConfigurationError, MalformedMessage
 from p2p_labeldp.events import Accepted, Event
 from p2p_labeldp.experiment.deployed_result import learn_from_sites
 from p2p_labeldp.experiment.run_experiment import Run
-from p2p_labeldp.legacy.sites.learner_round import VotingRound, void_proof
-from p2p_labeldp.legacy.sites.messages import Carry, Cast
 from p2p_labeldp.network.http import HttpServer
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.store import Store
@@ -29,16 +29,19 @@ from p2p_labeldp.sites.endings import Changes, Say
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.learner_round import HostedRound
 from p2p_labeldp.sites.lobby import Lobby, absent_after, moment
-from p2p_labeldp.sites.messages import Apply, Data, Hello, InRound, Listed, No, Opening, Record, Status
+from p2p_labeldp.sites.messages import Apply, Carry, Cast, Data, Hello, InRound, Listed, No, Opening, Record, Status
 from p2p_labeldp.sites.roll_call import LineUp
 from p2p_labeldp.sites.saved import Saved
 from p2p_labeldp.sites.site_list import ForkedList, SiteList, open_application
+
+if TYPE_CHECKING:
+    from p2p_labeldp.legacy.sites.learner_round import VotingRound
 
 LATE_PHASES = 6  # phase lengths that the learner waits for the reports of the last sites; an hour by default
 LONG_PHASES = 24 * LATE_PHASES  # if most sites are missing, which can be an outage of its own network; a day by default
 MAX_APPLICATIONS = 1024  # anyone with the invitation can apply; the oldest is dropped, and sites repeat theirs
 
-AnyRound: TypeAlias = HostedRound | VotingRound
+AnyRound: TypeAlias = "HostedRound | VotingRound"
 
 
 class Progress(msgspec.Struct, frozen=True, kw_only=True):
@@ -156,6 +159,8 @@ class Learner:
     def _stored_round(self, signed: Opening, agreed: opening.Round) -> AnyRound:
         if agreed.sites is None:
             # legacy: the sites of an earlier invitation vote, and agree on no pool
+            from p2p_labeldp.legacy.sites.learner_round import VotingRound
+
             return VotingRound(signed, agreed, self._keys, self._store, self.progress)
         last = len(self.progress.now.void) + 1 >= self._study.attempts
         return HostedRound(signed, agreed, self._keys, self._store, last_attempt=last)
@@ -210,8 +215,7 @@ class Learner:
                 return Status((), sites.number, ahead=message.clock - time.time())
             case InRound() if proof := self.progress.now.void.get(message.round_id.hex()):
                 return Data(wire.encode(PoolReply(0.0, b"", proof)))
-            # legacy: only the studies of earlier invitations send ``Cast`` and ``Carry``
-            case Cast() if decision := void_proof(message, self.progress.now.void):
+            case Cast() if decision := _void_proof(message, self.progress.now.void):
                 return decision
             case InRound() | Cast() | Carry():
                 return No("it does not know this round") if running is None else running.reply(sender, message)
@@ -259,3 +263,9 @@ def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event],
     return learn_from_sites(
         settings, reading, collected, facts, keys=keys, sent=sent, relay=bool(study.relays), notes=notes
     )
+
+
+def _void_proof(cast: Cast, void: dict[str, tuple[bytes, ...]]) -> Record | None:
+    from p2p_labeldp.legacy.sites.learner_round import void_proof  # legacy: only earlier invitations have such votes
+
+    return void_proof(cast, void)

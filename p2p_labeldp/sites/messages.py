@@ -29,10 +29,9 @@ from msgspec import Meta
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.errors import MalformedMessage, RemoteProtocolError
-from p2p_labeldp.legacy.sites.messages import Carry, Cast, Decision, GetPeers, Peers
-from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, Hash, RecordBytes, Seconds
+from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, Cluster, Hash, RecordBytes, Seconds
 from p2p_labeldp.protocol.wire import decode_payload
-from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_SITES
+from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_ROWS, MAX_SITES
 from p2p_labeldp.sites.record import Record as Record
 
 MAX_BATCH = 256  # letters in one message of a relay
@@ -163,9 +162,44 @@ class No(Record, frozen=True):
     why: Text
 
 
+# -- only in the studies of earlier invitations: ``GetPeers`` gets ``Peers``, and ``Cast`` gets ``Decision`` -----------
+
+
+class Cast(Record, frozen=True):
+    """A site's signed vote on whether to send the reports of a round."""
+
+    vote: RecordBytes
+
+
+class Decision(Record, frozen=True):
+    """The signed votes of a round so far."""
+
+    votes: Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_SITES)]
+
+
+class Carry(Record, frozen=True):
+    """Wraps a peer's message to another peer or the learner, with the ids of sender and recipient."""
+
+    sender: Hash
+    recipient: Hash
+    body: bytes
+
+
+class GetPeers(Record, frozen=True):
+    """Requests the records of a site's peers in a round."""
+
+    round_id: Hash
+
+
+class Peers(Record, frozen=True):
+    """Reply to ``GetPeers``: the cluster and the signed record of each peer of the site."""
+
+    records: Annotated[tuple[tuple[Cluster, RecordBytes], ...], Meta(max_length=MAX_ROWS)]
+
+
 Message: TypeAlias = (
     Apply | Find | Found | Listed | Hello | Status | InRound | Leave | Ping | Pong | Forward | Fetch | Mail | Data | No
-    | Cast | Decision | Carry | GetPeers | Peers  # legacy: only the studies of earlier invitations send these
+    | Cast | Decision | Carry | GetPeers | Peers
 )  # fmt: skip
 R = TypeVar("R", bound=Record)
 

@@ -7,11 +7,11 @@ the same command continues after a crash or a signal.
 import asyncio
 from collections.abc import Sequence
 from contextlib import AsyncExitStack, suppress
+from typing import TYPE_CHECKING
 
 import msgspec
 
 from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyError
-from p2p_labeldp.legacy.sites.site_vote import VotingSite
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.sites import opening
@@ -24,6 +24,9 @@ from p2p_labeldp.sites.site_list import Application
 from p2p_labeldp.sites.site_lobby import SiteLobby
 from p2p_labeldp.sites.site_state import SiteState
 from p2p_labeldp.wording import counted
+
+if TYPE_CHECKING:
+    from p2p_labeldp.legacy.sites.site_vote import VotingSite
 
 
 async def take_part(
@@ -119,8 +122,11 @@ class Site:
         while progress.now.ending is None:
             if progress.now.opening is not None:
                 agreed = opening.verify(progress.now.opening, state.sites, state.keys)
-                # legacy: the sites of an earlier invitation vote, and agree on no pool
-                kind = VotingSite if agreed.sites is None else SiteHost
+                kind: type[SiteHost | VotingSite] = SiteHost
+                if agreed.sites is None:  # legacy: the sites of an earlier invitation vote, and agree on no pool
+                    from p2p_labeldp.legacy.sites import site_vote
+
+                    kind = site_vote.VotingSite
                 self._round = kind(state, agreed, self.routes, self._learner, self._say)
                 self._leave(await self._round.run())
             elif state.spent():

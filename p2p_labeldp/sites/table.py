@@ -103,9 +103,10 @@ def read_examples(
             if used(examples := examples_of(rows, study, choices.decimal)):
                 return examples, []
         # legacy: an earlier version may have read the table differently when the site entered its round
-        from p2p_labeldp.legacy.sites.table_readings import as_read_before  # it imports this module
+        from p2p_labeldp.legacy.sites.table_readings import EarlierReadings
 
-        if (before := as_read_before(rows, path, study, choices, used=used)) is not None:
+        earlier = EarlierReadings(study, choices, labelled_examples=labelled_examples, sent_columns=sent_columns)
+        if (before := earlier.find(rows, path, used=used)) is not None:
             return before
     if any(finding.open for finding in about_rows):
         raise UnsettledTable(about_rows)

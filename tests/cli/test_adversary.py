@@ -110,7 +110,7 @@ def test_deployed_exchange_has_time_for_the_calls_and_no_more():
 
 def signed_by_0_2_0(*settings, resumed):
     """Returns the setup of a learner whose manifest has the defaults of 0.2.0, which local runs still have."""
-    create("iris", CURIOUS, "mechanism.tolerated_loss=0.05", *settings)
+    create("iris", CURIOUS, "mechanism.tolerated_loss=0.05", "exchange.patience=0", *settings)
     setup = {"keys": keys_in("k"), "host": "127.0.0.1", "port": 0}
     if not resumed:
         return learner.LearnerSetup(**setup, proposal=proposal_in("m"))

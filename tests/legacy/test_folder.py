@@ -1,24 +1,115 @@
-"""What has moved to the folder ``legacy`` is still found in its old place."""
+"""The folder ``legacy`` is loaded only when something old appears, and what has moved there is still found."""
 
-import pickle
+import ast
+import os
+import re
 import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from pathlib import Path
 
+import pytest
+
+import p2p_labeldp
 from p2p_labeldp.legacy import unused_methods
-from p2p_labeldp.legacy.sites.messages import Cast
 from p2p_labeldp.legacy.state_files import MIGRATIONS
 from p2p_labeldp.network.store import SCHEMA_VERSION, Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.sites import messages
 
 
-def test_importing_the_package_loads_only_the_hook_and_its_tables():
-    program = "import sys, p2p_labeldp; print(*sorted(m for m in sys.modules if 'legacy.' in m or m == 'numpy'))"
-    loaded = subprocess.run([sys.executable, "-c", program], check=True, capture_output=True, text=True).stdout
-    assert loaded.split() == ["p2p_labeldp.legacy.import_hook", "p2p_labeldp.legacy.old_names"]
+def legacy_modules_after(program, directory):
+    """Returns the modules of the folder that a new interpreter has loaded after ``program``, except the hook's."""
+    loaded = "print('loaded:', *(name for name in sys.modules if name.startswith('p2p_labeldp.legacy.')))"
+    command = [sys.executable, "-c", f"import sys\n{program}\n{loaded}"]
+    environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[1])}
+    printed = subprocess.run(command, cwd=directory, env=environment, check=True, capture_output=True, text=True).stdout
+    return {name.rpartition(".")[2] for name in printed.rpartition("loaded:")[2].split()} - {"import_hook", "old_names"}
+
+
+LOCAL_ROUND = """
+from p2p_labeldp.cli.app import main
+assert main("run iris --engine virtual --seed 1 --set data.peers=24 --set clusters.count=1 --out run {}".split()) == 0
+assert main(["verify", "run"]) == 0
+"""
+SOCKET_ROUND = """
+import pathlib
+from support.network import own_clock
+from support.rounds.socket_round import play, terms
+
+@own_clock.on_own_clock
+async def main():
+    ends, _, _ = await play(pathlib.Path(), round_terms=terms(adversary={!r}))
+    assert ends == [("reported", None)] * 3
+
+main()
+"""
+TODAY = {
+    "the package": "import p2p_labeldp; assert 'numpy' not in sys.modules",
+    "a peer": "import p2p_labeldp.network.deployed_peers, p2p_labeldp.engines.processes.zygote",
+    "a learner": "import p2p_labeldp.experiment.deployed_learner, p2p_labeldp.api.learner_round",
+    "a study": "import p2p_labeldp.sites.site, p2p_labeldp.sites.learner",
+    "the warm-up of a zygote": "from p2p_labeldp.engines.processes import zygote; zygote.warm_up()",
+    "a local round": LOCAL_ROUND.format(""),
+    "masked counts": LOCAL_ROUND.format("--set mechanism.kind=masked_counts"),
+    "a round on sockets, with state files": SOCKET_ROUND.format("malicious"),
+}
+
+
+@pytest.mark.parametrize(
+    "what", [next(iter(TODAY)), *(pytest.param(one, marks=pytest.mark.slow) for one in [*TODAY][1:])]
+)
+def test_todays_programs_load_only_the_hook_and_its_tables(what, tmp_path):
+    of_the_test = {"unused_learner_functions"} if "sockets" in what else set()  # ``play`` starts its learner with them
+    assert legacy_modules_after(TODAY[what], tmp_path) - {"closing_gossip", "ready_records"} == of_the_test
+
+
+@pytest.mark.slow
+def test_a_roster_without_an_adversary_loads_the_earlier_rule(tmp_path):
+    """The control."""
+    assert "earlier_rule" in legacy_modules_after(SOCKET_ROUND.format(None), tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rule", "loaded"), [("malicious", set()), ("version_0_2", {"earlier_rule", "label_requests"})]
+)
+def test_a_zygote_loads_the_earlier_rule_before_it_forks_peers_that_need_it(rule, loaded, tmp_path):
+    program = f"""
+import msgspec
+from p2p_labeldp.accounting.planning import Rule, plan_roster
+from p2p_labeldp.engines.processes import zygote
+zygote._prepare(msgspec.msgpack.encode((1.0, [plan_roster(20, 1.0, 0.1, rule=Rule[{rule.upper()!r}])])))
+"""
+    assert legacy_modules_after(program, tmp_path) & {"earlier_rule", "label_requests"} == loaded
+
+
+def imported_at_once(source):
+    """Returns the imports that run when a module is loaded: those outside functions and ``TYPE_CHECKING``."""
+
+    def walk(node):
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            yield ast.unparse(node)
+        elif not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            for_types = isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING"
+            for child in node.orelse if for_types else ast.iter_child_nodes(node):
+                yield from walk(child)
+
+    return list(walk(ast.parse(source)))
+
+
+def test_no_module_of_the_main_code_needs_legacy_code_to_be_loaded():
+    """So none of its classes can inherit from a legacy class either."""
+    assert imported_at_once("import a\nif b:\n import c\nif TYPE_CHECKING:\n import d\ndef e():\n import f") == [
+        "import a",
+        "import c",
+    ]
+    package = Path(p2p_labeldp.__file__).parent
+    sources = {path.relative_to(package).as_posix(): path.read_text(encoding="utf-8") for path in package.rglob("*.py")}
+    main = {name: source for name, source in sources.items() if "legacy" in source and not name.startswith("legacy/")}
+    eager = {name for name, source in main.items() if re.search(r"\blegacy\b", " ".join(imported_at_once(source)))}
+    assert eager - {"protocol/peer/peer.py"} == {"__init__.py"}
 
 
 def test_a_moved_method_can_be_called_inherited_and_overridden():
@@ -31,12 +122,6 @@ def test_a_moved_method_can_be_called_inherited_and_overridden():
             return super().address().port
 
     assert Own(bytes(32), "127.0.0.1", 7400).address() == 7400
-
-
-def test_a_moved_message_keeps_its_tag_and_its_old_pickle_loads():
-    assert messages.encode(Cast(b"v")) == b"\x92\xa4Cast\xc4\x01v"
-    assert messages.decode(b"\x92\xa4Cast\xc4\x01v") == Cast(b"v")
-    assert pickle.loads(b"cp2p_labeldp.sites.messages\nCast\n.") is Cast
 
 
 def tables(db):

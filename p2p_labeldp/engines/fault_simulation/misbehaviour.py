@@ -34,8 +34,6 @@ from p2p_labeldp.engines.faults import LEARNER, STRANGER, Lie
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.virtual import Cast
 from p2p_labeldp.engines.virtual_network import Tamper, VirtualNetwork
-from p2p_labeldp.legacy.ready_records import KIND as READY
-from p2p_labeldp.legacy.ready_records import ReadyRecord
 from p2p_labeldp.protocol import pool, report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
@@ -215,8 +213,10 @@ class _MaliciousPeer:
             self._send(self.run.cast.learner.peer_id, GetPool(digest or roster.digest, reach, vote))
         else:
             # legacy: under the rule of 0.2.0, the false claim is a ready record
+            from p2p_labeldp.legacy.ready_records import KIND, ReadyRecord
+
             record = ReadyRecord(self.round_id, digest or roster.digest, self.rng.random() < 0.5)
-            envelope = self.keys.sign(READY, msgspec.msgpack.encode(record))
+            envelope = self.keys.sign(KIND, msgspec.msgpack.encode(record))
             self._send(self._random_peer(), Push(self.round_id, Topic.CLOSING, (envelope,)))
 
     # -- kinds of misbehaviour -------------------------------------------------------------------------------------

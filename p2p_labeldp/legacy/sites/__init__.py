@@ -7,7 +7,6 @@ site_round.py       runs the peers of one site
 site_vote.py        takes a site through a round, its vote and its reports
 learner_round.py    passes votes on, and accepts reports
 votes.py            the vote, and the flip probability for several attempts
-messages.py         the messages that only these studies send
 
 Two further modules serve a site that was updated in the middle of a study:
 

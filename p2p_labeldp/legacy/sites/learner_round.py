@@ -8,7 +8,6 @@ import msgspec
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Event
 from p2p_labeldp.legacy.sites import votes
-from p2p_labeldp.legacy.sites.messages import Carry, Cast, Decision
 from p2p_labeldp.legacy.sites.votes import Vote
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import wire
@@ -17,7 +16,7 @@ from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.round_outcome import Collected, collected, evidence_of
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.learner_round import stored
-from p2p_labeldp.sites.messages import Data, No, Opening, Record
+from p2p_labeldp.sites.messages import Carry, Cast, Data, Decision, No, Opening, Record
 from p2p_labeldp.sites.opening import Round
 from p2p_labeldp.sites.saved import Saved
 

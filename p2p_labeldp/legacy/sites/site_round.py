@@ -20,7 +20,6 @@ from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.legacy.part import part_of
-from p2p_labeldp.legacy.sites.messages import Carry, GetPeers, Peers
 from p2p_labeldp.legacy.unused_methods import hasten
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http.client import TrafficCount
@@ -33,7 +32,7 @@ from p2p_labeldp.protocol.peer.peer import Peer, PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.sites.endings import first_of
 from p2p_labeldp.sites.lobby import call_seconds
-from p2p_labeldp.sites.messages import Data, Declined, No
+from p2p_labeldp.sites.messages import Carry, Data, Declined, GetPeers, No, Peers
 from p2p_labeldp.sites.opening import Round
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES

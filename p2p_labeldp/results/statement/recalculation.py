@@ -9,13 +9,13 @@ import math
 from collections.abc import Iterator, Sequence
 from itertools import zip_longest
 
+from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
-from p2p_labeldp.legacy import statements as earlier_statements
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -49,8 +49,12 @@ def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[C
         yield _flips(statement, config)
     elif statement.has_groups:
         yield _holding_minima(statement, config)
-    # legacy: a statement of 0.1.0 is checked by the formula of that version
-    earlier = resampled and earlier_statements.leaves_late_members_out(statement.versions)
+    earlier = False
+    if resampled and statement.versions.get("p2p_labeldp") != __version__:
+        # legacy: a statement of 0.1.0 is checked by the formula of that version
+        from p2p_labeldp.legacy.statements import leaves_late_members_out
+
+        earlier = leaves_late_members_out(statement.versions)
     try:
         clusters, views = _calculated(statement, config, without_pool=Rule.VERSION_0_1 if earlier else Rule.VERSION_0_2)
         corrected = _calculated(statement, config, without_pool=Rule.VERSION_0_2) if earlier else (clusters, views)
@@ -162,11 +166,15 @@ def _epsilons(
     text = f"at most {_number(worst)} against the {whom}, calculated again for each cluster"
     if target is not None and not worst <= target * (1 + TOLERANCE):
         # legacy: this version can finish a round whose rosters 0.1.0 has signed, and states their true epsilon
+        from p2p_labeldp.legacy.statements import above_target
+
         if not _largest(_calculated(statement, config, without_pool=Rule.VERSION_0_1)[0]) <= target * (1 + TOLERANCE):
             return failed("epsilons", f"{worst:g} calculated, above the target {target:g}")
-        text += earlier_statements.above_target(target)
+        text += above_target(target)
     if (true := _largest(corrected)) > worst:
-        text += earlier_statements.corrected(true)
+        from p2p_labeldp.legacy import statements
+
+        text += statements.corrected(true)
     return passed("epsilons", text)
 
 
@@ -185,9 +193,11 @@ def _views(
             return failed("views", f"calculated for {', '.join(view.view for view in views)}, but others are stated")
         for name in ("epsilon", "delta", "method"):
             calculated, claimed = getattr(found, name), getattr(stated, name)
-            if name == "epsilon" and earlier_statements.is_slightly_weaker(claimed, calculated):
-                continue  # legacy: 0.1.0 used a looser bound
             if claimed != calculated and (name == "method" or not _same(claimed, calculated)):
+                from p2p_labeldp.legacy.statements import is_slightly_weaker  # legacy: 0.1.0 used a looser bound
+
+                if name == "epsilon" and is_slightly_weaker(claimed, calculated):
+                    continue
                 text = f"{stated.view}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("views", text)
     if any(one.method_code not in (None, found.method_code) for one, found in zip(saved, views, strict=False)):

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Generic, Protocol, TypeVar
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
-from p2p_labeldp.legacy.statements import EARLIER_UNSIGNED, earlier_rule
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.results.adversaries import weakest
 from p2p_labeldp.results.result import from_json
@@ -128,8 +127,11 @@ def _rule(statement: Statement, *, alone: bool) -> Iterator[Check]:
             yield failed(name, "is stated, but no peers exchanged labels in this round")
         return
     text = f"{rule.name}. {rule.holds} {rule.proof}"
-    # legacy: version 0.3.0 used other words, and earlier versions stated none
-    earlier = earlier_rule(statement.versions, weakest(*(cluster.adversary for cluster in statement.clusters)))
+    earlier = None
+    if statement.rule != str(rule):  # legacy: version 0.3.0 used other words, and earlier versions stated none
+        from p2p_labeldp.legacy.statements import earlier_rule
+
+        earlier = earlier_rule(statement.versions, weakest(*(cluster.adversary for cluster in statement.clusters)))
     if statement.rule == earlier != str(rule):
         text += " The statement has the words of version 0.3.0, which claimed more."
     if statement.rule not in (str(rule), earlier) and (statement.rule or agreed_pool):
@@ -155,8 +157,11 @@ def signature_check(
     if (signer is None) != (engine in UNSIGNED):
         rule = "the learner must sign" if signer is None else "there is no key to sign with"
         return failed(name, f"{'unsigned' if signer is None else 'signed'}, but with engine {engine.value!r} {rule}")
-    # legacy: earlier versions worded the reason differently
-    reasons = (UNSIGNED[engine], EARLIER_UNSIGNED[engine]) if signer is None else (None,)
+    reasons = [UNSIGNED[engine] if signer is None else None]
+    if signer is None and statement.unsigned_because not in reasons:
+        from p2p_labeldp.legacy.statements import EARLIER_UNSIGNED  # legacy: earlier versions used other words
+
+        reasons.append(EARLIER_UNSIGNED[engine])
     if statement.unsigned_because not in reasons:
         return failed(name, "the stated reason for no signature is wrong")
     if learner is not None and statement.learner != learner:

@@ -11,8 +11,7 @@ from support.results.verdicts import FILES, refused, statuses, why_not
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended, Listed, Signed
-from p2p_labeldp.legacy import stored_sentences
-from p2p_labeldp.results.result import from_json
+from p2p_labeldp.results.result import from_json, with_codes
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import Engine, Status, content, verify
 
@@ -212,4 +211,5 @@ def test_the_codes_of_a_result_are_those_that_the_words_of_its_methods_gave(unsi
     for file in unsigned.glob("*/result.json"):
         result = from_json(file.read_bytes())
         assert result.mechanism is not None
-        assert stored_sentences.with_codes(result) == result
+        only_words = [msgspec.structs.replace(view, method_code=None) for view in result.views]
+        assert with_codes(msgspec.structs.replace(result, views=only_words)) == result
