@@ -40,7 +40,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.remedies import for_python
-from p2p_labeldp.reports import privacy_answer, summary
+from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
@@ -191,7 +191,7 @@ class Simulated(Tabular):
             text += f"\nEpsilon is {self.result.claim}."
         if self.result.seed is not None:
             text += "\nNo privacy: the random values come from a known seed."
-        return "\n".join([text, *summary.conditions(self.result), *summary.unconverged(self.result)])
+        return "\n".join([text, *losses.lines(self.result), *summary.unconverged(self.result)])
 
     def _view(self, name: str) -> ViewResult:
         for view in self.result.views:

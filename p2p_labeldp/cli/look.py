@@ -19,6 +19,7 @@ from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Finding, Look, UserTable
 
+MOST_ON_PAGE = 500  # columns and notes
 HELP = """\
 FILE is a table with a header line and one row for each person: CSV or text, Excel, LibreOffice, Parquet, Stata, SPSS or
 SAS. It can be packed as gz or zip. It is not changed, and nothing is run. --label names the column to protect.
@@ -81,13 +82,11 @@ def command(
                 found = dataclasses.replace(found, findings=(*found.findings, *notes))
                 continued = ready_command.ready_command(file, label, answered, settings=settings)
     if page is not None:
-        from p2p_labeldp.reports.html import table_page
-
         step = next_step(file, found, continued)
         corrected = label in column_choices(choices.read, found.rows)
         if corrected or any(finding.reads_labels and finding.answer for finding in found.findings):
             step = "The command to continue is on the screen only, because it depends on single labels.", ""
-        _write(page, table_page.render(file, found, *step))
+        _write(page, page_of(file, found, *step))
     if as_json:
         typer.echo(json.dumps(plain(file, found, continued), ensure_ascii=False))
     else:
@@ -183,6 +182,30 @@ def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:
     return (
         f"Which column is to be protected?{named} Name it and look again:",
         quoted(["p2p-labeldp", "look", file, "--label", label]),
+    )
+
+
+def page_of(file: str, found: Look, next_step: str, next_command: str) -> str:
+    """Returns the HTML page that shows how the table in ``file`` is read. ``next_command`` can be empty.
+
+    The page shows counts and cell texts of the table. It omits notes that depend on individual labels, and it has no
+    line numbers, so it can be shown to anyone who may see the features.
+    """
+    from p2p_labeldp.data.user_tables.findings import saved_notes, short
+    from p2p_labeldp.reports.html import markup
+
+    public = [finding for finding in found.findings if not finding.reads_labels]
+    shown = found.columns[:MOST_ON_PAGE]
+    return markup.filled(
+        "look.html",
+        title=f"How {short(file, 80)} is read",
+        found=found,
+        columns=[(short(one.name, 60), dataclasses.replace(one, missing=0), one.missing or "") for one in shown],
+        to_settle=saved_notes([finding for finding in public if finding.open])[:MOST_ON_PAGE],
+        to_know=saved_notes([finding for finding in public if not finding.open])[:MOST_ON_PAGE],
+        hidden=len(found.findings) - len(public),
+        next_step=next_step,
+        next_command=next_command,
     )
 
 

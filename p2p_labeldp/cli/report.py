@@ -84,9 +84,9 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution
 
 
 def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution]]]:
-    """Like ``_of_labels``, for runs of private updates."""
+    """Like ``_of_labels``, for runs of private updates. The page shows no epsilon of a run that fails ``verify``."""
     from p2p_labeldp.reports import updates_summary
-    from p2p_labeldp.reports.html import updates_page
+    from p2p_labeldp.reports.html import markup
     from p2p_labeldp.reports.result_warnings import Caution
     from p2p_labeldp.updates import statement
 
@@ -97,7 +97,8 @@ def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Cautio
         for (name, result), fault in zip(runs, faults, strict=True)
         for code, text in updates_summary.warnings(result, fault).items()
     ]
-    return updates_page.render(runs, faults), warnings
+    title = "Private updates report: " + ", ".join(name for name, _ in runs)
+    return markup.filled("updates.html", title=title, runs=runs, faults=faults, summary=updates_summary), warnings
 
 
 def _measured(directory: Path, config_hash: str) -> Sequence[Band]:

@@ -164,7 +164,7 @@ def _show(
     seed, real_clock = source.seed, done.result.clock == "real"
     if as_json:
         if done.result.study:  # the table says so itself
-            typer.echo(f"{result_table.STUDY} (anyone who knows seed {seed} can compute every flip)", err=True)
+            typer.echo(f"{result_table.SEEDED} (anyone who knows seed {seed} can compute every flip)", err=True)
         for text in summary.unconverged(done.result):
             typer.echo(text, err=True)
         typer.echo(result.to_json(done.result))

@@ -28,6 +28,8 @@ from p2p_labeldp.events import Event
 from p2p_labeldp.experiment import Progress, Run
 from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
 from p2p_labeldp.learning.dp_sgd import DPSGD
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.learner import LearnerSetup
@@ -37,6 +39,8 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import RoundRandomness, Secret
 from p2p_labeldp.reports.rounding import digits_up
+from p2p_labeldp.results.central_mechanisms import of_labels
+from p2p_labeldp.results.statement.content import Statement, _canonical, _plain
 from p2p_labeldp.updates.engines.interface import FederationTerms, TrainedModel, trained
 from p2p_labeldp.updates.engines.learner import Order, _as_ordered
 from p2p_labeldp.updates.learner import served
@@ -135,3 +139,13 @@ async def run(
     """
     setup = LearnerSetup(keys=keys, host=place[0], port=place[1], sink=sink, clock=clock)
     return trained(await _as_ordered(order, setup, stopped))
+
+
+def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
+    """Returns the configured mechanism; see ``of_labels``."""
+    return of_labels(kinds.named(config.mechanism.kind), config.mechanism, num_classes)
+
+
+def canonical(statement: Statement) -> bytes:
+    """Returns the statement as the bytes that are signed."""
+    return _canonical(_plain(statement))

@@ -4,7 +4,7 @@
 """
 
 import re
-from typing import Protocol
+from typing import Any, Literal, Protocol
 
 import numpy as np
 import numpy.typing as npt
@@ -12,10 +12,12 @@ import numpy.typing as npt
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.views import against_learner
 from p2p_labeldp.errors import check_integer, check_number
-from p2p_labeldp.mechanisms import staged_rr
+from p2p_labeldp.mechanisms import kinds, staged_rr
+from p2p_labeldp.wording import counted
 
 MANY, TRIED_ROWS, PIPE_WAIT_SECONDS = 1000, 20_000, 0.1  # have no effect
 OPEN_FILES = 1 << 20  # maximum open files of a process, unless fs.nr_open was raised
+MechanismKind: Any = Literal[tuple(kinds.table())]
 Prior = npt.NDArray[np.float64]
 STAGED = {
     kind.key: lambda num_classes, epsilon, create=kind.create: create(num_classes=num_classes, epsilon=epsilon)
@@ -65,3 +67,8 @@ def in_python(text: str) -> str:
     leave_out = r"--leave-out removes it|remove it with --leave-out|(?<=in, or )--leave-out .*"
     text = without_options(re.sub(leave_out, "remove it from X", text)).replace("--flip ", "--flip_probability ")
     return re.sub(r"--(\w+)", r"\1=", text)
+
+
+def number_of(number: int, noun: str) -> str:
+    """Returns text such as ``1 cluster`` or ``2 clusters``."""
+    return counted(number, noun)

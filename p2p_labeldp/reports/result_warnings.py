@@ -59,7 +59,7 @@ def _about_the_guarantee(result: Result, claims: Claims) -> Iterator[Caution]:
             text=f"The guarantee is {result.claim}. The saved file noisy.csv can have true labels.",
             remedy="Use a built-in mechanism for real labels, or have the proof of this one checked.",
         )
-    if result.study:
+    if result.seed is not None:
         yield Caution(
             code="study",
             text=f"This run had a known seed ({result.seed}). Anyone who knows the seed can undo every random change,"

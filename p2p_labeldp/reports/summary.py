@@ -5,7 +5,6 @@ The terminal, the report page and the dashboard all show these texts. ``privacy_
 
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.remedies import Wording
-from p2p_labeldp.reports import losses
 from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.result import Result
 
@@ -64,8 +63,3 @@ def risk_lines(result: Result) -> list[tuple[str, str]]:
 def gossip(result: Result) -> list[str]:
     """States how many peers knew their cluster when the rosters were signed; empty for a round without gossip."""
     return [] if result.gossip is None else [gossip_spread.sentence(result.gossip)]
-
-
-def conditions(result: Result) -> list[str]:
-    """States what the round lost, in simulated conditions or with real peers; empty for any other round."""
-    return losses.lines(result)

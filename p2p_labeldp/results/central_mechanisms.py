@@ -8,11 +8,11 @@ malicious than planned for. The guarantee of a user's mechanism is only its clai
 import math
 from collections.abc import Sequence
 from functools import partial
-from typing import Any, Literal, TypeAlias
+from typing import TypeAlias
 
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, MaskedSums, PureRelease
-from p2p_labeldp.config import Config, Mechanism
+from p2p_labeldp.config import Mechanism
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.mechanisms import kinds, masked_counts
 from p2p_labeldp.mechanisms.interface import LabelMechanism
@@ -25,7 +25,6 @@ from p2p_labeldp.results.result import ClusterResult, ViewResult
 AnyMechanism: TypeAlias = LabelMechanism | MaskedFeatureSums
 RESAMPLING, MASKED_COUNTS = kinds.RESAMPLING, masked_counts.KIND.key
 RUN_BY_PEERS = tuple(key for key, kind in kinds.table().items() if kind.by_peers)
-MechanismKind: Any = Literal[tuple(kinds.table())]
 
 
 def created(kind: Kind, chosen: Mechanism, *, num_classes: int, peers: int) -> AnyMechanism:
@@ -47,11 +46,6 @@ def of_labels(kind: Kind, chosen: Mechanism, num_classes: int) -> LabelMechanism
     with renaming_field({"epsilon": "mechanism.target_epsilon"} | {key: f"mechanism.{key}" for key in settings}):
         mechanism: LabelMechanism = kind.create(num_classes=num_classes, epsilon=chosen.target_epsilon, **settings)
     return mechanism
-
-
-def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
-    """Returns the configured mechanism; see ``of_labels``."""
-    return of_labels(kinds.named(config.mechanism.kind), config.mechanism, num_classes)
 
 
 def guarantees(

@@ -254,15 +254,9 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, without_pool: Rule) -
     if plan.size <= TRIED_SIZE and math.isfinite(local):
         delta = _delta_with_one(plan)
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)
+        rule, classes = plan.rule if plan.pool else without_pool, plan.num_classes
         for epsilon in (factor * alone for factor in TRIED):
-            if epsilon < local and planning.roster_fits(
-                *roster,
-                epsilon,
-                delta,
-                1,
-                num_classes=plan.num_classes,
-                rule=plan.rule if plan.pool else without_pool,
-            ):
+            if epsilon < local and planning.roster_fits(*roster, epsilon, delta, 1, num_classes=classes, rule=rule):
                 return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
     return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value", method_code="local")
 

@@ -10,7 +10,7 @@ from p2p_labeldp.config import sections
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.messages import MAX_FAN_OUT
 from p2p_labeldp.reports import summary
-from p2p_labeldp.reports.dashboard import final_result
+from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.results import result as results
 from p2p_labeldp.updates import experiment as updates
 
@@ -28,7 +28,7 @@ def test_in_the_demo_peers_know_their_cluster_and_the_result_says_so():
     assert found.gossip.knew_cluster >= 450
     said = f"{found.gossip.knew_cluster} of 455 peers knew their whole cluster after {found.gossip.periods:g} gossip"
     assert summary.gossip(found)[0].startswith(said)
-    assert summary.gossip(found)[0] in final_result.closing_of(found)["remarks"]
+    assert summary.gossip(found)[0] in closing_of(found)["remarks"]
     assert results.from_json(results.to_json(found)).gossip == found.gossip
 
 

@@ -21,7 +21,7 @@ from p2p_labeldp.events import (
 )
 from p2p_labeldp.reports import adversary_view
 from p2p_labeldp.reports.dashboard.board import Board, Kind
-from p2p_labeldp.reports.dashboard.final_result import closing_of
+from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.html import page
 from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.results.adversaries import RULES

@@ -10,7 +10,7 @@ from support.results.example_runs import changed, cluster, kept, view
 
 from p2p_labeldp.legacy.stored_sentences import for_lay_readers
 from p2p_labeldp.reports import epsilon_scale, privacy_answer, result_warnings
-from p2p_labeldp.reports.dashboard.final_result import closing_of
+from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.html import page
 from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict, mechanisms_by_trust
 

@@ -1,9 +1,8 @@
 """Live web page of a running round.
 
 - ``board``: values shown on the page, computed from events, without I/O
-- ``final_result``: the result shown when the round is over
 - ``resources``: CPU time and memory of the processes
-- ``page``: builds the page from its HTML, CSS and JavaScript files
+- ``page``: builds the page from its HTML, CSS and JavaScript files, and formats the final result
 - ``server``: sends the page, and its changes as server-sent events
 """
 

@@ -156,46 +156,47 @@ class Board:
 
     def hear(self, fact: Event, now: float) -> None:
         """Updates the displayed values with an event of the round."""
-        if isinstance(fact, events.Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
-            self._opening = now - fact.at
-        at = fact.at  # on the time axis
+        event = fact  # the name of the argument is that of a release
+        if isinstance(event, events.Opened) or (event.peer == LEARNER and event.at > 0 and self._opening is None):
+            self._opening = now - event.at
+        at = event.at  # on the time axis
         if self._simulated is not None:
-            self._simulated = max(self._simulated, fact.at)
+            self._simulated = max(self._simulated, event.at)
             at = 0.0 if self._opening is None else now - self._opening
-        self._extend(_PHASES_OF.get(type(fact), ()), at)
-        self._begun = max(self._begun, _BEGINNINGS.get(type(fact), 0))
-        match fact:
+        self._extend(_PHASES_OF.get(type(event), ()), at)
+        self._begun = max(self._begun, _BEGINNINGS.get(type(event), 0))
+        match event:
             case events.Opened():
-                if fact.deadlines:
-                    self._plan(fact.deadlines)
+                if event.deadlines:
+                    self._plan(event.deadlines)
                 if self._kind is not Kind.LEARNER and self._cells["round"]["peers"] <= MOST_DRAWN:
-                    self._period = fact.gossip_period
-            case events.Met() if fact.peer not in self._gathered:
-                self._known += fact.records - self._met.get(fact.peer, 1)
-                self._met[fact.peer] = fact.records
+                    self._period = event.gossip_period
+            case events.Met() if event.peer not in self._gathered:
+                self._known += event.records - self._met.get(event.peer, 1)
+                self._met[event.peer] = event.records
                 self._converge(at)
-                self._frame(fact.at)["known"][fact.peer] = fact.records
+                self._frame(event.at)["known"][event.peer] = event.records
             case events.Gathered():
-                self._gathered.add(fact.peer)
-                self._records.setdefault(fact.cluster, []).append(fact.records)
-                self._count_records(fact.cluster)
+                self._gathered.add(event.peer)
+                self._records.setdefault(event.cluster, []).append(event.records)
+                self._count_records(event.cluster)
             case events.Signed():
-                self._roster(fact)
+                self._roster(event)
             case events.Pooled():
-                self._cluster(fact.cluster)["pool"] = int.from_bytes(fact.pool).bit_count()
+                self._cluster(event.cluster)["pool"] = int.from_bytes(event.pool).bit_count()
             case events.Ended():
-                self._end(fact)
+                self._end(event)
             case events.Exchanged():
-                self._bump("traffic", requests=1, bytes=fact.sent + fact.received)
-                if fact.about in GOSSIP:
-                    self._mark(at, "gossip", fact.sent + fact.received)
-                    self._draw_exchange(fact)
+                self._bump("traffic", requests=1, bytes=event.sent + event.received)
+                if event.about in GOSSIP:
+                    self._mark(at, "gossip", event.sent + event.received)
+                    self._draw_exchange(event)
             case events.Rejected():
                 self._bump("traffic", refused=1)
             case events.Traffic():
-                self._bump("traffic", messages=fact.messages, sent=fact.bytes)
-            case _ if type(fact) in STEPS and (self._kind is Kind.STUDY or not isinstance(fact, events.Asked)):
-                self._step(fact, at)
+                self._bump("traffic", messages=event.messages, sent=event.bytes)
+            case _ if type(event) in STEPS and (self._kind is Kind.STUDY or not isinstance(event, events.Asked)):
+                self._step(event, at)
 
     def know(self, records: int) -> None:
         """Sets the number of peers that a deployed learner knows."""

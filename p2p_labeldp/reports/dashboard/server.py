@@ -33,8 +33,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import authority, is_loopback
 from p2p_labeldp.reports.dashboard.board import Board, Kind
-from p2p_labeldp.reports.dashboard.final_result import closing_of
-from p2p_labeldp.reports.dashboard.page import page
+from p2p_labeldp.reports.dashboard.page import closing_of, page
 from p2p_labeldp.reports.dashboard.resources import look
 from p2p_labeldp.results.result import Result
 

@@ -43,7 +43,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         *([("AUC", *aucs)] if set(aucs) != {"-"} else []),
         ("Accuracy", *(_shown(run.result.accuracy) for run in runs)),
         ("Training method", *("-" if run.result.learner is None else run.result.learner.method for run in runs)),
-        ("Known seed (not private)", *("yes" if run.result.study else "no" for run in runs)),
+        ("Known seed (not private)", *("no" if run.result.seed is None else "yes" for run in runs)),
         *((f"ε, {adversary}", *stated) for adversary, stated in guarantees.items()),
         ("Data", *(run.data for run in runs)),
         ("Mechanism", *(run.mechanism.replace("_", " ") for run in runs)),

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import PurePath
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import explanations, privacy_answer, result_warnings, summary
+from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
 from p2p_labeldp.reports.plots import Band
@@ -62,6 +62,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         privacy=privacy_answer.statements(run.result),
         claims=privacy_answer.decided(run.result),
         protections=privacy_answer.protections(run.result),
+        losses=losses.lines(run.result),
         cautions=result_warnings.due(run.result),
         mechanism=MECHANISMS.get(run.mechanism, ""),
         masked=kinds.is_masked(run.mechanism),

@@ -8,13 +8,13 @@ from typing import IO
 from rich.console import Console, Group, RenderableType
 from rich.text import Text
 
-from p2p_labeldp.reports import privacy_answer, summary
+from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.answers import aligned
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.verdict import Verdict
 
-STUDY = "seeded run: no privacy for these labels"
+SEEDED = "seeded run: no privacy for these labels"
 UNVERIFIED = "unverified: the data set differs from the published one"
 SCOPE = "protects labels, not features"
 MOST_CLUSTERS = 9  # that are listed; more would push the verdict off the screen
@@ -38,7 +38,7 @@ def render(result: Result, *, title: str) -> RenderableType:
 def _verdict(result: Result) -> list[Text]:
     """Returns whether the model is of use and how private it is, with every reason to doubt these answers."""
     doubts = {
-        f"{STUDY} (anyone who knows seed {result.seed} can compute every flip)": result.study,
+        f"{SEEDED} (anyone who knows seed {result.seed} can compute every flip)": result.seed is not None,
         UNVERIFIED: result.unverified,
         "the round was stopped early, so some reports are missing": not result.complete,
     }
@@ -59,7 +59,7 @@ def _accuracy(result: Result) -> list[str]:
         line += f" ({verdict.interval[0]:.3f} to {verdict.interval[1]:.3f} with 95 % confidence)"
     if accuracy.non_private is not None:
         line += f"; without privacy {accuracy.non_private:.3f}"
-    lines = [line] if result.study else [line, HELD_OUT]
+    lines = [line, HELD_OUT] if result.seed is None else [line]
     return lines if verdict is None else [*_classes(verdict), *lines, *(f"advice: {text}" for text in verdict.advice)]
 
 
@@ -79,7 +79,7 @@ def _guarantees(result: Result) -> list[str]:
     rows = [["who learns what", "epsilon", "at delta", "method"]]
     for one in privacy_answer.protections(result):
         rows.append([one.adversary, places_up(one.guarantee.epsilon), digits_up(one.guarantee.delta), one.method])
-    seed = " without a seed" if result.study else ""
+    seed = "" if result.seed is None else " without a seed"
     worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
     claims = privacy_answer.decided(result)
     rule = textwrap.wrap(" ".join([str(claims.rule or ""), *claims.caveats]), _WIDTH)
@@ -119,4 +119,4 @@ def _round(result: Result, title: str) -> list[str]:
         groups = f"{len(result.groups)} group{'s' * (len(result.groups) != 1)}"
         clusters = f"{len(result.sums)} cluster{'s' * (len(result.sums) != 1)}"
         lines.append(f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked")
-    return [*lines, *summary.gossip(result), *summary.conditions(result)]
+    return [*lines, *summary.gossip(result), *losses.lines(result)]

@@ -32,8 +32,3 @@ def failed(name: str, text: str) -> Check:
 
 def unchecked(name: str, text: str) -> Check:
     return Check(name=name, status=Status.UNCHECKED, text=text)
-
-
-def number_of(number: int, noun: str) -> str:
-    """Returns text such as ``1 cluster`` or ``2 clusters``."""
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"

@@ -184,11 +184,6 @@ def signer_of(fields: Any, public: bytes | None, signature: bytes | None) -> byt
     return envelope.open(signed, KIND, max_bytes=len(signed)).peer_id
 
 
-def canonical(statement: Statement) -> bytes:
-    """Returns the statement as the bytes that are signed."""
-    return _canonical(_plain(statement))
-
-
 def to_file(statement: Statement, keys: Keys | None) -> str:
     """Returns the text of ``guarantee.json``, signed if there are keys."""
     return signed_text(_plain(statement), keys)

@@ -18,9 +18,10 @@ from p2p_labeldp.results import result as results
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.statement import content, event_summary, evidence_checks, untrusted_files
-from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed, unchecked
+from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import MAX_BYTES, Engine, Statement
 from p2p_labeldp.results.statement.event_summary import Happened
+from p2p_labeldp.wording import counted
 
 _MODEL_FILES = (saved_model.MODEL, saved_model.COLUMNS)
 _CHECKED_FILES = {content.NAME, evidence_checks.NAME, "config.json", "result.json", "facts.jsonl", "noisy.csv"}
@@ -148,7 +149,7 @@ def _result(statement: Statement, result: Result) -> Check:
         differing.append("engine")
     if differing:
         return failed(name, f"{', '.join(differing)} not as stated")
-    clusters = number_of(len(result.clusters), "cluster")
+    clusters = counted(len(result.clusters), "cluster")
     return passed(name, f"accuracy, notes and times cannot be checked; agrees for {result.peers} peers in {clusters}")
 
 
@@ -171,18 +172,18 @@ def _rosters(statement: Statement, summary: Happened) -> Check:
     listed = [member for members in summary.listed.values() for member in members]
     if len(set(listed)) != len(listed):
         return failed(name, "a peer is listed in two clusters")
-    return passed(name, f"the events have the same numbers for {number_of(len(summary.signed), 'roster')}")
+    return passed(name, f"the events have the same numbers for {counted(len(summary.signed), 'roster')}")
 
 
 def _reports(statement: Statement, summary: Happened) -> Check:
     name = "reports"
     if summary.twice:
         return failed(name, f"the events have {summary.twice[0]} twice")
-    counted = Counter(statement.roster_of(cluster) for cluster, _ in summary.accepted.values())
+    reports = Counter(statement.roster_of(cluster) for cluster, _ in summary.accepted.values())
     for cluster in statement.clusters:
-        if counted[cluster.id] != cluster.reports or cluster.reports > cluster.size:
+        if reports[cluster.id] != cluster.reports or cluster.reports > cluster.size:
             which = f"cluster {cluster.id} of {cluster.size}"
-            return failed(name, f"{which}: {cluster.reports} stated, {counted[cluster.id]} in the events")
+            return failed(name, f"{which}: {cluster.reports} stated, {reports[cluster.id]} in the events")
     if not statement.reports == len(summary.accepted) == sum(cluster.reports for cluster in statement.clusters):
         return failed(name, f"{statement.reports} stated, {len(summary.accepted)} in the events")
     listed = {peer: cluster for cluster, peers in summary.listed.items() for peer in peers}
@@ -218,7 +219,7 @@ def _noisy(kept: Kept) -> Check:
 
 def _sums(statement: Statement, kept: Kept) -> Check:
     """Checks that masked counts have enough members, and that the saved labels follow from the counts alone."""
-    name, counted, result = "sums", sorted(kept.facts.counted, key=lambda one: one.cluster), kept.result
+    name, sums, result = "sums", sorted(kept.facts.counted, key=lambda one: one.cluster), kept.result
     for group in statement.clusters:
         if 0 < group.reports < (group.holding_minimum or 0):
             return failed(
@@ -227,18 +228,18 @@ def _sums(statement: Statement, kept: Kept) -> Check:
     labels: dict[int, list[int]] = {}
     for cluster, label in kept.reports:
         labels.setdefault(cluster, []).append(label)
-    if [(one.cluster, one.members) for one in counted] != sorted((i, len(found)) for i, found in labels.items()):
+    if [(one.cluster, one.members) for one in sums] != sorted((i, len(found)) for i, found in labels.items()):
         return failed(name, "the counted members are not those of the reports")
     try:
-        clusters = masked_rounds.of_clusters(result.groups, counted) if statement.has_groups else result.clusters
-        drawn = {one.cluster: drawn_labels(one.counts, size=one.members, cluster=one.cluster) for one in counted}
+        clusters = masked_rounds.of_clusters(result.groups, sums) if statement.has_groups else result.clusters
+        drawn = {one.cluster: drawn_labels(one.counts, size=one.members, cluster=one.cluster) for one in sums}
     except (LookupError, ValueError, ArithmeticError):
         return failed(name, "the events have impossible counts")
-    if (result.sums, result.clusters) != ([list(one.counts) for one in counted], clusters):
+    if (result.sums, result.clusters) != ([list(one.counts) for one in sums], clusters):
         return failed(name, "result.json has other counts or clusters than the events")
     if {i: sorted(found) for i, found in drawn.items()} != {i: sorted(found) for i, found in labels.items()}:
         return failed(name, "the labels in noisy.csv are not those drawn from the noisy counts")
-    return passed(name, f"{number_of(len(counted), 'cluster')} counted by enough members; the labels follow from them")
+    return passed(name, f"{counted(len(sums), 'cluster')} counted by enough members; the labels follow from them")
 
 
 def _secrecy(statement: Statement, summary: Happened) -> Check:

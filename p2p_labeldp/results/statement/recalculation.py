@@ -22,8 +22,9 @@ from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
 from p2p_labeldp.results.adversaries import LEARNER, NAMES, RELAY, SITE, among_sites, mechanism_code, name_of, ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
-from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed
+from p2p_labeldp.results.statement.check_result import Check, failed, passed
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
+from p2p_labeldp.wording import counted
 
 TOLERANCE = 1e-9
 MAX_CLUSTER_SIZE = 10**7
@@ -97,7 +98,7 @@ def _deltas(statement: Statement) -> Check:
     for cluster in statement.clusters:
         if cluster.size < 2 or not _same(cluster.delta, planning.roster_delta(cluster.size)):
             return failed("deltas", f"cluster {cluster.id}: {cluster.delta:g} is not 1/s^2 for s = {cluster.size}")
-    return passed("deltas", f"1/s^2 in {number_of(len(statement.clusters), 'cluster')}")
+    return passed("deltas", f"1/s^2 in {counted(len(statement.clusters), 'cluster')}")
 
 
 def _holding_minimum(size: int, config: Config) -> int:

@@ -9,11 +9,11 @@ import pytest
 from support.inputs.workbooks import hiding
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.cli.look import page_of
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, ready_command
 from p2p_labeldp.data.user_tables.findings import saved_notes
 from p2p_labeldp.data.user_tables.number_formats import signs
-from p2p_labeldp.reports.html import table_page
 
 
 def of(*texts):
@@ -53,9 +53,9 @@ def saved(path, lines):
     first = user_tables.look(path, label="state")
     shown, choices = ready_command.previewed(first, Choices())
     if choices is None:  # only the user knows the decimal sign
-        return saved_notes(shown.findings), table_page.render("t.csv", shown, "", "")
+        return saved_notes(shown.findings), page_of("t.csv", shown, "", "")
     table = first.again(choices).table
-    return table.notes, msgspec.json.encode(table.reading), choices, table_page.render("t.csv", shown, "", "")
+    return table.notes, msgspec.json.encode(table.reading), choices, page_of("t.csv", shown, "", "")
 
 
 @pytest.mark.slow

@@ -72,7 +72,7 @@ def test_a_deployment_has_neither_a_seed_warning_nor_baselines():
     deployed = msgspec.structs.replace(
         RESULT, seed=None, messages=None, accuracy=Accuracy(private=0.9, non_private=None, majority=None)
     )
-    for text in (result_table.STUDY, "seed", "messages", "without privacy"):
+    for text in (result_table.SEEDED, "seed", "messages", "without privacy"):
         assert text in shown(RESULT)
         assert text not in shown(deployed)
     assert "\naccuracy 0.900\n" in shown(deployed)
