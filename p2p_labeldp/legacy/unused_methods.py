@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.errors import ProtocolError, cause
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -92,6 +94,11 @@ def go(self: Participant, event: Transition) -> None:
     self.phase.go(event)
 
 
+def mistrust(self: Participant, exc: ProtocolError, now: float) -> None:
+    """Records that an invalid message was rejected."""
+    self.reject(cause(exc), now)
+
+
 def name_of(self: Participant, peer_id: bytes) -> Name:
     """Returns the name by which events refer to a member."""
     return self.context.name_of(peer_id)
@@ -100,6 +107,9 @@ def name_of(self: Participant, peer_id: bytes) -> Name:
 def place_of(self: Participant, accepted: OpenedRoster) -> dict[str, bytes]:
     """Returns the round's id and the roster's digest, as keyword arguments for the methods of ``Ledger``."""
     return {"round_id": self.opened.round_id, "roster": accepted.digest}
+
+
+spent = property(lambda exchange: exchange._flipped is not None, doc="Whether the label has been flipped.")
 
 
 # -- the label requests of an exchange, which ``LabelRequests`` explains ----------------------------------------------

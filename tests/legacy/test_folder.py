@@ -10,6 +10,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from support.rounds.hand_driven_round import committed
 
 import p2p_labeldp
 from p2p_labeldp.legacy import unused_methods
@@ -122,6 +123,15 @@ def test_a_moved_method_can_be_called_inherited_and_overridden():
             return super().address().port
 
     assert Own(bytes(32), "127.0.0.1", 7400).address() == 7400
+
+
+def test_a_moved_attribute_reads_and_writes_the_part_that_has_it_now():
+    peer = committed().machine
+    exchange = peer.my.exchange
+    peer.timetable, exchange.mate, exchange.box = b"timetable", b"member", b"sealed"
+    today = peer.schedule.timetable, exchange.selected, exchange.requests.sealed_label
+    assert today == (peer.timetable, exchange.mate, exchange.box) == (b"timetable", b"member", b"sealed")
+    assert peer.deadlines is peer.schedule.deadlines
 
 
 def tables(db):

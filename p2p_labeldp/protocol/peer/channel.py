@@ -72,9 +72,9 @@ class Channel(PrivateChannel):
         return bool(wanted)
 
     def reply(self, sealed_label: bytes) -> CallReply:
-        """Returns the reply with a box that is sealed for the learner."""
+        """Returns the reply with a label that is sealed for the learner."""
         return CallReply(*self.encrypt("answer", sealed_label))
 
     def open_reply(self, reply: CallReply) -> bytes:
-        """Returns the box of the other member."""
+        """Returns the sealed label of the other member."""
         return self.decrypt("answer", reply.nonce, reply.sealed_label)

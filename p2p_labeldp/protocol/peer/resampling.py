@@ -103,11 +103,6 @@ class Exchange:
             label_space=label_space,
         )
 
-    @property
-    def spent(self) -> bool:
-        """Whether the label has been flipped."""
-        return self._flipped is not None
-
     def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
         """Returns a refusal if ``asker`` is not a member or names another roster's digest, otherwise None."""
         if asker not in self.roster.member_set:

@@ -5,8 +5,8 @@ malicious learner (``protocol.pool``), with one difference: sites call and vote 
 pool are sets of sites.
 
 1. A site gives each of its rows its roster. The row flips its label and selects a member of that roster.
-2. The site sends every other site one call, and gets one box for each of its own rows. Only the box from the site of
-   the selected member holds a label.
+2. The site sends every other site one call, and gets one sealed label for each of its own rows. Only the one from the
+   site of the selected member is a real label.
 3. The learner collects the reaches and proposes a pool.
 4. The site votes once: for this pool, or against the round.
 5. Votes for one pool by more than half of the sites clear the sites that took this pool, and their rows report or

@@ -1,12 +1,12 @@
 """Calls between sites: each row gets the sealed label of the member that it selected.
 
 A site sends every other site one call. It has one byte for each of the caller's rows: the place of the selected member
-among the rows of the called site, or ``NOBODY`` if the member is elsewhere. The reply has a new box for each byte, of
-the flipped label or of 0. A site answers its own rows in the same way.
+among the rows of the called site, or ``NOBODY`` if the member is elsewhere. For each byte, the reply has a newly
+sealed label: the flipped one, or 0. A site answers its own rows in the same way.
 
 So the lengths of calls, replies and stored events depend only on the public numbers of rows. All flipped labels are in
 memory beforehand, and a byte is looked up in a table, so the work does not depend on the selections either. Calls and
-replies are encrypted between the two sites, because the learner has the key of the boxes.
+replies are encrypted between the two sites, because the learner has the key of the sealed labels.
 """
 
 from collections.abc import Callable, Sequence
@@ -74,7 +74,7 @@ class SiteCalls:
         return sum(1 << place for place in self._sealed_labels)
 
     def sealed_label(self, row: int) -> bytes:
-        """Returns the box of the member that a row selected. The site of this member must be in the reach."""
+        """Returns the sealed label of the member that a row selected. That member's site must be in the reach."""
         length = len(self._sealed_labels[self._me]) // len(self._selected)
         return self._sealed_labels[self._selected[row][0]][row * length : (row + 1) * length]
 
@@ -130,7 +130,7 @@ class SiteCalls:
             if is_final(reply):  # the call or its reply may have been changed on the way, so the site tries again
                 self._out.set_alarm(f"call {place}", now + AGAIN_SECONDS, partial(self._call, place))
             return
-        # All boxes are stored, and not only the wanted ones, so that the write does not show how many were wanted.
+        # All sealed labels are stored, not only the wanted ones, so that the write does not show how many were wanted.
         self._out.persist(
             answer := GotSealedLabels(peer=self._out.name, at=now, site=place, sealed_labels=sealed_labels)
         )

@@ -50,8 +50,8 @@ class SiteRosters:
         """Hash of the round, its sites, and the signed bytes of all its rosters. Calls and votes name it.
 
         It is not enough that sites have rosters with the same content. A learner can sign the same content in many
-        ways, and give each site another envelope. A box is sealed under the digest of the answering site's envelope, so
-        the learner would see where a label came from by trying which digest opens it.
+        ways, and give each site another envelope. A label is sealed under the digest of the answering site's envelope,
+        so the learner would see where a label came from by trying which digest opens it.
         """
         envelopes = (roster.digest for roster in self.rosters.values())
         return hashlib.sha256(b"".join([b"p2p-labeldp sites", self.opened.round_id, *envelopes, *self.sites])).digest()

@@ -82,7 +82,7 @@ class RowMember:
         yield self.exchange.release(peer=self.name, now=now, label_space=self._opened.label_space.digest)
 
     def report(self, sealed_label: bytes) -> bytes:
-        """Returns the row's sealed report with the box of its selected member."""
+        """Returns the row's sealed report with the sealed label of its selected member."""
         features, key = self._row.example.features, self._opened.manifest.round_key
         return report.make(features, sealed_label, roster=self.roster, keys=self._row.keys, round_key=key).sealed
 

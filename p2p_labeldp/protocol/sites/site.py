@@ -4,7 +4,7 @@
     CALLING     it has a pool                   calls the other sites, and tells the learner its reach
     VOTED       it sees a certificate           sends its vote, and asks for those of the others
     REPORTING   it has the learner's receipts   sends the reports of its rows
-    ENDED                                       has its outcome; selections and boxes are erased
+    ENDED                                       has its outcome; selections and sealed labels are erased
 
 It answers calls in all states but the last. A proof that the round is void ends the first two states. No state ends by
 the clock before the study does, so a wrong clock or an absent learner costs no attempt.

@@ -13,7 +13,7 @@ later cannot unmask the vector.
 
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums
-from p2p_labeldp.errors import PrivacyError, ProtocolError
+from p2p_labeldp.errors import PrivacyError, ProtocolError, cause
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import report, wire
 from p2p_labeldp.protocol.messages import (
@@ -109,7 +109,7 @@ class SummingPeer(Peer):
         try:
             return self._reply(self._member, message, now)
         except ProtocolError as exc:
-            self.mistrust(exc, now)
+            self.reject(cause(exc), now)
             if not isinstance(message, Confirmations):  # without this peer's shares, others can still open the sum
                 self.end(Outcome.REFUSED, Reason.ROSTER_MISMATCH, now)
             return Refusal("refused")

@@ -1,0 +1,37 @@
+"""A part of a peer assigns only its own attributes. It changes other objects through their methods, or not at all."""
+
+import ast
+import inspect
+
+import pytest
+
+from p2p_labeldp.protocol.peer import (
+    calls,
+    early_phases,
+    own_record,
+    polls,
+    pool_rule,
+    report_delivery,
+    roster_check,
+    roster_watch,
+)
+
+
+def foreign_assignments(source):
+    attributes = (node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Attribute))
+    assigned = (node for node in attributes if not isinstance(node.ctx, ast.Load))
+    return [ast.unparse(node) for node in assigned if ast.unparse(node.value) != "self"]
+
+
+def test_an_assignment_to_another_object_is_found():
+    assert foreign_assignments("self._took, self._phase.state = None, 1; out.name += 1") == [
+        "out.name",
+        "self._phase.state",
+    ]
+
+
+@pytest.mark.parametrize(
+    "part", [calls, early_phases, own_record, polls, pool_rule, report_delivery, roster_check, roster_watch]
+)
+def test_a_part_assigns_only_its_own_attributes(part):
+    assert foreign_assignments(inspect.getsource(part)) == []
