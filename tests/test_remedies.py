@@ -115,7 +115,7 @@ def test_python_is_asked_every_question_about_a_table():
 def test_the_page_of_a_new_run_has_no_option_and_needs_no_pattern(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delattr(stored_sentences, "for_lay_readers")
-    monkeypatch.delattr(stored_sentences, "with_codes")
+    monkeypatch.delattr(stored_sentences, "method_code")
     untidy_table().to_csv("table.csv", index=False)
     assert main(["run", "table.csv", "--label", "ill", "--engine", "population", "--seed", "0", "--out", "run"]) == 0
     assert main(["report", "run", "--out", "page.html"]) == 0
