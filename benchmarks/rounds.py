@@ -1,25 +1,25 @@
 """Time and CPU time of whole commands that run rounds, with default settings.
 
-    python benchmarks/rounds.py [demo] [packed] [learner] [learner-packed] [virtual] [learner-virtual] [real] [masked]
-                                [64] [1000] [loaded] [by-hand] [--beside PYTHON]
+    python benchmarks/rounds.py [demo] [packed] [malicious] [virtual] [graph-virtual] [real] [masked] [64] [1000]
+                                [loaded] [by-hand] [--beside PYTHON]
 
 Each name chooses a round, and without a name all of them run:
 
 - ``demo`` has one process for each of the demo's 455 peers, and ``packed`` has them in two processes.
-- ``virtual`` has 10,000 peers in 100 clusters on the virtual engine.
-- Names with ``learner`` are these rounds without gossip: they set ``network.discovery=learner``.
+- ``malicious`` is the demo with protection against a malicious learner.
+- ``virtual`` has 10,000 peers in 100 clusters on the virtual engine, which start from seed peers. In ``graph-virtual``
+  they start from a random graph.
 - ``real`` is the demo on the real clock, and ``masked`` is the demo with masked counts.
 - ``64`` and ``1000`` have that many peer processes.
 - ``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
 - ``by-hand`` starts a learner and three peers as separate commands.
 
 ``--beside`` also runs each round with the Python of another environment, such as an earlier release, and prints ratios.
-Version 0.2.0 always lets the learner hand out the records, so it runs without the key ``network.discovery``.
+Each environment uses its own configuration of the demo.
 
 Targets on idle cores: wall time is at most 1.2 times the CPU time over the cores. Masked counts take at most twice the
-demo's CPU time. Three peers by hand need at most 2 s from joining to reporting. Beside 0.2.0, the ratios are at most
-1.0 for ``demo`` and ``packed``, 0.7 for these with ``learner``, and 0.6 for ``virtual``. Of these five ratios,
-only that of ``learner`` meets its target, because gossip adds about ten signed requests for each peer.
+demo's CPU time. Three peers by hand need at most 2 s from joining to reporting. Beside 0.3.0, the ratios of CPU time
+are at most 0.7 for ``demo`` and ``packed``, and 0.4 for ``virtual``.
 """
 
 from __future__ import annotations
@@ -37,15 +37,13 @@ from functools import partial
 
 PROGRAM = "-P", "-m", "p2p_labeldp"
 COMMAND = sys.executable, *PROGRAM
-SHORTCUT = "network.discovery=learner"
 TEN_THOUSAND = ["data.name=synthetic", "data.peers=10000", "clusters.count=100"]
 ROUNDS = {
     "demo": [],
     "packed": ["network.peers_per_process=228"],
-    "learner": [SHORTCUT],
-    "learner-packed": [SHORTCUT, "network.peers_per_process=228"],
+    "malicious": ["exchange.adversary=malicious"],
     "virtual": TEN_THOUSAND,
-    "learner-virtual": [SHORTCUT, *TEN_THOUSAND],
+    "graph-virtual": [*TEN_THOUSAND, "topology.kind=random_regular"],
     "real": ["network.clock=real"],
     "masked": ["mechanism.kind=masked_counts"],
     "64": ["data.peers=64", "clusters.count=2"],
@@ -62,7 +60,7 @@ def cpu_seconds() -> float:
 def run(name: str, python: str = sys.executable) -> tuple[float, float]:
     """Prints the figures of one round, and returns its wall time and CPU time."""
     began, before = time.monotonic(), cpu_seconds()
-    settings = [f"--set={setting}" for setting in ROUNDS[name] if python == sys.executable or setting != SHORTCUT]
+    settings = [f"--set={setting}" for setting in ROUNDS[name]]
     settings += ["--engine=virtual"] * name.endswith("virtual")
     result = json.loads(subprocess.check_output([python, *PROGRAM, "run", "--json", "--quiet", *settings]))
     took, cpu = time.monotonic() - began, cpu_seconds() - before
@@ -142,14 +140,13 @@ def main() -> None:
     parser.add_argument("names", nargs="*")
     parser.add_argument("--beside", metavar="PYTHON")
     options, known = parser.parse_args(), [*ROUNDS, "loaded", "by-hand"]
-    names, cpu, others = options.names or known, {}, {}
+    names, cpu = options.names or known, {}
     if not set(names) <= set(known):
         parser.error(f"the names are {', '.join(known)}")
     for name in filter(ROUNDS.__contains__, names):
         took, cpu[name] = run(name)
-        if options.beside and name != "real":  # earlier releases have only that clock
-            same = tuple(setting for setting in ROUNDS[name] if setting != SHORTCUT)  # one run serves both ways
-            other_took, other_cpu = others[same] = others.get(same) or run(name, options.beside)
+        if options.beside:
+            other_took, other_cpu = run(name, options.beside)
             print(f"    {took / other_took:.2f} of its wall time, {cpu[name] / other_cpu:.2f} of its CPU time")
     if {"demo", "masked"} <= cpu.keys():
         print(f"masked counts take {cpu['masked'] / cpu['demo']:.2f} times the CPU time of resampling")

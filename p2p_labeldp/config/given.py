@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import operator
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -77,13 +78,14 @@ class Given:
     def guessed(cls, config: Config) -> Given:
         """Returns the keys of a configuration whose origin is unknown: those that differ from their defaults.
 
-        If it has the whole timing of a built-in configuration, it was loaded from there, and these keys do not count.
+        If it has the whole timing or the topology of a built-in configuration, it was probably loaded from there, and
+        these keys do not count.
         """
         values = changed(config)
-        for built_in in _built_in().values():
-            timing = {key: value for key, value in built_in.items() if key.startswith(("exchange.", "network."))}
-            if timing.items() <= values.items():
-                values = {key: value for key, value in values.items() if key not in timing}
+        for built_in, sections in itertools.product(_built_in().values(), [("exchange.", "network."), "topology."]):
+            part = {key: value for key, value in built_in.items() if key.startswith(sections)}
+            if all(value_of(config, key) == value for key, value in part.items()):
+                values = {key: value for key, value in values.items() if key not in part}
         return cls(in_file=values)
 
 

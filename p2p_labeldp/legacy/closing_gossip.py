@@ -4,23 +4,23 @@ Under that rule no learner fixes a pool. Instead, each member signs a ready reco
 those of all others by the closing deadline (``ready_records``). They spread by the same kind of exchange as peer
 records (``protocol.gossip.dissemination``), but in messages with ``Topic.CLOSING``.
 
-A peer learns its rule only with its roster, when it has been gossiping for a while. So every peer uses the class here.
-As long as ``closing`` is None, as it always is under the agreed pool, the class only refuses that topic.
+``ClosingGossip`` wraps a peer's gossip. The peer creates it at the first roster or message of that rule. As long as
+``closing`` is None, it only refuses that topic.
 """
 
 from __future__ import annotations
 
+import random
 from collections.abc import Callable
-from typing import Any
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import address_of
-from p2p_labeldp.protocol.gossip.dissemination import MAX_HUB_VISITS, MAX_OPEN_EXCHANGES, PeerGossip
+from p2p_labeldp.protocol.gossip.directory import Directory, address_of
+from p2p_labeldp.protocol.gossip.dissemination import MAX_OPEN_EXCHANGES, PeerGossip
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
+from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.messages import (
-    ROUND_START_BYTES,
     AnyMessage,
     Contradiction,
     Digest,
@@ -33,8 +33,9 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
+from p2p_labeldp.protocol.outbox import Outbox
 
-HUB_VISITS = {Topic.DIRECTORY: MAX_HUB_VISITS, Topic.CLOSING: 2}  # most exchanges of a peer that go to hubs
+HUB_VISITS = {Topic.DIRECTORY: 6, Topic.CLOSING: 2}  # most exchanges of a peer that go to hubs
 FIRST_VISIT_PERIODS = 2  # pause after the first visit to a hub, until all members have visited the hubs
 # With a timetable, the round waits for the last ready record. The hubs have it first, and the load is soon over.
 TIMED_HUB_VISITS, TIMED_BUSY_TIMES = 4, 1.0
@@ -42,37 +43,43 @@ TIMED_HUB_VISITS, TIMED_BUSY_TIMES = 4, 1.0
 # so it starts only if exchanges get lost.
 MAX_PENDING = {Topic.DIRECTORY: MAX_OPEN_EXCHANGES, Topic.CLOSING: 1}
 TOLD = 4  # members to which each peer sends a proof against the learner; others get it when they gossip
+FEW_MATES, LONELY_STRANGERS = 4, 3  # released, and without effect
 
 
-class Dissemination(PeerGossip):
-    """The gossip of one peer about both topics. ``PeerGossip`` explains the other arguments.
+class ClosingGossip:
+    """Adds the gossip about ready records to the ``gossip`` of the peer ``machine``.
 
     Args:
+        on_news: Called with ``now`` when there are new ready records.
         on_roster: Called with another member's reply and ``now``, if it seems to have another roster or timetable.
         on_proof: Called with an unverified proof that the learner signed two rosters or timetables, and ``now``.
     """
 
     def __init__(
         self,
+        gossip: PeerGossip,
         *,
+        machine: Outbox,
+        on_news: Callable[[float], None],
         on_roster: Callable[[RosterReply, float], None],
         on_proof: Callable[[Contradiction, float], None],
-        **arguments: Any,
     ) -> None:
-        super().__init__(**arguments)
         self.closing: ReadyRecords | None = None  # set when the peer has accepted a roster without an adversary
-        self._on_roster = on_roster
-        self._on_proof = on_proof
+        self._gossip, self._machine = gossip, machine
+        self._directory, self._exchanges, self._pace, self._rng = (
+            gossip.directory,
+            gossip.exchanges,
+            gossip.pace,
+            gossip.rng,
+        )
+        self._me, self._round_id = gossip.own.signer, gossip.own.content.round_id
+        self._point = meeting_point(self._round_id, gossip.directory.cluster)
+        self._on_news, self._on_roster, self._on_proof = on_news, on_roster, on_proof
         self._proof: Contradiction | None = None
         self._roster_asked: set[bytes] = set()
-        self._timed_out = False  # whether any exchange has timed out
-        self._loses = False  # whether a later one of ready records was quick: then the cause was loss, not a queue
+        self._loses = False  # whether an exchange was quick after a timeout: then the cause was loss, not a queue
         self._closing_pending = 0
         self._closing_visits, self._max_closing_visits = 0, HUB_VISITS[Topic.CLOSING]  # to hubs
-
-    def take_proofs(self, records: tuple[bytes, ...], now: float) -> None:
-        """The name of ``take_records`` in version 0.1.0."""
-        self.take_records(records, now)
 
     # -- requests --------------------------------------------------------------------------------------------------
 
@@ -80,7 +87,7 @@ class Dissemination(PeerGossip):
         if self.closing is not None and self.closing.timed:
             self._pace.reply_seconds, self._pace.busy_times = 0.0, TIMED_BUSY_TIMES
             self._max_closing_visits = TIMED_HUB_VISITS
-        super().full_pace(now, within=within)
+        self._gossip.full_pace(now, within=within)
 
     def tick_closing(self, members: tuple[bytes, ...], now: float) -> None:
         """Starts the next gossip exchange of ready records, unless the peer has the ready record of every member."""
@@ -98,49 +105,45 @@ class Dissemination(PeerGossip):
         """Chooses a hub for the first exchanges, and then a random member."""
         if self._closing_visits < self._max_closing_visits:
             self._closing_visits += 1
-            if (hub := self._any_hub(members)) is not None:
-                return hub
+            if others := [hub for hub in hubs(members, self._point) if hub != self._me]:
+                return self._rng.choice(others)
         return self._rng.choice([other for other in members if other != self._me])
 
     def _open_closing(self, to: Address, closing: ReadyRecords, now: float) -> None:
         known, salt = closing.records, draw_salt(self._rng)
-        start, cluster, began = self._round_id[:ROUND_START_BYTES], self._directory.cluster, now
+        start, cluster, began = self._exchanges.round_start, self._directory.cluster, now
 
         def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
             self._closing_pending -= 1
-            self._note_reply(to, reply, reason, began=began, now=now)
-            self._loses |= reply is not None and self._timed_out and now - began < self._pace.period
+            self._exchanges.note_reply(reply, reason, seconds=now - began)
+            if isinstance(reply, Contradiction):
+                self._on_proof(reply, now)
+            self._loses |= reply is not None and self._exchanges.timed_out and now - began < self._pace.period
             if not isinstance(reply, Offer):
                 self._done_with_hubs(now)
                 return
             news, _ = self._absorb_ready(reply.records, now)
-            wanted = self._wanted(to, reply, known, salt, now)
+            wanted = self._exchanges.wanted(to, reply, known, salt, now)
             if not news:  # a hub without a new ready record is useless
                 self._done_with_hubs(now)
             if wanted:
-                self._send(to, Push(start, Topic.CLOSING, wanted), now)
+                self._exchanges.send(to, Push(start, Topic.CLOSING, wanted), now)
 
         self._closing_pending += 1
         have, records = known.have(salt), known.if_small(of=closing.size)
-        self._send(to, Digest(start, Topic.CLOSING, cluster, have, records, salt, None, b""), now, on_reply)
+        self._exchanges.send(to, Digest(start, Topic.CLOSING, cluster, have, records, salt, None, b""), now, on_reply)
 
     def _done_with_hubs(self, now: float) -> None:
         """Switches from hubs to random gossip partners, and restores the normal pause."""
         self._closing_visits = self._max_closing_visits
         self._pace.hasten(now)
 
-    def _note_reply(self, to: Address, reply: AnyMessage | None, reason: str, *, began: float, now: float) -> None:
-        super()._note_reply(to, reply, reason, began=began, now=now)
-        self._timed_out |= reason == "timeout"
-        if isinstance(reply, Contradiction):
-            self._on_proof(reply, now)
-
     def _absorb_ready(self, envelopes: tuple[bytes, ...], now: float) -> tuple[int, list[str]]:
         """Adds ready records. Returns the number of new ones and the reasons for refused ones."""
         if self.closing is None:
             return 0, []
         news, refused = self.closing.absorb(envelopes)
-        self._reject(refused, now)
+        self._exchanges.reject(refused, now)
         if news:
             self._on_news(now)
         return news, refused
@@ -152,7 +155,7 @@ class Dissemination(PeerGossip):
 
     def reply_to_digest(self, message: Digest, sender: bytes, now: float) -> Message:
         if not self._is_about_ready_records(message):
-            return super().reply_to_digest(message, sender, now)
+            return self._gossip.reply_to_digest(message, sender, now)
         try:
             self._absorb_ready(message.records, now)
             if self._proof is not None:
@@ -167,7 +170,7 @@ class Dissemination(PeerGossip):
 
     def reply_to_push(self, message: Push, now: float) -> Message:
         if not self._is_about_ready_records(message):
-            return super().reply_to_push(message, now)
+            return self._gossip.reply_to_push(message, now)
         _, refused = self._absorb_ready(message.records, now)
         return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
 
@@ -185,7 +188,7 @@ class Dissemination(PeerGossip):
                 if isinstance(reply, RosterReply):
                     self._on_roster(reply, now)
 
-            self._send(address_of(entry), GetRoster(self._round_id, self._directory.cluster), now, on_reply)
+            self._exchanges.send(address_of(entry), GetRoster(self._round_id, self._directory.cluster), now, on_reply)
             return
 
     def spread(self, proof: Contradiction, members: tuple[bytes, ...], now: float) -> None:
@@ -197,4 +200,65 @@ class Dissemination(PeerGossip):
         for member in self._rng.sample(members, min(TOLD, len(members))):
             entry = self._directory.find(member)
             if entry is not None and member != self._me:
-                self._send(address_of(entry), proof, now)
+                self._exchanges.send(address_of(entry), proof, now)
+
+
+class Dissemination(ClosingGossip):
+    """The gossip of one peer about both topics, with the released arguments. ``PeerGossip`` explains them."""
+
+    def __init__(
+        self,
+        *,
+        machine: Outbox,
+        name: object,
+        directory: Directory,
+        own: bytes,
+        round_id: bytes,
+        learner: bytes,
+        contacts: tuple[Address, ...],
+        enough: int,
+        period: float,
+        slow_until: float = 0.0,
+        rng: random.Random,
+        on_news: Callable[[float], None],
+        on_roster: Callable[[RosterReply, float], None],
+        on_proof: Callable[[Contradiction, float], None],
+    ) -> None:
+        gossip = PeerGossip(
+            machine=machine,
+            directory=directory,
+            learner=learner,
+            contacts=contacts,
+            enough=enough,
+            period=period,
+            slow_until=slow_until,
+            rng=rng,
+            on_news=on_news,
+        )
+        super().__init__(gossip, machine=machine, on_news=on_news, on_roster=on_roster, on_proof=on_proof)
+
+    @property
+    def told_by(self) -> set[bytes]:
+        return self._gossip.told_by
+
+    @property
+    def complete_roster(self) -> bool:
+        return self._gossip.complete_roster
+
+    @complete_roster.setter
+    def complete_roster(self, value: bool) -> None:
+        self._gossip.complete_roster = value
+
+    def tick_directory(self, now: float) -> None:
+        self._gossip.tick_directory(now)
+
+    def ask_members(self, number: int, records: tuple[bytes, ...], now: float) -> None:
+        self._gossip.ask_members(number, records, now)
+
+    def compared(self, now: float, *, complete: bool) -> None:
+        self._gossip.compared(now, complete=complete)
+
+    def take_records(self, records: tuple[bytes, ...], now: float) -> None:
+        self._gossip.take_records(records, now)
+
+    take_proofs = take_records  # its name in version 0.1.0

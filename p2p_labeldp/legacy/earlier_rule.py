@@ -1,7 +1,7 @@
 """Connects the phases of the rule of 0.2.0 to a peer whose roster has no ``adversary``."""
 
 from p2p_labeldp.events import Outcome, Reason
-from p2p_labeldp.legacy.closing_gossip import Dissemination
+from p2p_labeldp.legacy.closing_gossip import ClosingGossip
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
 from p2p_labeldp.legacy.part import Part, part_of
 from p2p_labeldp.legacy.ready_records import ReadyRecords
@@ -20,7 +20,7 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 class EarlierRule:
     """The rule of 0.2.0 at one peer. ``protocol.peer.rule.Rule`` explains the methods."""
 
-    def __init__(self, *, peer: Participant, gossip: Dissemination, joining: JoinPhase) -> None:
+    def __init__(self, *, peer: Participant, gossip: ClosingGossip, joining: JoinPhase) -> None:
         self._peer = peer
         self._gossip = gossip
         self.exchanging = ExchangePhase(peer=peer, gossip=gossip, joining=joining)

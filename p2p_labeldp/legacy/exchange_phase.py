@@ -1,6 +1,6 @@
 """Exchange phase under the rule of 0.2.0: a peer answers label requests, requests one, and signs a ready record."""
 
-from p2p_labeldp.legacy.closing_gossip import Dissemination
+from p2p_labeldp.legacy.closing_gossip import ClosingGossip
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.legacy.probes import Calls
 from p2p_labeldp.legacy.unused_methods import SLOWEST_AGAIN
@@ -17,7 +17,7 @@ CLOSING_TIMES = 0.8  # time for gossip about ready records, in multiples of the 
 class ExchangePhase:
     """Sends and repeats a peer's label request and probes, and answers those of others until the exchange deadline."""
 
-    def __init__(self, *, peer: Participant, gossip: Dissemination, joining: JoinPhase) -> None:
+    def __init__(self, *, peer: Participant, gossip: ClosingGossip, joining: JoinPhase) -> None:
         self._peer = peer
         self._gossip = gossip
         self._joining = joining

@@ -3,7 +3,7 @@
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Reason
-from p2p_labeldp.legacy.closing_gossip import Dissemination
+from p2p_labeldp.legacy.closing_gossip import ClosingGossip
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contradiction, GetRoster, Message
 from p2p_labeldp.protocol.peer.early_phases import shown_roster
@@ -43,7 +43,7 @@ def timetables_contradict(first: bytes, second: bytes, *, keys: KeyRing, opened:
 class RosterComparison:
     """Compares the peer's roster with those of other members."""
 
-    def __init__(self, *, peer: Participant, gossip: Dissemination) -> None:
+    def __init__(self, *, peer: Participant, gossip: ClosingGossip) -> None:
         self._peer = peer
         self._gossip = gossip
         self._proven = False

@@ -25,8 +25,9 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     ``fan_out`` is not in the manifest either. It is the number of a peer's gossip partners in each period. With 0, the
     learner does not wait for gossip, and sends the members' records with the rosters.
 
-    With ``ends_joining``, the learner stops waiting for its quorum once nobody has joined for a long time. That is not
-    in the manifest either.
+    With ``ends_joining``, the learner stops waiting for its quorum once nobody has joined for a long time. With
+    ``flawless_network``, it knows that the clock is simulated and that no message is lost or slow, so it can send the
+    timetable with the rosters. These two are not in the manifest either.
     """
 
     classes: tuple[str, ...]
@@ -45,6 +46,7 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     fan_out: int = 1
     patience: int = 0
     ends_joining: bool = False
+    flawless_network: bool = False
 
     def __post_init__(self) -> None:
         if self.masking is not None:
@@ -55,7 +57,8 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     def published(self) -> dict[str, Any]:
         """Returns the values that the manifest has too."""
         fields = msgspec.structs.asdict(self)
-        return {name: value for name, value in fields.items() if name not in ("adversary", "fan_out", "ends_joining")}
+        unpublished = "adversary", "fan_out", "ends_joining", "flawless_network"
+        return {name: value for name, value in fields.items() if name not in unpublished}
 
     def patient(self, seconds: int, *, keep_join: bool) -> RoundParameters:
         """Returns these parameters with a patience of so many seconds.

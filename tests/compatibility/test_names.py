@@ -13,6 +13,7 @@ import pytest
 from support import public_names as names
 
 import p2p_labeldp
+from p2p_labeldp import config
 from p2p_labeldp.legacy import import_hook
 
 RELEASED = [line for path in sorted(Path(__file__).parent.glob("released-*")) for line in path.read_text().splitlines()]
@@ -107,7 +108,9 @@ def test_every_option_is_there():
 
 def test_every_setting_has_its_default_and_no_hash_changes():
     released = kept(line for line in RELEASED if line.startswith(("configuration ", "hash of ")))
-    assert set(released) <= set(names.settings())
+    # The demo has another topology now. The configuration that it had must still get its hash.
+    earlier_demo = config.config_hash(config.load("breast-cancer", ["topology.kind=random_regular"]))
+    assert set(released) <= {*names.settings(), f"hash of breast-cancer = {earlier_demo}"}
 
 
 IMPORT_EACH_FIRST = """

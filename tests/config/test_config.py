@@ -43,7 +43,7 @@ def test_default_configuration_has_the_documented_values():
     c = load("breast-cancer")
     assert (c.data.name, c.data.peers, c.data.test_share) == ("breast-cancer", None, 0.2)
     assert (c.clusters.count, c.clusters.minimum_size) == (15, 20)
-    assert (c.topology.kind, c.topology.degree) == ("random_regular", 6)
+    assert (c.topology.kind, c.topology.degree) == ("seeds", 6)
     assert (c.mechanism.flip_probability, c.mechanism.target_epsilon, c.mechanism.tolerated_loss) == (None, 1.0, 0.05)
     assert (c.exchange.kind, c.exchange.deadlines.join, c.network.peers_per_process) == ("resample", None, 1)
     assert (c.policy.epsilon, c.policy.minimum_size, c.output.reports) == (None, 3, False)

@@ -1,12 +1,14 @@
 """The settings of gossip, and what the result of a run says about it."""
 
+from collections import Counter
 from functools import cache
 
 import pytest
 
-from p2p_labeldp import config, experiment
+from p2p_labeldp import config, events, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import sections
+from p2p_labeldp.engines import virtual
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.messages import MAX_FAN_OUT
 from p2p_labeldp.reports import summary
@@ -25,7 +27,8 @@ def demo(*settings, engine="virtual"):
 def test_in_the_demo_peers_know_their_cluster_and_the_result_says_so():
     found = demo()
     assert (found.gossip.discovery, found.gossip.fan_out, found.gossip.members) == ("gossip", 1, 455)
-    assert found.gossip.knew_cluster >= 450
+    assert found.gossip.knew_cluster == 455
+    assert found.messages <= 25 * 455
     said = f"{found.gossip.knew_cluster} of 455 peers knew their whole cluster after {found.gossip.periods:g} gossip"
     assert summary.gossip(found)[0].startswith(said)
     assert summary.gossip(found)[0] in closing_of(found)["remarks"]
@@ -43,19 +46,33 @@ def test_the_terminal_and_the_report_page_have_the_sentence(tmp_path, capsys):
 
 @pytest.mark.slow
 def test_a_ring_takes_more_periods_and_a_larger_fan_out_fewer():
-    usual = demo().gossip.periods
+    usual = demo("topology.kind=random_regular").gossip.periods
     assert demo("topology.kind=ring").gossip.periods > 1.3 * usual
-    assert demo("network.fan_out=3").gossip.periods < 0.7 * usual
+    assert demo("topology.kind=random_regular", "network.fan_out=3").gossip.periods < 0.7 * usual
 
 
 @pytest.mark.slow
 def test_the_learners_shortcut_skips_gossip_and_gives_the_same_reports():
     short = demo("network.discovery=learner")
-    assert (short.gossip.discovery, short.messages < demo().messages) == ("learner", True)
+    assert short.gossip.discovery == "learner"
     assert short.gossip.knew_cluster < 45
     assert summary.gossip(short)[0].endswith("the learner supplied the missing records")
     assert short.reports == demo().reports == demo("network.fan_out=3").reports == demo(engine="population").reports
     assert demo(engine="population").gossip is None
+
+
+@pytest.mark.parametrize(
+    ("setting", "apart"),
+    [("network.fan_out=2", False), ("conditions.delay=0.001", True), ("network.discovery=learner", True)],
+)
+def test_the_timetable_comes_with_the_roster_only_if_no_message_is_lost_or_slow(setting, apart):
+    chosen = config.load("breast-cancer", ["data.peers=40", "clusters.count=1", setting])
+    local = experiment.prepare(chosen, engine="virtual", seed=0).study
+    played = virtual.play(local)
+    sent = Counter(event.about for event in played.facts if isinstance(event, events.Exchanged))
+    assert bool(sent["Begin"]) == apart
+    assert sum(isinstance(event, events.Accepted) for event in played.facts) == 40
+    assert max(event.at for event in played.facts if isinstance(event, events.Accepted)) < local.terms.deadlines.join
 
 
 @pytest.mark.parametrize(

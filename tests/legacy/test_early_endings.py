@@ -88,13 +88,16 @@ def test_no_sending_time_depends_on_the_selected_member():
 def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_is_held_back(
     defence, seconds, monkeypatch
 ):
-    """Without the defence, a peer's exchange ends as soon as it holds an answer."""
+    """Without the defence, the exchange of peer 2 ends as soon as it holds an answer.
+
+    The others keep the defence, because its selected member could otherwise end before it has answered.
+    """
     if not defence:
         take = Calls._take
 
         def take_and_end(self, member, reply, reason, now):
             take(self, member, reply, reason, now)
-            if isinstance(reply, Answer):
+            if isinstance(reply, Answer) and self._peer.name == 2:
                 self._peer.hasten_alarm("exchange", now)
 
         monkeypatch.setattr(Calls, "_take", take_and_end)

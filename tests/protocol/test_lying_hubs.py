@@ -6,7 +6,6 @@ from support.rounds.faulty_peers import RULES, Scene
 
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.legacy import closing_gossip
-from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.messages import Digest, Offer, Topic
 
@@ -46,6 +45,5 @@ def test_a_hub_that_sends_few_records_does_not_prevent_reports(round_of, says, s
 
 def test_without_a_limit_on_visits_such_a_hub_prevents_reports(round_of, monkeypatch):
     """Control, under the rule of 0.2.0: there, members also get the ready records from their hub."""
-    monkeypatch.setattr(dissemination, "MAX_HUB_VISITS", 100)
     monkeypatch.setattr(closing_gossip, "HUB_VISITS", dict.fromkeys(Topic, 100))
     assert reports_with_lying_hubs(round_of(seed=1, sizes=(20, 20, 20), adversary=None), one_record) < 57

@@ -9,18 +9,20 @@ Each peer signs a *peer record* with its cluster, its address and its key. Suppo
 knows only peer B, which is in cluster 7:
 
 1. Peer A asks B about cluster 3. B remembers A's address, and names C, a member of cluster 3 that asked earlier.
-2. Peer A sends C a short list of the records that it has. C replies with the records that A lacks, and asks for those
-   that it lacks itself.
-3. Peer A repeats step 2 with other members, until nobody has anything new for it.
+2. Peers A and C merge their records, so that each has those of both. They are now a *group*.
+3. One member of each group, its *root*, goes on asking for members. The others pass new records on to it.
+4. When all groups have merged, the root hands all records down to the members.
 
 The modules, in the order in which to read them:
 
-    dissemination.py     a peer's gossip: whom it asks next, and what it does with the reply
+    dissemination.py     a peer's gossip: when it asks whom, and what it does if the root fails
+    tree.py              how records travel up to the root in step 3, and down in step 4
+    exchanges.py         the messages with which two members merge their records
     directory.py         the peers that it knows, and its reply in step 1
     other_clusters.py    which peer of another cluster it asks in step 1
     rendezvous.py        the peers at which the members of a cluster meet
-    record_set.py        how two peers compare and merge their records in step 2
-    pace.py              how often it gossips
+    record_set.py        a set of signed records, and the short ids by which two peers compare their sets
+    pace.py              how often a peer gossips while it searches
 
 Gossip carries only public data. It never carries a label, or anything that depends on one.
 """

@@ -144,7 +144,7 @@ class Directory:
         self.cluster = cluster
         self.mates: GossipSet[PeerRecord] = GossipSet()
         self.contacts: dict[int, dict[bytes, Contact]] = {}
-        self._clusters = clusters
+        self.clusters = clusters
         self._keys = keys
         self._round_id = round_id
         self._expires_by, self._patience = expires_by, patience
@@ -154,7 +154,7 @@ class Directory:
     def absorb(self, envelopes: tuple[bytes, ...], now: float) -> tuple[int, list[str]]:
         """Adds received records. Returns the number of new ones and the reasons for refused ones."""
         news, refused = 0, []
-        for envelope in envelopes:
+        for envelope in self.mates.others_among(envelopes):
             try:
                 entry = open_record(
                     envelope,
@@ -193,7 +193,7 @@ class Directory:
         The address must come from this peer itself, so that others cannot misdirect requests to it. For each cluster,
         the latest few contacts are kept, and the one nearest to its rendezvous point.
         """
-        if cluster == self.cluster or cluster >= self._clusters:
+        if cluster == self.cluster or cluster >= self.clusters:
             return
         if cluster not in self.contacts and len(self.contacts) >= MAX_CONTACT_CLUSTERS:
             return
@@ -216,9 +216,9 @@ class Directory:
         """
         if digest.cluster == self.cluster:
             return self.mates.answer(digest)
-        if digest.cluster >= self._clusters:
+        if digest.cluster >= self.clusters:
             raise MalformedMessage(
-                f"the digest is for cluster {digest.cluster}, but the round has only {self._clusters} clusters"
+                f"the digest is for cluster {digest.cluster}, but the round has only {self.clusters} clusters"
             )
         point = meeting_point(self._round_id, digest.cluster)
         contacts = self.contacts.get(digest.cluster, {})

@@ -1,95 +1,83 @@
-"""The gossip of one peer: it chooses partners, and exchanges peer records with them.
+"""The gossip of one peer: it decides when to start an exchange, and with whom.
 
 Every member of a cluster needs the record of every other member. Sending each record to each member directly would need
-the very addresses that the records contain. So a peer repeatedly picks a partner that it already knows, and both give
-each other the records that the other lacks. If peer A has the records of A and B, and C has those of B and C,
-one exchange looks like this:
+the very addresses that the records contain. So peers that know each other merge their sets of records (``exchanges``).
+A peer does that only when it has a reason, because most exchanges on a timer would find nothing new:
 
-    A -> C    Digest    "I have A and B", as short ids
-    C -> A    Offer     the record of C, and "I lack A"
-    A -> C    Push      the record of A
+* **It searches while it is a root**, that is, while it knows no member that is nearer to the rendezvous point. At first
+  every peer is one. It asks peers of other clusters to name members (``other_clusters``), and merges with those. When
+  two roots meet, one of them stops being a root, so the groups of a cluster merge until one is left. In a round with a
+  single cluster nobody names others, so there every peer merges with those of its first contacts that it lacks.
+* **It passes news on.** A member with new records gives them to its parent, on their way to the root (``tree``).
+* **The root hands all records down** when the learner says that it has them all, or when it has found no more for a
+  while. The learner only names a hash, so every record still comes from another peer.
 
-A timer (``pace``) starts such exchanges with ``fan_out`` partners at each tick. Who is chosen depends on what the peer
-knows so far:
+The root can crash or lie, and a peer of an earlier version hands nothing down. So there is a fallback that needs no
+particular member. A peer merges with a random member in every period, and now and then asks another cluster, if one of
+these things happens:
 
-* If it knows no other member, it asks peers of other clusters to name one (``other_clusters``).
-* If it has just got new records, it takes them to a *hub*, one of the few members that everyone visits
-  (``rendezvous``). This needs about half as many exchanges as random partners do.
-* Otherwise it asks a random member. Now and then it asks another cluster instead, because its cluster may have formed
-  in two parts that do not know of each other.
+* Its parent does not reply, or nothing has come down for ``WAITING_PERIODS``.
+* It hears of a member after the root has handed down a set without that member.
+* The learner's hash differs from its own, the join deadline is near, or its roster lists members that it lacks.
 
-Once all members have all records, nearly every exchange finds nothing. So a peer that has had no new records for a
-while sends only one hash of its whole set, and lists its records only if the partner's hash differs.
-
-``PeerGossip`` handles only messages about peer records (``Topic.DIRECTORY``). A peer runs its subclass in
-``legacy.closing_gossip``, which also serves members of earlier versions.
+The fallback ends when records come down again. Even a settled peer makes one such exchange every ``WAITING_PERIODS``,
+because a lying root could have split the cluster into parts that do not know of each other.
 """
 
 from __future__ import annotations
 
+import math
 import random
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.events import SHORT_ID, Name, Rejected
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import Directory, address_of, contact_of
+from p2p_labeldp.protocol.gossip.directory import Directory, PeerEntry, address_of
+from p2p_labeldp.protocol.gossip.exchanges import Exchanges
 from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
-from p2p_labeldp.protocol.gossip.pace import Pace
-from p2p_labeldp.protocol.gossip.record_set import Content, GossipSet, draw_salt
-from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
-from p2p_labeldp.protocol.machine import Continuation, StateMachine
-from p2p_labeldp.protocol.messages import (
-    ROUND_START_BYTES,
-    AnyMessage,
-    Digest,
-    Done,
-    Message,
-    Offer,
-    Push,
-    Refusal,
-    Topic,
-)
+from p2p_labeldp.protocol.gossip.pace import TICKS_A_PHASE, Pace
+from p2p_labeldp.protocol.gossip.record_set import bounded
+from p2p_labeldp.protocol.gossip.rendezvous import meeting_point
+from p2p_labeldp.protocol.gossip.tree import Tree
+from p2p_labeldp.protocol.messages import AnyMessage, Digest, Done, Message, Offer, Push, Refusal
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.retries import is_final
 
-MAX_HUB_VISITS = 6  # exchanges of one peer that go to hubs
-FOLLOW_UPS = 2  # named members that are asked at once, in each tick; a limit, because they can name others again
-LONELY_STRANGERS = 3  # peers of other clusters that are asked in each tick, while no member is known
-FEW_MATES = 4  # a peer that knows at most this many members also asks a peer of another cluster in each tick
-SEEKERS = 8  # members of a cluster that ask other clusters in each tick; the others get new records at the hubs
-STRANGER_SHARE = 0.55  # largest share of a peer's ticks that ask other clusters
-PATIENCE_PERIODS = 3  # timeout of an exchange; a suspended member must not delay the others
-MIN_PATIENCE_SECONDS = 1.0
-MAX_OPEN_EXCHANGES = 2  # without a reply yet, for each partner of a tick; the second one helps if the first is lost
+WAITING_PERIODS = 15  # without news, for which a member waits until records come down
+QUIET_PERIODS = 2  # without news, after which a root hands its records down if no learner will tell it to
+PASS_ON_PERIODS = 0.5  # for which a member collects news before it passes them on
+MOST_SEARCHES = 6  # requests of a root to other clusters in a period; it makes one for every two members of its group
+FOLLOW_UPS = 2  # named members that are asked at once, in each period; a limit, because they can name others again
+SEEKERS = 8  # members of a cluster that ask other clusters in each period of the fallback
+STRANGER_SHARE = 0.55  # largest share of a peer's exchanges in the fallback that ask other clusters
+MAX_OPEN_EXCHANGES = 2  # without a reply yet, for each partner of a period; the second one helps if the first is lost
 
 
 class PeerGossip:
-    """The gossip of one peer.
+    """The gossip of one peer, whose own record is the first one in ``directory``.
 
     Args:
-        own: The peer's own signed record.
         learner: Id of the learner. It gets the peer's own record, whichever cluster it asks about.
         contacts: Addresses of the peers to ask first.
         enough: Minimum size of a cluster. A peer that knows fewer members keeps asking other clusters.
         period: Seconds between exchanges at the normal pace.
+        deadline: The join deadline.
         slow_until: Time until which the pace is slow.
-        fan_out: Number of partners in each period.
-        awaited: Whether the learner signs the rosters as soon as gossip has spread.
+        fan_out: Number of partners in each period of a search or of the fallback.
+        awaited: Whether the learner will tell the root when it has all records.
         on_news: Called with ``now`` when there are new records of the peer's cluster.
     """
 
     def __init__(
         self,
         *,
-        machine: StateMachine,
-        name: Name,
+        machine: Outbox,
         directory: Directory,
-        own: bytes,
-        round_id: bytes,
         learner: bytes,
         contacts: tuple[Address, ...],
         enough: int,
         period: float,
+        deadline: float = 0.0,
         slow_until: float = 0.0,
         fan_out: int = 1,
         awaited: bool = False,
@@ -97,220 +85,230 @@ class PeerGossip:
         on_news: Callable[[float], None],
     ) -> None:
         self.complete_roster = False  # whether only records of rostered members are missing; other clusters lack these
-        self._machine = machine
-        self._name = name
-        self._directory = directory
-        self._own = own
-        own_entry = next(iter(directory.mates))
-        self._me = own_entry.signer
-        self._round_id = round_id
-        self._learner = learner
-        self._place = contact_of(own_entry).at
-        self._point = meeting_point(round_id, directory.cluster)
-        self._other_clusters = OtherClusters(
-            directory=directory, me=self._me, first_contacts=contacts, point=self._point, rng=rng
+        self.directory = directory
+        self.own = own = next(iter(directory.mates))
+        self.rng = rng
+        self.pace = Pace(machine=machine, rng=rng, period=period, slow_until=slow_until)
+        self.exchanges = Exchanges(
+            machine=machine, directory=directory, own=own, pace=self.pace, rng=rng, on_news=self._note_news
         )
-        self._follow_ups = 0
-        self._more_outsiders = 0
-        self._enough = enough
-        self._fan_out = fan_out
-        self._max_pending = fan_out * MAX_OPEN_EXCHANGES
-        self._pace = Pace(machine=machine, rng=rng, period=period, slow_until=slow_until, awaited=awaited)
-        self._rng = rng
+        point = meeting_point(own.content.round_id, directory.cluster)
+        self._other_clusters = OtherClusters(
+            directory=directory, me=own.signer, first_contacts=contacts, point=point, rng=rng
+        )
+        self._tree = Tree(
+            machine=machine,
+            exchanges=self.exchanges,
+            members=directory.mates,
+            me=own.signer,
+            point=point,
+            period=period,
+            rng=rng,
+            on_settled=self._settle,
+            on_broken=self._fall_back,
+        )
+        self._machine = machine
+        self._learner = learner
+        self._enough, self._fan_out = enough, fan_out
+        self._awaited = awaited
+        self._hurry_from = deadline - TICKS_A_PHASE * period  # later, random partners would not have enough time
         self._on_news = on_news
-        self._skipped_tick = False  # whether the last tick was skipped to wait for a reply
-        self.told_by: set[bytes] = set()  # members that have told this peer which members they know
-        self._pending = 0  # exchanges without a reply yet
-        self._hub_visits = 0
+        self._news_at = math.inf  # when it began to gossip, or last got a new record
+        self._settled = self._falls_back = self._skips = False
+        self._confirmed = False  # whether the learner has the same records
+        self._random_at = math.inf  # when its next exchange with a random partner is due
+        self._searches = self._follow_ups = 0  # that are left in this period
+
+    @property
+    def told_by(self) -> set[bytes]:
+        """Ids of the members that have told this peer which members they know."""
+        return self.exchanges.told_by
+
+    # -- requests --------------------------------------------------------------------------------------------------
 
     def tick_directory(self, now: float) -> None:
-        """Starts the next gossip exchanges of peer records, and sets the gossip timer again."""
+        """Starts the exchanges for which there is a reason, and sets the gossip timer again."""
+        self._news_at = min(self._news_at, now)
+        # On a busy computer, all peers wait for replies, and more requests would delay these. So a peer that waits
+        # skips every second tick, unless it knows no other member.
+        self._skips = bool(self.exchanges.pending) and not self._skips and len(self.directory.mates) > 1
+        if self._skips:
+            self.pace.wait(now)
+            return
         self._follow_ups = FOLLOW_UPS
-        self._more_outsiders = LONELY_STRANGERS - 1
-        if self._pending and not self._skipped_tick and len(self._directory.mates) > 1:
-            # On a busy computer, all peers wait for replies, and more requests would delay these. Only a peer that
-            # knows no other member continues.
-            self._skipped_tick = True
-            self._pace.wait(now)
-            return
-        self._skipped_tick = False
-        if self._pending < self._max_pending:
-            for to in dict.fromkeys(to for _ in range(self._fan_out) for to in self._directory_targets()):
-                self._open(to, now)
-        self._pace.slow_down(now, allowed=len(self._directory.mates) >= self._enough)
-
-    def _hub(self, members: Collection[bytes]) -> bytes | None:
-        """Chooses a hub, one of the few members that collect all records, as the next gossip partner.
-
-        Returns None if this peer is the only hub or has reached its limit of hub visits. The caller then chooses a
-        random member. With hubs, all members have all records after two visits, about half of the exchanges needed
-        otherwise. A crashed or silent hub costs one or two exchanges, and a malicious hub can waste all hub visits, but
-        never the whole phase.
-        """
-        if self._hub_visits >= MAX_HUB_VISITS:
-            return None
-        self._hub_visits += 1
-        return self._any_hub(members)
-
-    def _any_hub(self, members: Collection[bytes]) -> bytes | None:
-        others = [hub for hub in hubs(members, self._point) if hub != self._me]
-        return self._rng.choice(others) if others else None
-
-    def compared(self, now: float, *, complete: bool) -> None:
-        """Called when the learner has compared its records with this peer's. A complete peer pauses its exchanges, but
-        still replies to others. Any other peer returns to the normal pace."""
-        if complete:
-            self._pace.rest(now)
+        self._tree.pass_on(self._pass_on_soon, now)
+        searches = self._tree.is_root and not self._confirmed and not self.complete_roster
+        if searches:
+            self._lead(now)
+        elif searches := self.directory.clusters == 1 and self._lacks_a_contact(now):
+            self._searches = 1
+            self._search(now)
+        elif self.complete_roster or now >= self._next_random_exchange:
+            self._falls_back = not self._settled
+            self._ask_anybody(now)
+        if searches or self._falls_back or self.complete_roster:
+            self.pace.slow_down(now, allowed=len(self.directory.mates) >= self._enough and not self._is_recent(now))
         else:
-            self._pace.restore(now)
+            self.pace.sleep(until=self._next_random_exchange)
 
-    def full_pace(self, now: float, *, within: float) -> None:
-        """Speeds gossip up, if necessary, so that all records can spread in ``within`` seconds."""
-        self._pace.fit(now, within=within)
+    def _lacks_a_contact(self, now: float) -> bool:
+        """Whether to ask a first contact. One that never replies must not keep this peer from the fallback."""
+        return not self.complete_roster and now < self._next_random_exchange and self._other_clusters.has_first_contacts
 
-    def _directory_targets(self) -> list[Address]:
-        """Chooses the next gossip partners: a member, sometimes a peer of another cluster instead, or both.
+    def _is_recent(self, now: float) -> bool:
+        return self._tree.is_root and now < self._news_at + WAITING_PERIODS * self.pace.period
 
-        If the known members have no new records, or are too few for a cluster, there may be members that none of them
-        knows. Only peers of other clusters can name these.
-        """
-        members = self._directory.mates
-        entry = members.any_but(self._me, self._rng)
-        if entry is None:
-            return self._outsider()
-        hub = None if self._pace.quiet else self._hub(list(members.signers))
-        partner = address_of(entry if hub is None else members.get(hub) or entry)
-        if self.complete_roster:
-            return [partner]
-        if len(members) <= FEW_MATES:
-            return [partner, *self._outsider()]
-        seeks = len(members) < self._enough or self._pace.quiet
-        if seeks and self._rng.random() < min(STRANGER_SHARE, SEEKERS / len(members)):
-            return self._outsider() or [partner]
-        return [partner]
+    @property
+    def _next_random_exchange(self) -> float:
+        if self._falls_back:
+            return 0.0
+        if self._settled:
+            return self._random_at
+        return min(self._news_at + WAITING_PERIODS * self.pace.period, self._hurry_from)
 
-    def _outsider(self) -> list[Address]:
-        outsider = self._other_clusters.next()
-        return [] if outsider is None else [outsider]
+    @property
+    def _is_busy(self) -> bool:
+        return self.exchanges.pending >= MAX_OPEN_EXCHANGES * self._fan_out
 
-    def _open(self, to: Address, now: float, *, in_full: bool = False) -> None:
-        """Starts a gossip exchange by sending a digest. With ``in_full``, the digest always lists the ids of all
-        records: for a newly found member, or a member whose set of records has another hash."""
-        salt = draw_salt(self._rng)
-        is_member = to.peer_id in self._directory.mates
-        known = self._directory.mates
-        have = root = b""
-        records: tuple[bytes, ...] = ()
-        if is_member and self._pace.is_idle and not in_full:
-            root = known.root(salt)
-        elif is_member or in_full or self._other_clusters.is_first_contact(to):
-            have = known.have(salt)
-            if is_member or in_full:
-                records = known.if_small(of=self._enough)
-        at = None if is_member else self._place
-        start, cluster = self._round_id[:ROUND_START_BYTES], self._directory.cluster
-        began = now
+    def _lead(self, now: float) -> None:
+        """Searches for further members, or hands the records down if this root has found none for a while."""
+        members, quiet = len(self.directory.mates), WAITING_PERIODS if self._awaited else QUIET_PERIODS
+        if members >= max(2, self._enough) and now >= self._news_at + quiet * self.pace.period:
+            self._tree.hand_down(now)
+        if now >= self._next_random_exchange:  # two roots can know the same members without knowing each other
+            self._random_at = now + WAITING_PERIODS * self.pace.period
+            self._ask_member(now)
+        self._searches = self._fan_out * (min(1 + members // 2, MOST_SEARCHES) if self._is_recent(now) else 1)
+        for _ in range(self._fan_out):
+            self._search(now)
 
-        def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
-            self._pending -= 1
-            self._note_reply(to, reply, reason, began=began, now=now)
-            if not isinstance(reply, Offer):
-                if is_member and reply is None:  # it may have been a hub, so go on with random partners
-                    self._hub_visits = MAX_HUB_VISITS
-                return
-            if reply.differs and root:
-                self._open(to, now, in_full=True)
-                return
-            self._absorb(reply.records, now)
-            wanted = self._wanted(to, reply, known, salt, now)
-            if to.peer_id in known:
-                self.told_by.add(to.peer_id)
-            self._follow_up(to, reply, now)
-            if wanted:
-                self._pace.restore(now)  # the partner lacked records, so gossip is not finished
-                self._send(to, Push(start, Topic.DIRECTORY, wanted), now)
-
-        self._pending += 1
-        self._send(to, Digest(start, Topic.DIRECTORY, cluster, have, records, salt, at, root), now, on_reply)
-
-    def _note_reply(self, to: Address, reply: AnyMessage | None, reason: str, *, began: float, now: float) -> None:
-        """Notes how fast a partner has replied, or that it has not. ``reason`` says why there is no reply."""
-        if reply is not None:
-            self._pace.reply_seconds = (self._pace.reply_seconds + now - began) / 2
-        if not is_final(reply):  # no process, or no round so far
-            self._other_clusters.not_yet(to)
-        if reply is None:
-            self._other_clusters.silent(to)
-
-    def _wanted(self, to: Address, offer: Offer, known: GossipSet[Content], salt: int, now: float) -> tuple[bytes, ...]:
-        """Returns the records that a partner asks for in its offer."""
-        try:
-            return known.select(offer.wanted, salt)
-        except MalformedMessage as exc:
-            self._machine.reject(f"Offer.wanted of {to.peer_id.hex()[:SHORT_ID]}: {exc}", now)
-            return ()
-
-    def _send(self, to: Address, message: Message, now: float, then: Continuation = lambda *_: None) -> None:
-        patience = max(MIN_PATIENCE_SECONDS, PATIENCE_PERIODS * self._pace.period)
-        self._machine.send(to, message, then, now, now + patience)
-
-    def _follow_up(self, to: Address, reply: Offer, now: float) -> None:
-        """Notes the peers that a reply names, and at once starts an exchange with a named member of this cluster. If
-        there is none and this peer knows no other member, it asks a peer of another cluster."""
-        self._other_clusters.heard(to, reply)
-        if self._pending >= self._max_pending:
+    def _search(self, now: float) -> None:
+        """Merges with a member that another peer has named, or else asks a peer of another cluster to name one."""
+        if self._is_busy:
             return
-        named = self._other_clusters.next_of_ours() if self._follow_ups else None
-        if named is not None:
+        if self._follow_ups and (named := self._other_clusters.next_of_ours()) is not None:
             self._follow_ups -= 1
-            self._open(named, now, in_full=True)
-        elif len(self._directory.mates) == 1 and self._more_outsiders:
-            self._more_outsiders -= 1
-            for outsider in self._outsider():
-                self._open(outsider, now)
+            self._merge(named, now, records=bounded([entry.envelope for entry in self.directory.mates]))
+        elif self._searches and (outsider := self._other_clusters.next()) is not None:
+            self._searches -= 1
+            self._merge(outsider, now)
 
-    def _absorb(self, envelopes: tuple[bytes, ...], now: float) -> list[str]:
-        """Adds received records. Returns the reasons for refused ones."""
-        news, refused = self._directory.absorb(envelopes, now)
-        self._reject(refused, now)
-        if news:
-            self._pace.restore(now)
-            self._on_news(now)
-        return refused
+    def _ask_anybody(self, now: float) -> None:
+        """Asks a random member. Without news it sometimes asks another cluster instead, because only those can name
+        members that none of the known ones has heard of."""
+        members = len(self.directory.mates)
+        self._random_at = now + WAITING_PERIODS * self.pace.period
+        seeks = not self.complete_roster and (members < self._enough or self.pace.quiet or self._settled)
+        for _ in range(self._fan_out):
+            if members < 2 or (seeks and self.rng.random() < min(STRANGER_SHARE, SEEKERS / members)):
+                self._searches, open_before = 1, self.exchanges.pending
+                self._search(now)
+                if self.exchanges.pending > open_before:
+                    continue
+            self._ask_member(now)
 
-    def _reject(self, reasons: list[str], now: float) -> None:
-        for about in reasons:
-            self._machine.observe(Rejected(peer=self._name, at=now, about=about))
+    def _ask_member(self, now: float) -> None:
+        if not self._is_busy and (entry := self.directory.mates.any_but(self.own.signer, self.rng)) is not None:
+            self._merge(address_of(entry), now)
 
     def ask_members(self, number: int, records: tuple[bytes, ...], now: float) -> None:
         """Adds ``records``, then gossips with up to ``number`` random members that have not replied yet."""
         self.take_records(records, now)
-        others = [entry for entry in self._directory.mates if entry.signer not in self.told_by | {self._me}]
-        free = self._max_pending - self._pending
-        for entry in self._rng.sample(others, max(0, min(number, free, len(others)))):
-            self._open(address_of(entry), now)
+        others = [entry for entry in self.directory.mates if entry.signer not in self.told_by | {self.own.signer}]
+        for entry in self.rng.sample(others, max(0, min(number, len(others)))):
+            if not self._is_busy:
+                self._merge(address_of(entry), now)
+
+    def _merge(self, to: Address, now: float, *, records: tuple[bytes, ...] = ()) -> None:
+        sent = self._tree.unsent()
+
+        def on_reply(reply: AnyMessage | None, now: float) -> None:
+            if not is_final(reply):  # no process, or no round so far
+                self._other_clusters.not_yet(to)
+            if reply is None:
+                self._other_clusters.silent(to)
+            if not isinstance(reply, Offer):
+                return
+            self._other_clusters.heard(to, reply)
+            self._tree.note_merge(to.peer_id, sent)
+            if reply.wanted:  # the partner lacked records, so gossip is not finished
+                self.pace.quiet = 0
+            if self._tree.is_root or (reply.contacts and (self._falls_back or self._settled)):
+                self._search(now)
+
+        self.exchanges.merge(to, on_reply, now, records=records)
+
+    # -- news ------------------------------------------------------------------------------------------------------
+
+    def _note_news(self, entries: list[PeerEntry], sender: bytes | None, now: float) -> None:
+        self._tree.note_news(entries, sender)
+        if self._settled and not self._tree.is_root:
+            self._falls_back = True  # unless these very records come down
+        self._news_at, self._settled, self._confirmed = now, False, False
+        if self._falls_back or self._tree.is_root:
+            self.pace.restore(now)
+        self._pass_on_soon(now)
+        self._on_news(now)
+
+    def _pass_on_soon(self, now: float) -> None:
+        if self._tree.has_news and now >= self.pace.slow_until:
+            self.pace.hasten(now, PASS_ON_PERIODS)
+
+    def _settle(self, now: float) -> None:
+        self._settled, self._falls_back = True, False
+        self._random_at = now + WAITING_PERIODS * self.pace.period
+
+    def _fall_back(self, now: float) -> None:
+        self._settled, self._falls_back = False, True
+        self.pace.restore(now)
+
+    def compared(self, now: float, *, complete: bool) -> None:
+        """Called when the learner has compared its records with this peer's.
+
+        The learner asks the root first. So another member that differs has missed the records that came down.
+        """
+        self._confirmed = complete
+        if complete and self._tree.is_root:
+            self._tree.hand_down(now)
+        if complete:
+            self._settle(now)
+        elif self._tree.is_root:
+            self.pace.restore(now)
+        else:
+            self._fall_back(now)
+
+    def full_pace(self, now: float, *, within: float) -> None:
+        """Speeds gossip up, if necessary, so that all records can spread in ``within`` seconds."""
+        self.pace.fit(now, within=within)
 
     def take_records(self, records: tuple[bytes, ...], now: float) -> None:
         """Adds records that came with a roster. A peer that signed contradictory records is excluded."""
-        _, refused = self._directory.absorb(records, now)
-        self._reject(refused, now)
+        news, refused = self.directory.absorb(records, now)
+        self._tree.note_members(self.directory.mates.newest(news))
+        self.exchanges.reject(refused, now)
+
+    # -- replies ---------------------------------------------------------------------------------------------------
 
     def reply_to_digest(self, message: Digest, sender: bytes, now: float) -> Message:
         """Returns the records that the sender lacks, and the ids of those that this peer lacks."""
-        if not self._round_id.startswith(message.round_id):
+        if not self.own.content.round_id.startswith(message.round_id):
             return Refusal("another_round")
         try:
-            self._absorb(message.records, now)
-            offer = self._directory.reply(message, sender, self._rng)
-            if sender == self._learner and message.cluster != self._directory.cluster:
-                return Offer((self._own,), b"")
-            return offer
+            self.exchanges.absorb(message.records, sender, now)
+            offer = self.directory.reply(message, sender, self.rng)
         except MalformedMessage as exc:
             return self._machine.refusal_with("malformed", str(exc))
+        if message.cluster != self.directory.cluster:
+            return Offer((self.own.envelope,), b"") if sender == self._learner else offer
+        if not message.root:
+            self._tree.note_merge(sender, self._tree.unsent())
+        elif message.records:
+            self._tree.take_hand_down(message, sender, now)
+        return offer
 
     def reply_to_push(self, message: Push, now: float) -> Message:
         """Adds the records that this peer had asked for. The valid ones count even if the push is refused."""
-        if not self._round_id.startswith(message.round_id):
+        if not self.own.content.round_id.startswith(message.round_id):
             return Refusal("another_round")
-        refused = self._absorb(message.records, now)
+        refused = self.exchanges.absorb(message.records, None, now)
         return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()

@@ -3,8 +3,10 @@
 A new peer knows only its first contacts. Each peer that it asks names a few others (``Directory.reply``), so it soon
 has more addresses than it can try. It tries them in the order that most probably leads to a member:
 
-1. The first contacts from its configuration.
-2. Named peers that are said to be members of its cluster.
+1. Named peers that are said to be members of its cluster.
+2. The first contacts from its configuration. It begins with the nearest to the rendezvous point, so that members with
+   the same contacts meet at the first one. It asks all of them before it goes on, because a cluster can otherwise stay
+   split into parts that search at different places.
 3. Other named peers, beginning with the nearest to the rendezvous point of its cluster (``rendezvous``). The other
    members search in the same direction, so these peers have probably heard from them.
 4. Peers that it has asked before, because another member may have asked them since. It mostly takes one near the
@@ -41,7 +43,7 @@ class OtherClusters:
         self._directory = directory
         self._me = me
         self._first = frozenset(first_contacts)
-        self._first_to_ask = list(first_contacts)
+        self._first_to_ask = sorted(first_contacts, key=lambda one: -distance(one.peer_id, point))  # from the end
         self._point = point
         self._rng = rng
         self._nearest: list[Address] = []  # peers that replied, nearest to the rendezvous point first
@@ -52,13 +54,19 @@ class OtherClusters:
         """Whether this address is among the contacts in the peer's configuration."""
         return one in self._first
 
+    @property
+    def has_first_contacts(self) -> bool:
+        """Whether there is a configured contact that was not asked yet, and that is no known member."""
+        self._first_to_ask = [one for one in self._first_to_ask if one.peer_id not in self._directory.mates]
+        return bool(self._first_to_ask)
+
     def next(self) -> Address | None:
         """Returns the next peer to ask, or None.
 
         First come the configured contacts, then peers that others named. After these it is mostly a peer near the
         rendezvous point, and otherwise a random one.
         """
-        if self._first_to_ask:
+        if self.has_first_contacts:
             return self._first_to_ask.pop()
         lead = self._lead()
         if lead is not None:

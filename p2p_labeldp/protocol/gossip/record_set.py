@@ -29,7 +29,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import lru_cache
-from itertools import accumulate
+from itertools import accumulate, filterfalse
 from typing import Generic, Protocol, TypeVar
 
 import msgspec
@@ -171,6 +171,7 @@ class GossipSet(Generic[Content]):
         self._entries: list[Entry[Content]] = []
         self._words = array("Q")  # ``word`` of each entry, in the same order
         self._by_signer: dict[bytes, Entry[Content]] = {}
+        self._envelopes: set[bytes] = set()
         self._sorted: bytes | None = None  # all names; None after a change
         self._older: dict[bytes, dict[int, Entry[Content]]] = {}  # signer -> sequence -> replaced record
         self._excluded: set[bytes] = set()
@@ -196,6 +197,10 @@ class GossipSet(Generic[Content]):
         """Returns the record of ``signer``, or None."""
         return self._by_signer.get(signer)
 
+    def newest(self, count: int) -> list[Entry[Content]]:
+        """Returns the ``count`` records that were added last."""
+        return self._entries[max(0, len(self._entries) - count) :]
+
     def counterpart(self, entry: Entry[Content]) -> Entry[Content] | None:
         """Returns the signer's record with the sequence number of ``entry``, or otherwise its current record."""
         return self._older.get(entry.signer, {}).get(entry.content.sequence) or self.get(entry.signer)
@@ -208,9 +213,23 @@ class GossipSet(Generic[Content]):
             pass
         return entry
 
+    @property
+    def proofs(self) -> list[bytes]:
+        """Contradictory records, which make every other member exclude their signers too."""
+        return list(dict.fromkeys(envelope for proof in self._contradicted.values() for envelope in proof))
+
+    @property
+    def excluded(self) -> int:
+        """Number of excluded signers."""
+        return len(self._excluded)
+
     def has_struck(self, signer: bytes) -> bool:
         """Whether the signer is excluded."""
         return signer in self._excluded
+
+    def others_among(self, envelopes: Iterable[bytes]) -> Iterator[bytes]:
+        """Yields the signed records that are not in the set. The others need not be verified again."""
+        return filterfalse(self._envelopes.__contains__, envelopes)
 
     def knows(self, entry: Entry[Content]) -> bool:
         """Whether exactly this record is in the set or was refused by it."""
@@ -239,6 +258,7 @@ class GossipSet(Generic[Content]):
             raise MalformedMessage(f"more than {self._capacity} records for one cluster")
         self._by_signer[signer] = entry
         self._entries.append(entry)
+        self._envelopes.add(entry.envelope)
         self._words.append(entry.word)
         self._sorted = None
         return True
@@ -283,6 +303,7 @@ class GossipSet(Generic[Content]):
     def _drop(self, entry: Entry[Content]) -> None:
         del self._by_signer[entry.signer]
         self._entries.remove(entry)
+        self._envelopes.remove(entry.envelope)
         self._words = array("Q", [remaining.word for remaining in self])
         self._sorted = None
 

@@ -5,12 +5,11 @@ faster if all members ask the same few peers. So each cluster has a *rendezvous 
 cluster's number. Peer ids are hashes too, so a distance between an id and this point can be defined (``distance``). A
 member asks the peers nearest to the point that it knows. These remember it, and name it to the next member that asks.
 
-The same idea spreads records within a cluster. Its *hubs* are the members whose ids are nearest to the point, one for
-every 64 members. With a single hub, each member leaves its record there at the first visit, and gets the records of all
-others at the second.
+The same order makes the tree along which records spread within a cluster (``tree``). The member nearest to the point is
+its root.
 
-An attacker can generate keys until it has an id near the point, and then withhold records. So a peer asks hubs only a
-few times, and also asks random members.
+An attacker can generate keys until it has an id near the point, and then withhold records. So peers also ask random
+others, and fall back on those alone if the root fails them (``dissemination``).
 """
 
 import hashlib
@@ -18,7 +17,7 @@ import math
 from collections.abc import Collection, Iterable
 from functools import lru_cache
 
-MEMBERS_A_HUB = 64  # members per hub; each member visits a hub a few times in a phase
+MEMBERS_A_HUB = 64
 DISTANCE_BYTES = 8  # length of the id prefix that is compared; enough to distinguish all ids of a round
 
 
@@ -35,10 +34,17 @@ def distance(peer_id: bytes, point: bytes) -> int:
 
 def nearest_first(ids: Iterable[bytes], point: bytes) -> list[bytes]:
     """Sorts ids by their XOR distance to ``point``."""
-    target, number = int.from_bytes(point[:DISTANCE_BYTES]), int.from_bytes  # as in `distance`, without its calls
-    return sorted(ids, key=lambda peer_id: number(peer_id[:DISTANCE_BYTES]) ^ target)
+    target, number = int.from_bytes(point), int.from_bytes  # whole ids give the order of `distance`, and are faster
+    return sorted(ids, key=lambda peer_id: number(peer_id) ^ target)
+
+
+def rank(peer_id: bytes, ids: Iterable[bytes], point: bytes) -> int:
+    """Returns how many of ``ids`` are nearer to ``point`` than ``peer_id`` is, without sorting them."""
+    to_point = int.from_bytes(point).__xor__
+    return sum(map(to_point(int.from_bytes(peer_id)).__gt__, map(to_point, map(int.from_bytes, ids))))
 
 
 def hubs(members: Collection[bytes], point: bytes) -> list[bytes]:
-    """Returns the hubs of a cluster: the ``ceil(len(members) / MEMBERS_A_HUB)`` ids nearest to ``point``."""
+    """Returns the members to which peers of earlier versions take their records: the ``ceil(len(members) /
+    MEMBERS_A_HUB)`` ids nearest to ``point``. The first of them is the root."""
     return nearest_first(members, point)[: math.ceil(len(members) / MEMBERS_A_HUB)]

@@ -79,6 +79,7 @@ class Collector(RosterSigner):
         adversary: The adversary that the rosters name, where their members allow it (``rule_choice``).
         fan_out: Number of gossip partners in each period, which it tells the peers. With 0 it does not wait for gossip.
         ends_joining: Whether it stops waiting for its quorum once nobody has joined for a long time.
+        flawless_network: Whether the clock is simulated, and no message is lost or slow.
     """
 
     def __init__(
@@ -93,6 +94,7 @@ class Collector(RosterSigner):
         adversary: Adversary | None = None,
         fan_out: int = 0,
         ends_joining: bool = False,
+        flawless_network: bool = False,
     ) -> None:
         super().__init__(
             envelope=envelope,
@@ -102,6 +104,7 @@ class Collector(RosterSigner):
             adversary=adversary,
             fan_out=fan_out,
             ends_joining=ends_joining,
+            flawless_network=flawless_network,
         )
         self._patience = opened.manifest.patience
         self._left: set[bytes] = set()  # peers that have left for good
@@ -242,6 +245,7 @@ class Collector(RosterSigner):
     def close(self, now: float) -> None:
         """Ends the round, keeping the accepted reports. Drops the round's key, so no more can be decrypted."""
         if self.state is not CollectorState.ENDED:
+            self._survey.close(now)
             self._closed(now)
             for settled in self.settled(now):
                 self.persist(settled)

@@ -4,6 +4,13 @@ It signs the timetable when all members have accepted their rosters, or after a 
 manifest's join deadline, so no peer has called a member yet. If in any cluster fewer members than its holding minimum
 have accepted, the deadlines of the manifest stay. A member that gets neither message follows the manifest.
 
+The length of the timetable's phases follows from how long the rosters took. On a simulated clock without lost messages
+there is nothing to measure, so the learner then sends the timetable with the roster, which saves each member an
+exchange.
+
+Rosters that are signed only at the join deadline are sent too, although it is too late for a timetable then. The
+members would otherwise depend on their own requests, which they repeat only rarely.
+
 Against a malicious learner, calls begin with the roster. The members of such a roster need no timetable and get none.
 
 In a patient round (``protocol.waiting``), the learner goes on sending the rosters until the round ends. It also waits
@@ -23,9 +30,10 @@ from p2p_labeldp.protocol import timetable, waiting
 from p2p_labeldp.protocol.address import Address, is_loopback
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
-from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.protocol.learner.peer_discovery import records_of
 from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, Begin, Done, Message, Refusal, RosterReply
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.retries import Retries, Try, is_final
 
 SEND_SECONDS = 10.0
@@ -37,6 +45,7 @@ AGAIN_PERIODS = 0.6
 MAX_AGAIN_SECONDS = 1.0
 MAX_PENDING = 512  # messages without a reply; further ones would time out while they wait for a connection
 PROMPT_SHARE = 0.9  # quantile of the times to accept a roster; slower members mostly waited for a repeated message
+LEAD_SECONDS = 0.5  # from a timetable that comes with the rosters to the first calls; all have their roster by then
 DELIVERY_ALARM, TIMETABLE_ALARM = "deliver", "timetable"
 
 _Delivery = tuple[ClusterRoster | None, list[Address], tuple[bytes, ...]]  # a roster, its members and their records
@@ -47,23 +56,25 @@ class EarlyEndings:
 
     ``signed`` is called with the timetable, its deadlines and ``now``, before it is sent. ``refused`` is called with
     the id of each member that refuses its roster. ``is_wanted`` says whether a member can still make use of its roster.
+    ``tried`` is called with a member's id, whether it accepted a roster without records, and ``now``, after each try.
     """
 
     def __init__(
         self,
         *,
-        machine: StateMachine,
+        machine: Outbox,
         opened: OpenedManifest,
         keys: KeyRing,
         signed: Callable[[bytes, Deadlines, float], None],
         refused: Callable[[bytes], None] = lambda _member: None,
         is_wanted: Callable[[bytes], bool] = lambda _member: True,
+        tried: Callable[[bytes, bool, float], None] = lambda _member, _knew, _now: None,
     ) -> None:
         self._machine = machine
         self._opened = opened
         self._keys = keys
         self._signed = signed
-        self._refused, self._is_wanted = refused, is_wanted
+        self._refused, self._is_wanted, self._tried = refused, is_wanted, tried
         self._patience = opened.manifest.patience
         self._began = self._news_at = self._timetable_due = 0.0
         self._delivery = 0.0  # seconds until the last member replied to its first message; lost ones don't count
@@ -84,38 +95,46 @@ class EarlyEndings:
         now: float,
         *,
         have_records: Collection[bytes] = (),
+        with_timetable: bool = False,
     ) -> None:
         """Sends each member its roster, signed at ``now``. The roster is None for a cluster with a single peer.
 
         Members get the peer records of their cluster with it, except for those whose ids are in ``have_records``.
+        ``with_timetable`` allows it to sign the timetable at once, and to send that with the rosters too.
         """
-        clusters = [
-            (roster, list(map(address_of, entries)), tuple(entry.envelope for entry in entries))
-            for roster, entries in rosters
-        ]
-        self._begin(clusters, now, have_records)
+        clusters = [(roster, list(map(address_of, entries)), records_of(entries)) for roster, entries in rosters]
+        signed = None
+        if with_timetable and all(roster is None or roster.adversary == "curious" for roster, _, _ in clusters):
+            count = sum(len(members) for _, members, _ in clusters)
+            signed = timetable.make(self._opened, now=now + LEAD_SECONDS, delivery=0.0, keys=self._keys, members=count)
+        if signed is not None:
+            self._signed(*signed, now)
+        self._begin(clusters, now, have_records, timed=signed[0] if signed else b"")
 
     def resume(self, rosters: Iterable[ClusterRoster], addresses: Mapping[bytes, Address], now: float) -> None:
         """Sends the rosters again after a restart. The learner no longer has the records, but the members have them."""
         self._begin([(one, [addresses[member] for member in one.members], ()) for one in rosters], now, ())
 
-    def _begin(self, clusters: Iterable[_Delivery], now: float, have_records: Collection[bytes]) -> None:
+    def _begin(
+        self, clusters: Iterable[_Delivery], now: float, have_records: Collection[bytes], *, timed: bytes = b""
+    ) -> None:
         latest, minimum = self._opened.manifest.deadlines, self._opened.manifest.minimum_size
         self._began = self._news_at = now
         for roster, members, records in clusters:
             message: Message = Refusal("no_roster")
             if roster is not None:
-                message = RosterReply(roster.envelope, roster.proofs, records=records)
+                message = RosterReply(roster.envelope, roster.proofs, timed, records)
             self._to_deliver.update({member: [message] for member in members})
             if roster is not None and roster.adversary is None:
                 self._earlier.update(members)
-            if roster is not None and roster.adversary == "malicious":
+            if timed or now >= latest.join or (roster is not None and roster.adversary == "malicious"):
                 self._untimed.update(members)
             elif roster is not None and len(members) >= minimum:  # members of a smaller cluster refuse its roster
                 self._clusters.append((roster.plan.holding_minimum, members))
         self._unheard = set(self._to_deliver)
         self._have_records = {member for member in self._to_deliver if member.peer_id in have_records}
-        self._timetable_due = min(now + latest.exchange - latest.join, latest.join)
+        last = latest.join if now < latest.join else latest.exchange  # for a timetable, or else for a roster
+        self._timetable_due = min(now + latest.exchange - latest.join, last)
         self._machine.set_alarm(TIMETABLE_ALARM, self._timetable_due)
         self._deliver(self._to_deliver, now)
 
@@ -137,6 +156,7 @@ class EarlyEndings:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             if first and reply is not None:
                 self._delivery = now - self._began
+            self._tried(member.peer_id, reply == Done() and sent is not message, now)
             if not is_final(reply):
                 if reply == Refusal("not_yet", retry=True) and sent is message:
                     self._have_records.add(member)

@@ -15,13 +15,12 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
 from p2p_labeldp.protocol import roster, waiting
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import address_of, contact_of, open_record
+from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.learner.call_backs import CallBacks
 from p2p_labeldp.protocol.learner.first_contacts import CAPACITY, FirstContacts
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import (
     ROUND_START_BYTES,
@@ -34,6 +33,7 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     Topic,
 )
+from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Heard
 
 FIRST_CONTACTS_A_TICK = 8  # minimum number of first contacts to ask in a gossip period
@@ -43,18 +43,23 @@ MAX_EARLY_MEMBERS = 800  # largest cluster whose peer records fit into one messa
 SLOWEST_PULL = 4  # longest pause between requests to a cluster without new records, in gossip periods
 
 
+def records_of(members: list[PeerEntry]) -> tuple[bytes, ...]:
+    """Returns the records to send with the roster of these members: all of them, or none if they would not fit."""
+    return tuple(entry.envelope for entry in members) if len(members) <= MAX_EARLY_MEMBERS else ()
+
+
 class PeerDiscovery:
     """Requests peer records until the rosters are signed.
 
     It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``rule`` is the one
     for which it plans rosters ahead. With ``ends_joining``, the missing peers of a quorum count as gone when nobody has
-    joined for a long time.
+    joined for a long time. ``awaits_gossip`` says that the members will have each other's records before their roster.
     """
 
     def __init__(
         self,
         *,
-        machine: StateMachine,
+        machine: Outbox,
         census: PeerRecords,
         opened: OpenedManifest,
         keys: KeyRing,
@@ -62,6 +67,7 @@ class PeerDiscovery:
         all_there: Callable[[float], None] = lambda _now: None,
         rule: Rule = Rule.VERSION_0_2,
         ends_joining: bool = False,
+        awaits_gossip: bool = False,
     ) -> None:
         self._machine = machine
         self._records = census
@@ -79,7 +85,7 @@ class PeerDiscovery:
         self._over = False
         self._all_there = all_there
         self._rule = rule
-        self._ends_joining = ends_joining
+        self._ends_joining, self._awaits_gossip = ends_joining, awaits_gossip
         self._news_at = self._pulled_at = 0.0  # when it last got a new record, and when it last asked for records
         self._expected: set[bytes] = set()  # peers that requested the manifest, without a record yet
 
@@ -140,8 +146,8 @@ class PeerDiscovery:
     def on_final_pull(self, now: float) -> None:
         """Requests records once more before the rosters are signed.
 
-        It asks the hubs of each cluster, which should know all members, and one other member in case the hubs are
-        malicious.
+        It asks the members nearest to each cluster's rendezvous point, at which the records gather, and one other
+        member in case those are malicious.
         """
         self._machine.clear_alarm("pull")
         for cluster in self._records:
@@ -165,9 +171,7 @@ class PeerDiscovery:
         roster. The records also make up for lost gossip.
         """
         known = self._records.of(cluster)
-        if known is None or member not in known or len(known) > MAX_EARLY_MEMBERS:
-            return ()
-        return tuple(entry.envelope for entry in known)
+        return () if known is None or member not in known else records_of(list(known))
 
     def introduce(self, digest: Digest, sender: bytes) -> Message:
         """Names two members to a peer that was given no first contact, so that it can take part in gossip.
@@ -214,11 +218,13 @@ class PeerDiscovery:
         return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
 
     def _end_early(self, now: float) -> None:
-        """Ends the join phase if the learner has the records of ``quorum`` peers, waits for no other record, and no
-        cluster is too large."""
+        """Ends the join phase if the learner has the records of ``quorum`` peers, and waits for no other record.
+
+        Without gossip, the records of every cluster must also fit into one message.
+        """
         if self._expected or not (0 < self._manifest.quorum <= len(self._records) or self._rest_is_gone(now)):
             return
-        if all(len(self._records.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._records):
+        if self._awaits_gossip or all(len(self._records.members(one)) <= MAX_EARLY_MEMBERS for one in self._records):
             self._all_there(now)
 
     def _rest_is_gone(self, now: float) -> bool:

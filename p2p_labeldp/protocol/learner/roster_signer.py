@@ -8,7 +8,7 @@ label is used, the learner has to find out who takes part, and write that down i
    asks the peers that have requested the manifest.
 3. At the join deadline it signs a *roster* for each cluster: the members, the flip probability and the smallest pool
    (``protocol.roster``). It stores all rosters before it sends any, so that a restart cannot produce a second one.
-4. Each member fetches its roster, and checks it.
+4. Each member fetches its roster, or is sent it, and checks it.
 
 If the manifest has a ``quorum``, the learner need not wait for the deadline. Suppose that it expects 100 peers within
 ten minutes, and all have joined after one. It then lets gossip finish (``gossip_survey``), signs the rosters, and sends
@@ -67,6 +67,7 @@ class RosterSigner(StateMachine):
         adversary: Adversary | None,
         fan_out: int,
         ends_joining: bool,
+        flawless_network: bool,
     ) -> None:
         super().__init__()
         self.state = CollectorState.GATHERING
@@ -87,8 +88,9 @@ class RosterSigner(StateMachine):
             all_there=self._on_all_there,
             rule=Rule.of(adversary),
             ends_joining=ends_joining,
+            awaits_gossip=bool(fan_out),
         )
-        self._fan_out = fan_out
+        self._fan_out, self._flawless_network = fan_out, flawless_network
         self._join_due = self._deadlines.join
         self._survey = GossipSurvey(
             machine=self, records=self._records, opened=opened, rng=rng, finished=self._on_gossip_finished
@@ -101,6 +103,7 @@ class RosterSigner(StateMachine):
             signed=self._on_timetable,
             refused=self._on_refusal,
             is_wanted=self._can_take_part,
+            tried=self._survey.confirm,
         )
         self.addresses: dict[bytes, Address] = {}  # the last known address of each member
         self._ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
@@ -218,10 +221,22 @@ class RosterSigner(StateMachine):
         self._enter_all(rostered)
         self._publish_rosters(now)
         self._go("rosters signed")
-        if now < self._deadlines.join:
+        if now < self._deadlines.join or self._sends_late_rosters:
             known = self._records
             clusters = [(self.rosters.get(cluster), known.members(cluster)) for cluster in known]
-            self._early.begin(clusters, now, have_records=self._survey.complete if self._fan_out else ())
+            complete = self._survey.complete if self._fan_out else ()
+            at_once = self._flawless_network and bool(self._fan_out) and self._survey.is_undisturbed
+            self._early.begin(clusters, now, have_records=complete, with_timetable=at_once)
+
+    @property
+    def _sends_late_rosters(self) -> bool:
+        """Whether members accept a roster that is sent to them at the join deadline.
+
+        They do so only in a round with a quorum. If a single cluster lacks its quorum, a member whose clock is a little
+        behind would take the roster for an early one, and refuse it.
+        """
+        quorum = self.opened.manifest.quorum
+        return bool(quorum) and (self.opened.clustering.count > 1 or len(self._records) >= quorum)
 
     def _store_addresses(self, now: float) -> None:
         """Stores where the members are, if the learner may have to send them a message after a restart."""

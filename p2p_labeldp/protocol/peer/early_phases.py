@@ -3,7 +3,7 @@
     message of the learner    the peer takes it                                      otherwise
     RosterReply               when two other members have told it whom they know     it fetches its roster at the
                               and it has the record of every member                  join deadline
-    Begin (timetable)         after its roster, before it calls a member             it follows the manifest
+    Begin (timetable)         with or after its roster, before it calls              it follows the manifest
 
 Against a malicious learner there is no timetable: calls begin with the roster, and nothing waits for a deadline.
 
@@ -106,7 +106,7 @@ class EarlyPhases:
         self._schedule.learner_retries(self._peer, RECORD_ALARM, now, self._schedule.deadlines.join).add(make, now)
 
     def note_survey(self, digest: Digest, sender: bytes, reply: Message, now: float) -> None:
-        """Adapts the pace of gossip if the learner's digest shows whether this peer has all records of its cluster.
+        """Tells the gossip if the learner's digest shows whether this peer has all records of its cluster.
 
         Only a round with a quorum allows that, because there the learner could end gossip with the roster anyway.
         """
@@ -123,6 +123,8 @@ class EarlyPhases:
                 if len(message.roster) <= MAX_ENVELOPE_BYTES // 2:  # both must fit into one message
                     self._peer.rule.take_proof(Contradiction(self._peer.part.roster.envelope, message.roster), now)
                 return Refusal("second_roster")
+            if isinstance(message, RosterReply) and message.timetable:  # it accepted the roster after an earlier try
+                self.take_timetable(message.timetable, now)
             return Done()
         if self._phase.state is PeerState.JOINING:
             refusal = self._too_early(message, now)
@@ -134,6 +136,8 @@ class EarlyPhases:
             self._peer.hasten_alarm(Timer.GOSSIP, now)  # if a record is missing, any member should have it
         if self._phase.state is PeerState.COMMITTING:
             return Refusal("not_yet", retry=True)
+        if isinstance(message, RosterReply) and message.timetable and not self._peer.over:
+            self.take_timetable(message.timetable, now)
         return Refusal("refused") if self._peer.over else Done()
 
     def _too_early(self, message: RosterReply | Refusal, now: float) -> Refusal | None:

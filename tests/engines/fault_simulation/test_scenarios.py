@@ -22,7 +22,7 @@ from p2p_labeldp.events import Outcome
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.peer.policy import Policy
 
-FIRST, SCENARIOS = 2330, 150  # with one of the few scenarios in which a peer ends as "invalid"
+FIRST, SCENARIOS = 2330, 150
 WITHIN = 500  # scenarios in which each bug has to be found
 
 
@@ -115,9 +115,19 @@ def test_a_malicious_member_that_events_name_by_its_id_still_counts_as_malicious
 def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
     """Otherwise some invariants would not be tested."""
     ends = {text.split()[0] for text in hostile.outcomes}
-    assert ends >= {str(outcome) for outcome in Outcome}
+    assert ends >= {str(outcome) for outcome in Outcome if outcome is not Outcome.INVALID}  # see the next test
     assert hostile.outcomes.keys() <= scenario.with_all_outcomes({}).keys()
     assert 0.1 < hostile.outcomes["reported"] / sum(hostile.outcomes.values()) < 0.9
+
+
+@pytest.mark.slow
+def test_peers_that_get_a_false_sealed_label_end_as_invalid_and_violate_no_invariant():
+    """Drawn faults give this outcome too rarely: a peer must select a member that lies in just this way."""
+    lies = tuple(Lie(party=party, how="garbage") for party in range(3))
+    scenarios = (dataclasses.replace(scenario.draw(seed, "none"), faults=lies) for seed in range(60))
+    results = [scenario_run.ScenarioRun(one).verdict() for one in scenarios]
+    assert [one.broken for one in results if one.broken] == []
+    assert sum(any(end.startswith("invalid") for end in one.outcomes) for one in results) >= 1
 
 
 @pytest.mark.slow

@@ -1,16 +1,27 @@
 """With which peers a peer gossips while it joins. The tests drive peer 1 by hand."""
 
 import pytest
-from support.rounds.hand_driven_round import Hand, address, keys, peer, record
+from support.rounds.hand_driven_round import OPENED, Hand, address, keys, open_round, peer, record
 
-from p2p_labeldp.protocol.gossip import dissemination, other_clusters
-from p2p_labeldp.protocol.gossip.dissemination import FEW_MATES, HUB_VISITS
-from p2p_labeldp.protocol.gossip.pace import JITTER
-from p2p_labeldp.protocol.messages import Contact, Digest, Offer, Place, Topic
+from p2p_labeldp.protocol.gossip import dissemination
+from p2p_labeldp.protocol.gossip.dissemination import WAITING_PERIODS
+from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest_first
+from p2p_labeldp.protocol.gossip.tree import TRIES
+from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.messages import Contact, Digest, Offer, Place
 
-MATES = range(2, 12)
-HUB = 7
 SEEDS = range(1, 9)  # of what peer 1 draws
+LONG = open_round(deadlines=Deadlines(join=100.0, exchange=108.0, closing=116.0, report=124.0))
+
+
+def by_nearness(numbers, opened=LONG):
+    number_of = {keys(i).peer_id: i for i in numbers}
+    return [number_of[one] for one in nearest_first(number_of, meeting_point(opened.round_id, 0))]
+
+
+ORDER = by_nearness(range(1, 200))
+NEARER, FARTHER = ORDER[: ORDER.index(1)], ORDER[ORDER.index(1) + 1 :]
+ROOT, OUTSIDERS = NEARER[0], (300, 301, 302)
 
 
 def nothing(_number):
@@ -23,14 +34,12 @@ def naming(*numbers, cluster=1):
     return Offer((), b"", named, cluster=cluster)
 
 
-def asked(*, knows=(), contacts=(), hub=HUB, seed=1, reply=nothing, until=15.0):
+def asked(*, knows=(), contacts=(), seed=1, reply=nothing, until=WAITING_PERIODS - 1.0, opened=LONG):
     """Returns the peers that peer 1 asks, in order. ``reply`` returns the reply of each one, or None."""
-    hand = Hand(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed))
+    hand = Hand(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed, opened=opened))
     hand.start()
-    hand.machine._gossip._point = keys(hub).peer_id
-    hand.machine._gossip._other_clusters._point = keys(hub).peer_id
     if knows:
-        hand.tell(*(record(i) for i in knows), now=0.0)
+        hand.machine._gossip.exchanges.absorb(tuple(record(i, opened=opened) for i in knows), None, 0.0)
     asked, now = [], 0.0
     while now <= until:
         for send in hand.sent(Digest)[len(asked) :]:
@@ -45,105 +54,81 @@ def asked(*, knows=(), contacts=(), hub=HUB, seed=1, reply=nothing, until=15.0):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_peer_takes_new_records_to_a_hub_but_only_a_few_times(seed):
-    """The hub sends a new record in each reply, as a malicious one would to keep the peer to itself."""
-    hub, new = 2, iter(range(100, 200))
-
-    def trickle(number):
-        return Offer((record(next(new)),) if number == hub else (), b"")
-
-    everybody, visits = asked(knows=MATES, hub=hub, seed=seed, reply=trickle), HUB_VISITS[Topic.DIRECTORY]
-    assert everybody[:visits] == [hub] * visits
-    assert len(set(everybody[visits:])) > 1
+def test_a_member_passes_its_records_to_the_nearest_member_once_and_is_then_silent(seed):
+    assert asked(knows=[*NEARER[:3], *FARTHER[:5]], contacts=OUTSIDERS, seed=seed) == [ROOT]
 
 
-def test_a_hub_without_new_records_is_asked_once():
-    found = [asked(knows=MATES, seed=seed) for seed in SEEDS]
-    assert {everybody[0] for everybody in found} == {HUB}
-    assert sum(everybody[1] == HUB for everybody in found) < len(SEEDS) / 2  # one in ten is drawn like any other
+def test_a_root_asks_other_clusters_and_no_member():
+    assert set(asked(knows=FARTHER[:8], contacts=OUTSIDERS, reply=lambda _: naming(), until=1.5)) == set(OUTSIDERS)
 
 
-def test_a_silent_hub_is_not_asked_again():
-    """So a crashed hub delays no peer."""
-    found = [
-        asked(knows=MATES, seed=seed, reply=lambda number: None if number == HUB else nothing(number)) for seed in SEEDS
-    ]
-    assert {everybody[0] for everybody in found} == {HUB}
-    assert sum(everybody[1] == HUB for everybody in found) < len(SEEDS) / 2  # one in ten is drawn like any other
+def test_a_root_asks_its_nearest_contact_first_and_stops_searching_when_it_meets_a_nearer_member():
+    def reply(number):
+        return naming(ROOT) if number in OUTSIDERS else Offer((record(ROOT, opened=LONG),), b"")
+
+    assert asked(contacts=OUTSIDERS, reply=reply) == [by_nearness(OUTSIDERS)[0], ROOT]
 
 
-def test_the_only_hub_asks_random_members(monkeypatch):
-    """With several hubs, a hub asks the others."""
-    assert len({asked(knows=MATES, hub=1, seed=seed)[0] for seed in SEEDS}) > 1
-    monkeypatch.setattr("p2p_labeldp.protocol.gossip.rendezvous.MEMBERS_A_HUB", 6)
-    assert len({asked(knows=MATES, hub=1, seed=seed)[0] for seed in SEEDS}) == 1
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_member_whose_parent_is_silent_asks_random_members_at_once(seed):
+    everybody = asked(knows=[ROOT, *FARTHER[:9]], seed=seed, reply=lambda i: None if i == ROOT else nothing(i))
+    assert everybody[0] == ROOT
+    assert len(set(everybody)) > 2
 
 
-@pytest.mark.parametrize("kept", [False, True])
-def test_a_named_peer_that_is_a_known_member_by_now_is_not_asked_as_another_clusters_peer(kept, monkeypatch):
-    """A peer names two members, and the first one has the record of the second. In the control, the second one is still
-    asked."""
-    if kept:
+def test_a_parent_that_always_asks_for_more_gets_only_a_few_tries():
+    everybody = asked(knows=[ROOT, *FARTHER[:40]], reply=lambda i: Offer((), b"abc" if i == ROOT else b""))
+    assert everybody[:TRIES] == [ROOT] * TRIES
+    assert ROOT not in everybody[TRIES:]
 
-        def first(self, **_):
-            return self._leads.pop(0) if self._leads else None
 
-        monkeypatch.setattr(other_clusters.OtherClusters, "_lead", first)
-    monkeypatch.setattr(dissemination, "FOLLOW_UPS", 1)
+@pytest.mark.parametrize("seed", SEEDS)
+def test_a_member_to_which_nothing_comes_down_asks_random_members(seed):
+    assert len(set(asked(knows=[ROOT, *FARTHER[:9]], seed=seed, until=3.0 * WAITING_PERIODS))) > 2
+
+
+def test_near_the_join_deadline_a_member_does_not_wait_for_the_root():
+    members = by_nearness(range(1, 30), OPENED)
+    assert members[0] != 1
+    assert len(set(asked(knows=[i for i in members if i != 1], opened=OPENED))) > 1
+
+
+def test_a_named_peer_that_is_a_known_member_by_now_is_not_asked():
+    """A peer names two members, and the first one has the record of the second."""
+    first, second = FARTHER[:2]
 
     def reply(number):
-        if number == 20:
-            return naming(2, 3)
-        return Offer((record(2), record(3)), b"") if number in (2, 3) else nothing(number)
+        both = tuple(record(i, opened=LONG) for i in (first, second))
+        return naming(first, second) if number == 300 else Offer(both, b"")
 
-    everybody = asked(contacts=(20,), hub=2, reply=reply, until=3.0)
-    assert everybody[:3] == [20, 2, 2]  # the outsider, whom it named first, and that one as a member and hub
-    assert everybody[3] == (3 if kept else 20)
+    assert [i for i in asked(contacts=(300,), reply=reply, until=1.5) if i != 300] == [first]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_silent_peer_is_not_asked_again_when_others_name_it(seed):
     """All peers name the one nearest to the rendezvous point, even if it has crashed."""
-    everybody = asked(contacts=(20, 21, 22), seed=seed, reply=lambda number: None if number == 2 else naming(2))
+    everybody = asked(contacts=OUTSIDERS, seed=seed, reply=lambda number: None if number == 2 else naming(2))
     assert everybody.count(2) == 1
-    assert {20, 21, 22} <= set(everybody)
+    assert set(OUTSIDERS) <= set(everybody)
 
 
-def test_in_a_large_cluster_only_some_members_ask_other_clusters(monkeypatch):
+def test_in_the_fallback_of_a_large_cluster_only_some_members_ask_other_clusters(monkeypatch):
     """The smaller the cluster, the more likely there are members that none of them knows."""
 
-    def share(mates):
-        found = [asked(knows=mates, contacts=(90,), seed=seed, reply=lambda _: None, until=12.0) for seed in range(40)]
-        return sum(90 in everybody for everybody in found) / len(found)
+    def share():
+        members = [ROOT, *FARTHER[:40], *NEARER[1:40]]
+        found = [asked(knows=members, contacts=(300,), seed=seed, reply=lambda _: None) for seed in range(20)]
+        return sum(300 in everybody for everybody in found) / len(found)
 
-    assert share(range(2, 1 + FEW_MATES)) == 1.0
-    many = share(range(2, 80))
+    many = share()
     monkeypatch.setattr(dissemination, "SEEKERS", 1000)
-    assert many < share(range(2, 80))
+    assert many < share()
 
 
-def test_a_peer_that_waits_for_a_reply_skips_one_tick_and_has_at_most_two_open_requests():
-    hand = Hand(peer(1))
+def test_a_peer_has_at_most_two_open_requests():
+    hand = Hand(peer(1, contacts=tuple(map(address, range(20, 30)))))
     hand.start()
-    hand.tell(*(record(i) for i in MATES), now=0.0)
-    sent = []
     while (now := hand.machine.wake_at()) < 15.0:
-        before = len(hand.sent(Digest))
         hand.machine.wake(now)
         hand.settle()
-        sent += [now] * (len(hand.sent(Digest)) - before)
-    first, second = sent
-    shortest, _ = JITTER
-    assert second - first >= 2 * shortest  # seconds, of periods of one
-
-
-def test_a_peer_without_known_members_skips_no_tick():
-    hand = Hand(peer(1, contacts=(address(20), address(21))))
-    hand.start()
-    sent = []
-    while len(sent) < 2:
-        before, now = len(hand.sent(Digest)), hand.machine.wake_at()
-        hand.machine.wake(now)
-        hand.settle()
-        sent += [now] * (len(hand.sent(Digest)) - before)
-    assert sent[1] - sent[0] <= JITTER[1]
+    assert len(hand.sent(Digest)) == 2

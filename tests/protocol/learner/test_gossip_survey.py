@@ -13,12 +13,14 @@ from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.learner.gossip_survey import MAX_PERIODS
+from p2p_labeldp.protocol.learner import peer_discovery
+from p2p_labeldp.protocol.learner.gossip_survey import MAX_PERIODS, SAMPLE
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import (
     MAX_FAN_OUT,
     Digest,
     GetManifest,
+    GetRoster,
     ManifestReply,
     Offer,
     Refusal,
@@ -83,13 +85,39 @@ def test_members_notice_that_a_roster_leaves_somebody_out_only_after_gossip(fan_
     assert refused == len(others) if noticed else refused < len(others) / 2
 
 
-def test_the_learner_asks_each_member_about_once_and_a_complete_member_pauses():
+def test_the_learner_asks_only_the_root_of_each_cluster_and_a_sample():
     scene = Scene(local(), fan_out=1).play()
-    digests = [row for row in scene.traffic if isinstance(row[3], Digest)]
-    questions = [row for row in digests if row[1] == scene.learner and row[3].root]
-    assert PEERS <= len(questions) < 2 * PEERS
-    told = {member: now for now, _, member, _, reply in questions if not reply.differs}
-    assert not [now for now, sender, *_ in digests if now > told.get(sender, LATEST.join) + 0.1]
+    asked = {to for _, sender, to, one, _ in scene.traffic if sender == scene.learner and getattr(one, "root", b"")}
+    assert len(asked) == len(SIZES) * (1 + SAMPLE)
+    assert scene.facts(events.Surveyed)[0].knew_cluster == PEERS
+
+
+def test_a_member_outside_the_sample_counts_only_if_it_accepts_a_roster_without_records():
+    first = Scene(local(), fan_out=1).play()
+    asked = {to for _, sender, to, one, _ in first.traffic if sender == first.learner and getattr(one, "root", b"")}
+    scene, unasked = Scene(local(), fan_out=1), next(i for i, one in enumerate(first.ids) if one not in asked)
+    scene.network.run(signed_at(first) - 0.001)
+    members = scene.peers[unasked].directory.mates
+    members._drop(members.newest(1)[0])
+    assert scene.play().facts(events.Surveyed)[0].knew_cluster == PEERS - 1
+    assert reports(scene) == PEERS
+
+
+@pytest.mark.parametrize(("fan_out", "early"), [(1, True), (0, False)])
+def test_a_cluster_whose_records_do_not_fit_into_one_message_ends_early_after_gossip(fan_out, early, monkeypatch):
+    monkeypatch.setattr(peer_discovery, "MAX_EARLY_MEMBERS", 20)
+    scene = Scene(local(), fan_out=fan_out).play()
+    assert (signed_at(scene) < MAX_PERIODS / 2) == early
+    assert reports(scene) == PEERS
+
+
+@pytest.mark.parametrize("sizes", [SIZES, (PEERS,)])
+def test_rosters_are_sent_at_the_join_deadline_too_unless_a_member_could_take_them_for_early_ones(sizes):
+    run = make_round(seed=1, sizes=sizes, deadlines=LATEST, quorum=PEERS + 1)
+    scene = Scene(run, fan_out=1)
+    scene.network.taps.append(lambda _sender, _to, message: None if isinstance(message, GetRoster) else message)
+    assert signed_at(scene.play()) == LATEST.join
+    assert reports(scene) == (PEERS if len(sizes) > 1 else 0)
 
 
 def test_a_peer_that_nobody_knows_gets_the_records_from_the_learner_after_a_limited_wait():

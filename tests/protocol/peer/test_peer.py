@@ -77,8 +77,7 @@ def test_all_peers_abstain_below_the_holding_minimum(round_of, adversary):
 
 @pytest.mark.slow
 def test_directories_converge_without_the_learner(round_of):
-    """Gossip is random: in the seeds 0 to 13, one of 1,120 peers lacks records at the deadline. It is in seed 4."""
-    for seed in (0, 1, 2, 3, 5):
+    for seed in range(50):
         run = round_of(seed=seed)
         scene = Scene(run)
         scene.lose_learner(1.01)  # every peer has the manifest by then

@@ -1,0 +1,217 @@
+"""The way of the peer records within a cluster: up to one member, and from there down to all members at once.
+
+If every member told random others about each new record, most exchanges would find nothing new. So the members that
+have found each other agree, without a message, on a *root*: the one whose id is nearest to the cluster's rendezvous
+point (``rendezvous``). Every other member has a *parent*, the nearest member that it knows.
+
+**Up.** A member passes new records on to its parent, and is silent otherwise. Suppose that the members A, B and C are
+this near to the point, in that order, and that C knows only B. C gives its record to B. If B later meets A, it gives
+A both records, and C need not do anything. A parent is always nearer than its child, so records cannot go round in a
+circle, and they all end at the root.
+
+**Down.** When the root has all records, it *hands them down*: it sends them to the next ``CHILDREN`` members in the
+order of nearness, each of which sends them to ``CHILDREN`` further ones. The message has the hash of the whole set too,
+so a member knows when it has all that the root has. It is then *settled*.
+
+**The check.** A root could hand different records to different members. So a member without children compares its
+records with those of one random member, its *witness*, and merges them if they differ.
+
+A member thus needs about three exchanges, whatever the size of its cluster. None of this has to work for a round to
+succeed: ``dissemination`` falls back on random partners if it does not.
+"""
+
+import random
+from collections.abc import Callable
+from functools import partial
+
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.gossip.directory import PeerEntry, PeerRecord, address_of
+from p2p_labeldp.protocol.gossip.exchanges import Exchanges
+from p2p_labeldp.protocol.gossip.record_set import GossipSet, bounded
+from p2p_labeldp.protocol.gossip.rendezvous import distance, nearest_first, rank
+from p2p_labeldp.protocol.messages import AnyMessage, Digest, Offer
+from p2p_labeldp.protocol.outbox import Outbox
+
+CHILDREN = 16  # so that records reach 273 members in two steps, and no member sends them more often than this
+MOST_UNASKED = 200  # records that are handed down unasked; a child has about half, so above it a request is cheaper
+TRIES = 3  # of an exchange with a parent or a child
+WITNESS_PERIODS = 0.25  # after which the other members have the records too
+WITNESS_ALARM = "witness"
+
+
+class Tree:
+    """The place of the member ``me`` among the ``members`` that it knows.
+
+    Args:
+        point: The rendezvous point of the cluster.
+        period: Seconds of a gossip period.
+        on_settled: Called with ``now`` when this member has all records of the root.
+        on_broken: Called with ``now`` when its parent, or the member that hands records down, does not reply.
+    """
+
+    def __init__(
+        self,
+        *,
+        machine: Outbox,
+        exchanges: Exchanges,
+        members: GossipSet[PeerRecord],
+        me: bytes,
+        point: bytes,
+        period: float,
+        rng: random.Random,
+        on_settled: Callable[[float], None],
+        on_broken: Callable[[float], None],
+    ) -> None:
+        self._machine = machine
+        self._exchanges = exchanges
+        self._members = members
+        self._me, self._point = me, point
+        self._period = period
+        self._rng = rng
+        self._on_settled, self._on_broken = on_settled, on_broken
+        self._nearest = me
+        self._parent: bytes | None = None
+        self._unsent: dict[bytes, bytes | None] = {
+            me: None
+        }  # signer of a record that the parent may lack -> its sender
+        self._passing = False  # whether an exchange with the parent is open
+        self._failures = 0
+        self._handed = b""  # hash of the set that this member has handed down
+        self._added = 1  # records since then
+
+    @property
+    def is_root(self) -> bool:
+        """Whether this member knows none that is nearer to the rendezvous point."""
+        if self._nearest not in self._members:  # it was excluded for contradictory records
+            self._nearest = nearest_first([self._me, *self._members.signers], self._point)[0]
+        return self._nearest == self._me
+
+    @property
+    def has_news(self) -> bool:
+        """Whether there are records to pass on to a parent that still replies."""
+        return bool(self._unsent) and self._failures < TRIES and not self.is_root
+
+    @property
+    def has_handed_down(self) -> bool:
+        """Whether this member has handed down the very records that it has now."""
+        return bool(self._handed) and self._handed == self._members.root(0)
+
+    # -- up --------------------------------------------------------------------------------------------------------
+
+    def note_news(self, entries: list[PeerEntry], sender: bytes | None) -> None:
+        """Notes new records, which ``sender`` has sent. Without any, the news is a proof that excludes a member."""
+        signers = self.note_members(entries)
+        if sender is None or sender != self._parent:
+            self._unsent.update(dict.fromkeys(signers or [self._me], sender))
+
+    def note_members(self, entries: list[PeerEntry]) -> list[bytes]:
+        """Notes new records without passing them on. Returns their signers."""
+        signers = [entry.signer for entry in entries]
+        self._added += len(signers)
+        if rank(self._nearest, signers, self._point):
+            self._nearest = nearest_first(signers, self._point)[0]
+        return signers
+
+    def unsent(self) -> list[bytes]:
+        """Returns the signers of the records that the parent may lack."""
+        return list(self._unsent)
+
+    def note_merge(self, member: bytes, sent: list[bytes]) -> None:
+        """Notes that ``member`` has the records of ``sent``. If it can be the parent, passing them on is now its
+        job."""
+        is_nearer = distance(member, self._point) < distance(self._me, self._point)
+        if member in self._members and (member == self._parent or (self._parent is None and is_nearer)):
+            done = set(sent)
+            self._unsent = {one: by for one, by in self._unsent.items() if by != member and one not in done}
+            self._parent, self._failures = self._nearest, 0
+
+    def pass_on(self, then: Callable[[float], None], now: float) -> None:
+        """Sends the parent the records that it may lack. ``then`` is called with ``now`` when that has ended."""
+        if self._passing or not self.has_news:
+            return
+        if self._parent is None or self._parent not in self._members:
+            self._parent = self._nearest
+        parent, sent = self._members.get(self._parent), self.unsent()
+        assert parent is not None
+        entries = [entry for signer in sent if signer != parent.signer and (entry := self._members.get(signer))]
+
+        def on_reply(reply: AnyMessage | None, now: float) -> None:
+            self._passing = False
+            if isinstance(reply, Offer) and not reply.wanted:
+                self.note_merge(parent.signer, sent)
+            else:  # a push can be lost too, so only the next reply shows that the parent lacks nothing
+                self._failures += 1
+                if not isinstance(reply, Offer) or self._failures == TRIES:
+                    self._on_broken(now)
+            then(now)
+
+        self._passing = True
+        self._exchanges.merge(address_of(parent), on_reply, now, records=self._with_proofs(entries))
+
+    # -- down ------------------------------------------------------------------------------------------------------
+
+    def take_hand_down(self, digest: Digest, sender: bytes, now: float) -> None:
+        """Settles if this member now has the set whose hash is in ``digest``. Otherwise it fetches the rest.
+
+        That is needed if the records were too many to send unasked, or if this member has missed earlier ones.
+        """
+        entry, known = self._members.get(sender), len(self._members)
+        if entry is None:
+            return
+        if self._members.root(digest.salt) == digest.root:
+            if not self._exchanges.told_by:  # all further ones are members that this peer has chosen itself
+                self._exchanges.told_by.add(sender)
+            self.hand_down(now)
+            return
+
+        def on_reply(reply: AnyMessage | None, now: float) -> None:
+            self._passing = False
+            if not isinstance(reply, Offer):
+                self._on_broken(now)
+            elif len(self._members) > known:
+                self.take_hand_down(digest, sender, now)
+
+        if not self._passing:
+            self._passing = True
+            self._exchanges.merge(address_of(entry), on_reply, now)
+
+    def hand_down(self, now: float) -> None:
+        """Settles, and sends the new records to this member's children, unless it has done so for the same records."""
+        if self.has_handed_down:
+            return
+        self._handed, self._unsent, self._failures = self._members.root(0), {}, 0
+        self._on_settled(now)
+        first = rank(self._me, self._members.signers, self._point) * CHILDREN + 1
+        order = nearest_first(self._members.signers, self._point) if first < len(self._members) else []
+        children = [entry for child in order[first : first + CHILDREN] if (entry := self._members.get(child))]
+        added, self._added = self._added, 0
+        records = self._to_hand_down(added) if children else ()
+        for child in children:
+            self._send_down(address_of(child), records, self._handed, TRIES, now)
+        if not children:
+            self._machine.set_alarm(WITNESS_ALARM, now + WITNESS_PERIODS * self._period, self._ask_witness)
+
+    def _to_hand_down(self, added: int) -> tuple[bytes, ...]:
+        """Returns the new records unless they are too many, and this member's own, so that a child can ask it."""
+        entries = [self._members.get(self._me), *self._members.newest(added if added <= MOST_UNASKED else 0)]
+        return self._with_proofs([entry for entry in entries if entry is not None])
+
+    def _with_proofs(self, entries: list[PeerEntry]) -> tuple[bytes, ...]:
+        return bounded([*self._members.proofs, *dict.fromkeys(entry.envelope for entry in entries)])
+
+    def _send_down(self, child: Address, records: tuple[bytes, ...], handed: bytes, tries: int, now: float) -> None:
+        def on_reply(reply: AnyMessage | None, now: float) -> None:
+            if not isinstance(reply, Offer) and tries > 1 and self._members.root(0) == handed:
+                self._send_down(child, records, handed, tries - 1, now)
+
+        self._exchanges.compare(child, on_reply, now, records=records)
+
+    def _ask_witness(self, now: float) -> None:
+        asked = self._exchanges.told_by | {self._me}
+        if others := [entry for entry in self._members if entry.signer not in asked]:
+            witness = address_of(self._rng.choice(others))
+            self._exchanges.compare(witness, partial(self._on_witness, witness), now)
+
+    def _on_witness(self, witness: Address, reply: AnyMessage | None, now: float) -> None:
+        if isinstance(reply, Offer) and reply.differs:
+            self._exchanges.merge(witness, lambda *_: None, now)
