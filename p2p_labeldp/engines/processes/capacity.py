@@ -11,7 +11,7 @@ from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 
-PEER_BYTES = 10_800_000  # private memory and page tables (10.0 MB), and the kernel's other data of a process
+PEER_BYTES = 11_600_000  # private memory and page tables (up to 11.1 MB, at the root of a cluster), and kernel data
 SHARED_BYTES = 300_000_000  # launcher, learner and zygote with all they import: 205 MB for 80 peers
 PEER_PROCESSES = 1  # its only thread
 SHARED_PROCESSES = 16  # launcher, learner and zygote, with the threads of their libraries
