@@ -63,7 +63,7 @@ TODAY = {
 )
 def test_todays_programs_load_only_the_hook_and_its_tables(what, tmp_path):
     of_the_test = {"unused_learner_functions"} if "sockets" in what else set()  # ``play`` starts its learner with them
-    assert legacy_modules_after(TODAY[what], tmp_path) - {"closing_gossip", "ready_records"} == of_the_test
+    assert legacy_modules_after(TODAY[what], tmp_path) == of_the_test
 
 
 @pytest.mark.slow
@@ -110,7 +110,7 @@ def test_no_module_of_the_main_code_needs_legacy_code_to_be_loaded():
     sources = {path.relative_to(package).as_posix(): path.read_text(encoding="utf-8") for path in package.rglob("*.py")}
     main = {name: source for name, source in sources.items() if "legacy" in source and not name.startswith("legacy/")}
     eager = {name for name, source in main.items() if re.search(r"\blegacy\b", " ".join(imported_at_once(source)))}
-    assert eager - {"protocol/peer/peer.py"} == {"__init__.py"}
+    assert eager == {"__init__.py"}
 
 
 def test_a_moved_method_can_be_called_inherited_and_overridden():
