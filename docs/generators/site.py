@@ -28,6 +28,7 @@ NAVIGATION = {
         "docs/optional/updates-in-depth",
         "docs/optional/audits",
         "docs/optional/fault-search",
+        "docs/optional/nodes",
     ],
     "Reference": [
         "docs/reference/commands",

@@ -1,1 +1,9 @@
-"""The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements."""
+"""The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements.
+
+- ``simulation``: the function ``simulate``; ``federation``: ``federate``
+- ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``
+- ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``
+- ``notebook``: ``account``, ``measure`` and ``compare``; ``measuring/`` and ``comparing/`` do the work of the last two
+- ``learner_round`` and ``take_part``: a real learner and a real peer
+- ``nodes``: runs a user's own protocol; ``own_mechanism``: loads a user's own mechanism
+"""

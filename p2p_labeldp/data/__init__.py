@@ -1,1 +1,8 @@
-"""Classes and examples, data sets, users' tables, clustering, and the initial peer graph."""
+"""Classes and examples, data sets, users' tables, clustering, and the initial peer graph.
+
+- ``datasets/``: the built-in data sets; ``user_tables/``: reading a user's own table
+- ``labels``: the list of classes, and one peer's example
+- ``clustering``: the public clusters
+- ``row_order``: sorts the rows, so that their position reveals no label
+- ``topology``: which peers know each other at the start; ``edge_list`` reads such a graph from a file
+"""

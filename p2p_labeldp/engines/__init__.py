@@ -8,4 +8,6 @@ fault_simulation/   on the same network with injected faults, to check the proto
 
 ``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs.
 ``tasks`` spreads work over processes or machines.
+
+The default deadlines of a round are in ``phase_lengths``.
 """

@@ -12,6 +12,10 @@ requests, and no figure that was computed from the peers' true labels.
 
 True labels reach only the peers and the two baselines of accuracy. Clustering, topology and planning see features and
 sizes only.
+
+``config_checks`` refuses impossible settings, ``suggested_clusters`` chooses the default number of clusters, and
+``training`` chooses how the model is trained. ``deployed_learner`` takes the same steps for the learner of a real
+round.
 """
 
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind

@@ -11,4 +11,7 @@ pool and report, or vote to repeat the round.
     office                 office, guarantee
     site                   table, site_state, site_lobby, site_host, site, endings
     learner                lobby, learner_round, learner
+
+``study`` has the settings of a study, ``office`` admits the sites, and ``lobby`` decides when a round starts.
+``services`` also connects through a proxy.
 """

@@ -6,7 +6,8 @@ The file is read as text, a conversion is chosen for each column, and the column
   read it, ``table_layout`` finds the header, ``other_lines`` removes totals and footnotes, ``hidden_cells`` finds
   the rows and columns that a workbook hides, ``sheet_surveys`` its size and its percentages
 - ``feature_columns`` and ``label_column``: decide how each column is read, or ask the user; ``index_columns``
-  and ``identifier_columns`` find the columns that only number the rows
+  and ``identifier_columns`` find the columns that only number the rows; ``number_columns`` finds the numbers that mean
+  "missing", such as 999
 - ``column_readings`` and ``table_reading``: these decisions as a record that can be saved and applied to new rows;
   ``dates`` recognises a known date in another format
 - ``disclosure_warnings``: what the table may reveal; ``revealing_columns`` finds columns that give some labels away

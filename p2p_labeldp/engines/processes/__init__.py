@@ -1,4 +1,8 @@
-"""Engine ``processes``: runs each peer as an operating-system process. The entry point is ``launcher.play``."""
+"""Engine ``processes``: runs each peer as an operating-system process. The entry point is ``launcher.play``.
+
+``supervisor`` starts and stops the processes, and ``forking`` explains how the peers are forked. ``local_round_clock``
+is their simulated clock. ``capacity`` computes how many processes a computer can run.
+"""
 
 import sys
 

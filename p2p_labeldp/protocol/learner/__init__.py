@@ -5,5 +5,6 @@
     collector.py        accepts the reports, and connects these parts
     state.py            the states, and the messages that each one answers
 
-The other modules are helpers of the first two.
+The other modules are helpers of the first two. For example, ``pool_choice`` decides who is in a pool, and
+``gossip_survey`` finds out when gossip has finished.
 """

@@ -1,1 +1,4 @@
-"""Models that are trained by updates."""
+"""Models that are trained by updates.
+
+``regression`` has the models, and ``local_update`` a peer's own training.
+"""
