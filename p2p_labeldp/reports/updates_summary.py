@@ -7,6 +7,7 @@ from p2p_labeldp.reports.privacy_answer import Statement
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.updates.guarantees import compared_rows, large_delta
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, SharedResult
+from p2p_labeldp.wording import counted
 
 REMEDIES = {
     "seeded": "Use a seed only for tests and public data.",
@@ -43,7 +44,7 @@ def figures(result: SharedResult) -> list[tuple[str, str]]:
 def guarantees(result: SharedResult) -> list[tuple[str, str]]:
     """Returns the central and the local guarantee, rounded up, each with its adversary."""
     central, local = result.central, result.local
-    count = f"{local.reports} report{'s' * (local.reports != 1)}"
+    count = counted(local.reports, "report")
     reports = f"a peer sends at most {count} with epsilon {local.epsilon_report:g}{' each' * (local.reports != 1)}"
     stated = f"epsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)}, against {CENTRAL_ADVERSARY}"
     return [

@@ -39,6 +39,7 @@ from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.protocol.admission import described
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
+from p2p_labeldp.wording import counted
 
 LEAST_SIZE = 2
 DEFAULT_MINIMUM_SIZE = 3  # with two members, each one knows whose flipped label the other one reports
@@ -230,7 +231,7 @@ def _against_roster(
     if policy.local_epsilon is not None and local > policy.local_epsilon:
         return f"policy: local epsilon {local:.6g} above {policy.local_epsilon:g}"
     colluders = policy.colluders or 0
-    with_colluders = f"epsilon with {colluders} colluding member{'' if colluders == 1 else 's'}"
+    with_colluders = f"epsilon with {counted(colluders, 'colluding member')}"
     views = ((policy.epsilon, 0, "epsilon"), (policy.colluder_epsilon, colluders, with_colluders))
     for limit, colluding, name in views:
         if limit is None or local <= limit:

@@ -13,6 +13,7 @@ from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.answers import aligned
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.verdict import Verdict
+from p2p_labeldp.wording import counted
 
 SEEDED = "seeded run: no privacy for these labels"
 UNVERIFIED = "unverified: the data set differs from the published one"
@@ -116,7 +117,6 @@ def _round(result: Result, title: str) -> list[str]:
         parts.append(f"{result.seconds['total']:.1f} s")
     lines = ["; ".join(parts)]
     if result.groups:
-        groups = f"{len(result.groups)} group{'s' * (len(result.groups) != 1)}"
-        clusters = f"{len(result.sums)} cluster{'s' * (len(result.sums) != 1)}"
+        groups, clusters = counted(len(result.groups), "group"), counted(len(result.sums), "cluster")
         lines.append(f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked")
     return [*lines, *summary.gossip(result), *losses.lines(result)]
