@@ -33,7 +33,7 @@ from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.admission import MAX_ENROLMENT_BYTES
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
-from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest_first
+from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest
 from p2p_labeldp.protocol.messages import Cluster, Contact, Digest, Hash, Host, Offer, Place, Port
 
 KIND = "peer"
@@ -201,8 +201,8 @@ class Directory:
         known.pop(peer_id, None)
         known[peer_id] = Contact(peer_id, cluster, at)
         if len(known) > CONTACTS_PER_CLUSTER:
-            nearest = nearest_first(known, meeting_point(self._round_id, cluster))[0]
-            del known[next(other for other in known if other != nearest)]
+            kept = nearest(known, meeting_point(self._round_id, cluster))
+            del known[next(other for other in known if other != kept)]
 
     def reply(self, digest: Digest, sender: bytes, rng: random.Random) -> Offer:
         """Replies to a gossip digest, in which the sender lists the records that it has.
@@ -222,8 +222,7 @@ class Directory:
             )
         point = meeting_point(self._round_id, digest.cluster)
         contacts = self.contacts.get(digest.cluster, {})
-        ids = nearest_first([peer for peer in contacts if peer != sender], point)
-        found = [contacts[peer] for peer in _first_and_random(ids, 1, OWN - 1, rng)]
+        found = [contacts[peer] for peer in _nearest_and_random([*contacts], OWN - 1, sender, point, rng)]
         found += self._to_ask_next(digest.cluster, sender, point, rng)
         if digest.at is not None:
             self.meet(sender, digest.cluster, digest.at)
@@ -235,8 +234,8 @@ class Directory:
         for other_cluster, contacts in self.contacts.items():
             if other_cluster != cluster:
                 others |= contacts
-        ids = nearest_first([peer for peer in (*self.mates.signers, *others) if peer != sender], point)
-        named = [others.get(peer) or self.mates.get(peer) for peer in _first_and_random(ids, NEAR, FAR, rng)]
+        chosen = _nearest_and_random([*self.mates.signers, *others], FAR, sender, point, rng)
+        named = [others.get(peer) or self.mates.get(peer) for peer in chosen]
         return [contact_of(peer) if isinstance(peer, Entry) else peer for peer in named if peer is not None]
 
     def some_contact(self, rng: random.Random) -> Contact | None:
@@ -251,6 +250,11 @@ class Directory:
         return self.mates.get(peer_id)
 
 
-def _first_and_random(ids: list[bytes], first: int, any_other: int, rng: random.Random) -> list[bytes]:
-    rest = ids[first:]
-    return ids[:first] + rng.sample(rest, min(any_other, len(rest)))
+def _nearest_and_random(ids: list[bytes], others: int, sender: bytes, point: bytes, rng: random.Random) -> list[bytes]:
+    """Takes the id that is nearest to ``point`` out of ``ids``, and some random ``others``, but not ``sender``."""
+    while sender in ids:
+        ids.remove(sender)
+    if not ids:
+        return []
+    ids.remove(first := nearest(ids, point))
+    return [first, *rng.sample(ids, min(others, len(ids)))]

@@ -233,10 +233,7 @@ class GossipSet(Generic[Content]):
 
     def knows(self, entry: Entry[Content]) -> bool:
         """Whether exactly this record is in the set or was refused by it."""
-        known = self._by_signer.get(entry.signer)
-        if known is not None and known.envelope == entry.envelope:
-            return True
-        return entry.name in self._refused
+        return entry.envelope in self._envelopes or entry.name in self._refused
 
     def add(self, entry: Entry[Content]) -> bool:
         """Adds a verified record. Returns whether the set changed.

@@ -38,6 +38,12 @@ def nearest_first(ids: Iterable[bytes], point: bytes) -> list[bytes]:
     return sorted(ids, key=lambda peer_id: number(peer_id) ^ target)
 
 
+def nearest(ids: Iterable[bytes], point: bytes) -> bytes:
+    """Returns the first id of ``nearest_first``, without sorting them. There must be at least one."""
+    to_point = int.from_bytes(point).__xor__
+    return to_point(min(map(to_point, map(int.from_bytes, ids)))).to_bytes(len(point))
+
+
 def rank(peer_id: bytes, ids: Iterable[bytes], point: bytes) -> int:
     """Returns how many of ``ids`` are nearer to ``point`` than ``peer_id`` is, without sorting them."""
     to_point = int.from_bytes(point).__xor__

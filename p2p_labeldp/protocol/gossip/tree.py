@@ -28,7 +28,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, PeerRecord, address_of
 from p2p_labeldp.protocol.gossip.exchanges import Exchanges
 from p2p_labeldp.protocol.gossip.record_set import GossipSet, bounded
-from p2p_labeldp.protocol.gossip.rendezvous import distance, nearest_first, rank
+from p2p_labeldp.protocol.gossip.rendezvous import distance, nearest, nearest_first, rank
 from p2p_labeldp.protocol.messages import AnyMessage, Digest, Offer
 from p2p_labeldp.protocol.outbox import Outbox
 
@@ -83,7 +83,7 @@ class Tree:
     def is_root(self) -> bool:
         """Whether this member knows none that is nearer to the rendezvous point."""
         if self._nearest not in self._members:  # it was excluded for contradictory records
-            self._nearest = nearest_first([self._me, *self._members.signers], self._point)[0]
+            self._nearest = nearest([self._me, *self._members.signers], self._point)
         return self._nearest == self._me
 
     @property
@@ -108,8 +108,7 @@ class Tree:
         """Notes new records without passing them on. Returns their signers."""
         signers = [entry.signer for entry in entries]
         self._added += len(signers)
-        if rank(self._nearest, signers, self._point):
-            self._nearest = nearest_first(signers, self._point)[0]
+        self._nearest = nearest([self._nearest, *signers], self._point)
         return signers
 
     def unsent(self) -> list[bytes]:

@@ -29,7 +29,7 @@ from dataclasses import dataclass, field
 from p2p_labeldp.events import Surveyed
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
-from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest_first
+from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import ROUND_START_BYTES, AnyMessage, Digest, Offer, Topic
@@ -152,7 +152,7 @@ class GossipSurvey:
         assert known is not None
         whole = known.root(0)
         if number not in self._clusters or self._clusters[number].whole != whole:
-            root = next(iter(nearest_first(known.signers, meeting_point(self._round_id, number))), b"")
+            root = nearest(known.signers, meeting_point(self._round_id, number)) if len(known) else b""
             order = sorted(self._rng.sample(list(known), len(known)), key=lambda entry: entry.signer != root)
             self._clusters[number] = _Cluster(whole, root, deque(order), len(known))
         return self._clusters[number]
