@@ -10,15 +10,17 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import with_options
 
-NOT_ON_WINDOWS = with_options(
+_REFUSAL = with_options(
     "'processes' does not run on Windows; use {}, which gives the same result, or WSL", "--engine virtual"
 )
+NOT_ON_WINDOWS = f"{_REFUSAL}"
+"""The refusal as a plain text, for commands."""
 
 
 def check_system() -> None:
     """Refuses Windows, which cannot fork."""
     if sys.platform == "win32":
-        raise ConfigurationError(NOT_ON_WINDOWS, field="engine")
+        raise ConfigurationError(_REFUSAL, field="engine")
 
 
 def check_engine(engine: str) -> str:
