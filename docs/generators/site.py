@@ -4,7 +4,6 @@ import re
 import shutil
 from pathlib import Path
 
-from pygments.lexers.special import TextLexer
 from sphinx.application import Sphinx
 
 from generators import api, commands
@@ -50,7 +49,6 @@ NAVIGATION = {
 
 
 def setup(app: Sphinx) -> None:
-    app.add_lexer("mermaid", TextLexer)  # drawing a diagram would need a script from another server
     app.connect("source-read", _complete)
     app.connect("autodoc-process-docstring", api.adapt_docstring, priority=100)  # before Napoleon reads the sections
     app.connect("build-finished", _add_index)
