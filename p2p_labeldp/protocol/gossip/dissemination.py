@@ -16,7 +16,7 @@ The root can crash or lie, and a peer of an earlier version hands nothing down. 
 particular member. A peer merges with a random member in every period, and now and then asks another cluster, if one of
 these things happens:
 
-* Its parent does not reply, or nothing has come down for ``WAITING_PERIODS``.
+* Its parent does not reply, or nothing has come down for too long.
 * It hears of a member after the root has handed down a set without that member.
 * The learner's hash differs from its own, the join deadline is near, or its roster lists members that it lacks.
 
@@ -43,8 +43,10 @@ from p2p_labeldp.protocol.messages import AnyMessage, Digest, Done, Message, Off
 from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.retries import is_final
 
-WAITING_PERIODS = 15  # without news, for which a member waits until records come down
-QUIET_PERIODS = 2  # without news, after which a root hands its records down if no learner will tell it to
+# Periods without news after which a root hands its records down unasked, and after which a member stops waiting for
+# that. A learner tells the root when to do it, so both can wait much longer in a round whose learner awaits gossip.
+QUIET_PERIODS, OVERDUE_PERIODS = 2, 6
+WAITING_PERIODS = 15
 PASS_ON_PERIODS = 0.5  # for which a member collects news before it passes them on
 MOST_SEARCHES = 6  # requests of a root to other clusters in a period; it makes one for every two members of its group
 FOLLOW_UPS = 2  # named members that are asked at once, in each period; a limit, because they can name others again
@@ -110,7 +112,7 @@ class PeerGossip:
         self._machine = machine
         self._learner = learner
         self._enough, self._fan_out = enough, fan_out
-        self._awaited = awaited
+        self._quiet, self._overdue = (WAITING_PERIODS,) * 2 if awaited else (QUIET_PERIODS, OVERDUE_PERIODS)
         self._hurry_from = deadline - TICKS_A_PHASE * period  # later, random partners would not have enough time
         self._on_news = on_news
         self._news_at = math.inf  # when it began to gossip, or last got a new record
@@ -156,6 +158,7 @@ class PeerGossip:
         return not self.complete_roster and now < self._next_random_exchange and self._other_clusters.has_first_contacts
 
     def _is_recent(self, now: float) -> bool:
+        """Whether this peer is a root whose search has begun or had success not long ago."""
         return self._tree.is_root and now < self._news_at + WAITING_PERIODS * self.pace.period
 
     @property
@@ -164,7 +167,7 @@ class PeerGossip:
             return 0.0
         if self._settled:
             return self._random_at
-        return min(self._news_at + WAITING_PERIODS * self.pace.period, self._hurry_from)
+        return min(self._news_at + self._overdue * self.pace.period, self._hurry_from)
 
     @property
     def _is_busy(self) -> bool:
@@ -172,13 +175,15 @@ class PeerGossip:
 
     def _lead(self, now: float) -> None:
         """Searches for further members, or hands the records down if this root has found none for a while."""
-        members, quiet = len(self.directory.mates), WAITING_PERIODS if self._awaited else QUIET_PERIODS
-        if members >= max(2, self._enough) and now >= self._news_at + quiet * self.pace.period:
+        members = len(self.directory.mates)
+        if members >= max(2, self._enough) and now >= self._news_at + self._quiet * self.pace.period:
             self._tree.hand_down(now)
+        if not self._is_recent(now):  # one request is enough after so long
+            self._ask_anybody(now)
+            return
         if now >= self._next_random_exchange:  # two roots can know the same members without knowing each other
-            self._random_at = now + WAITING_PERIODS * self.pace.period
             self._ask_member(now)
-        self._searches = self._fan_out * (min(1 + members // 2, MOST_SEARCHES) if self._is_recent(now) else 1)
+        self._searches = self._fan_out * min(1 + members // 2, MOST_SEARCHES)
         for _ in range(self._fan_out):
             self._search(now)
 

@@ -1,10 +1,10 @@
 """With which peers a peer gossips while it joins. The tests drive peer 1 by hand."""
 
 import pytest
-from support.rounds.hand_driven_round import OPENED, Hand, address, keys, open_round, peer, record
+from support.rounds.hand_driven_round import Hand, address, keys, open_round, peer, record
 
 from p2p_labeldp.protocol.gossip import dissemination
-from p2p_labeldp.protocol.gossip.dissemination import WAITING_PERIODS
+from p2p_labeldp.protocol.gossip.dissemination import OVERDUE_PERIODS
 from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest_first
 from p2p_labeldp.protocol.gossip.tree import TRIES
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -34,7 +34,7 @@ def naming(*numbers, cluster=1):
     return Offer((), b"", named, cluster=cluster)
 
 
-def asked(*, knows=(), contacts=(), seed=1, reply=nothing, until=WAITING_PERIODS - 1.0, opened=LONG):
+def asked(*, knows=(), contacts=(), seed=1, reply=nothing, until=OVERDUE_PERIODS - 1.0, opened=LONG):
     """Returns the peers that peer 1 asks, in order. ``reply`` returns the reply of each one, or None."""
     hand = Hand(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed, opened=opened))
     hand.start()
@@ -84,13 +84,14 @@ def test_a_parent_that_always_asks_for_more_gets_only_a_few_tries():
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_member_to_which_nothing_comes_down_asks_random_members(seed):
-    assert len(set(asked(knows=[ROOT, *FARTHER[:9]], seed=seed, until=3.0 * WAITING_PERIODS))) > 2
+    assert len(set(asked(knows=[ROOT, *FARTHER[:9]], seed=seed, until=3.0 * OVERDUE_PERIODS))) > 2
 
 
 def test_near_the_join_deadline_a_member_does_not_wait_for_the_root():
-    members = by_nearness(range(1, 30), OPENED)
+    short = open_round(deadlines=Deadlines(join=10.0, exchange=18.0, closing=26.0, report=34.0))
+    members = by_nearness(range(1, 30), short)
     assert members[0] != 1
-    assert len(set(asked(knows=[i for i in members if i != 1], opened=OPENED))) > 1
+    assert len(set(asked(knows=[i for i in members if i != 1], opened=short))) > 1
 
 
 def test_a_named_peer_that_is_a_known_member_by_now_is_not_asked():
