@@ -88,7 +88,7 @@ def test_a_member_to_which_nothing_comes_down_asks_random_members(seed):
 
 
 def test_near_the_join_deadline_a_member_does_not_wait_for_the_root():
-    short = open_round(deadlines=Deadlines(join=10.0, exchange=18.0, closing=26.0, report=34.0))
+    short = open_round(deadlines=Deadlines(join=10.0, exchange=18.0, closing=26.0, report=40.0))
     members = by_nearness(range(1, 30), short)
     assert members[0] != 1
     assert len(set(asked(knows=[i for i in members if i != 1], opened=short))) > 1
