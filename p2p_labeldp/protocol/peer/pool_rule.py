@@ -66,7 +66,9 @@ class PoolRule:
     """Calls members, agrees with them on a pool, and reports. ``rule.Rule`` explains the public methods.
 
     It owns the pool, the endorsement, and its three parts for calls, polls and the report. It also takes over the
-    peer's timers ``FIRST_ASK``, ``LAST_QUARTER``, ``EXCHANGE`` and ``END``. It only reads ``context`` and ``schedule``.
+    peer's timers ``FIRST_ASK``, ``LAST_QUARTER``, ``EXCHANGE`` and ``END``, and repeats the notice that the peer
+    abstains on the timer of the report. It stores ``AskedFor`` and ``TookPool``. It changes nothing in ``context`` and
+    ``schedule``.
 
     Args:
         phase: The rule moves it from EXCHANGING to CLOSING and to REPORTING.
