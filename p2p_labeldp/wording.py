@@ -2,6 +2,7 @@
 
 import math
 import time
+from decimal import ROUND_CEILING, Context
 
 SECONDS_BETWEEN_LOOKS = 2.0
 """How often a learner looks at its progress, so that thousands of reports do not cause thousands of lines."""
@@ -11,6 +12,12 @@ MOST_SILENT_SECONDS = 15.0
 def counted(number: int, thing: str, *, separators: bool = False) -> str:
     """Returns a number with its noun, such as ``1 row`` or ``2000 rows``; with ``separators``, ``2,000 rows``."""
     return f"{number:{',' * separators}} {thing}{'' if number == 1 else 's'}"
+
+
+def rounded_up(bound: float) -> str:
+    """Returns an upper bound with three significant digits. It is rounded up, so that it stays true."""
+    # repr gives the shortest decimal; the exact binary value can be slightly above a round number.
+    return f"{float(Context(prec=3, rounding=ROUND_CEILING).create_decimal(repr(float(bound)))):.3g}"
 
 
 def printable(line: str) -> str:

@@ -7,6 +7,8 @@ epsilon 3 it can have 95 %, so beyond that the guarantee excludes hardly anythin
 
 from typing import Literal
 
+from p2p_labeldp.wording import rounded_up
+
 STRONG_UP_TO = 1.0
 """Largest epsilon that is called strong."""
 WEAK_ABOVE = 3.0
@@ -45,6 +47,6 @@ def delta_warning(delta: float, option: str) -> str:
     if not is_large_delta(delta):
         return ""
     return (
-        f"delta is {delta:.3g}, above 1/{_STRONG_ONE_IN}, because the cluster is small, so epsilon says little about"
-        f" rare outcomes; {option}{1 / _STRONG_ONE_IN:g} refuses such a round"
+        f"delta is {rounded_up(delta)}, above 1/{_STRONG_ONE_IN}, because the cluster is small, so epsilon says"
+        f" little about rare outcomes; {option}{1 / _STRONG_ONE_IN:g} refuses such a round"
     )

@@ -1,7 +1,9 @@
 """Formats bounds so that they stay true: upper bounds are rounded up, lower bounds down."""
 
 import math
-from decimal import ROUND_CEILING, ROUND_FLOOR, Context, Decimal
+from decimal import ROUND_CEILING, ROUND_FLOOR, Decimal
+
+from p2p_labeldp.wording import rounded_up
 
 
 def places_up(value: float) -> str:
@@ -18,5 +20,4 @@ def places_down(value: float) -> str:
 
 def digits_up(value: float) -> str:
     """Formats a number with three significant digits, rounded up."""
-    # repr gives the shortest decimal; the exact binary value can be slightly above a round number.
-    return f"{Context(prec=3, rounding=ROUND_CEILING).create_decimal(repr(value)):.2e}" if value else "0"
+    return f"{Decimal(rounded_up(value)):.2e}" if value else "0"

@@ -150,8 +150,8 @@ def test_a_curious_roster_gives_only_the_local_epsilon_unless_the_peer_trusts_th
 
 def test_a_large_delta_causes_a_warning(capsys):
     played = Round()
-    assert "delta is 0.111, above 1/400" in played.warnings
-    assert "warning: delta is 0.111, above 1/400" in played.texts(capsys)[0]
+    assert "delta is 0.112, above 1/400" in played.warnings
+    assert "warning: delta is 0.112, above 1/400" in played.texts(capsys)[0]
 
 
 def test_a_peer_refuses_a_delta_above_its_limit_and_keeps_its_label():

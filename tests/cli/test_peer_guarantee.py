@@ -93,7 +93,7 @@ def told(*states, label_budget=None, **parameters):
 def test_the_guarantee_of_resampling_is_printed_once_with_its_adversaries(run, command):
     events = told(target_epsilon=None, flip_probability=0.25)
     assert [line for line in run(command, events=events * 2) if "epsilon " in line and "warning" not in line] == [
-        "epsilon 0.370646 at delta 0.111 against the learner alone, if it follows the protocol, with 0 of the 3 members"
+        "epsilon 0.370646 at delta 0.112 against the learner alone, if it follows the protocol, with 0 of the 3 members"
         " colluding",
         "local epsilon 1.09861 at delta 0 against the learner and one or more malicious members",
         str(RULES[None]),
@@ -119,5 +119,5 @@ def test_a_json_log_has_the_warning_and_the_guarantee(run, monkeypatch):
         monkeypatch.setattr(logger, name, copy.copy(getattr(logger, name)))
     lines = [json.loads(line) for line in run("peer", "--log-json --quiet", events=told())]
     assert [line["level"] for line in lines] == ["warning", "info", "info", "info", "info", "info"]
-    assert lines[1]["text"].startswith("epsilon 1 at delta 0.111 against the learner alone")
-    assert lines[-1]["text"].startswith("warning: delta is 0.111, above 1/400")
+    assert lines[1]["text"].startswith("epsilon 1 at delta 0.112 against the learner alone")
+    assert lines[-1]["text"].startswith("warning: delta is 0.112, above 1/400")

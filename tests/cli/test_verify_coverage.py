@@ -89,7 +89,7 @@ def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verifi
     assert status == "ok"
     if total is None:
         assert (
-            f"1 at 0.111 against this learner alone, if it follows the protocol; local epsilon {local:.6g} at" in text
+            f"1 at 0.112 against this learner alone, if it follows the protocol; local epsilon {local:.6g} at" in text
         )
     else:
         summed = sum(parameters.get("target_epsilon", 0.0) for parameters in earlier)

@@ -9,6 +9,7 @@ from p2p_labeldp.events import Event, Guaranteed
 from p2p_labeldp.network.deployed_peers import epsilon_of
 from p2p_labeldp.reports.epsilon_scale import delta_warning
 from p2p_labeldp.results.peer_guarantee import MASKED_SUM, of_event
+from p2p_labeldp.wording import rounded_up
 
 
 class Announcer:
@@ -44,7 +45,7 @@ class Announcer:
 
 def _lines(guarantee: Guaranteed) -> Iterator[str]:
     held, size, colluders = of_event(guarantee, epsilon_of(guarantee)), guarantee.size, guarantee.colluders
-    stated = f"epsilon {held.epsilon:.6g} at delta {held.delta:.3g}"
+    stated = f"epsilon {held.epsilon:.6g} at delta {rounded_up(held.delta)}"
     local = f"local epsilon {held.local_epsilon:.6g} at delta 0"
     if colluders:
         yield f"{stated} against the learner and up to {colluders} of the {size} members, colluding or malicious"

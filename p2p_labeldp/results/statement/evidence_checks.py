@@ -30,6 +30,7 @@ from p2p_labeldp.results.statement import untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
 from p2p_labeldp.results.statement.event_summary import Happened
+from p2p_labeldp.wording import rounded_up
 
 NAME = "evidence.json"
 MAX_BYTES = 1 << 30
@@ -225,7 +226,7 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     proviso += ", and if the round was closed" * (alone and statement.open_to_all is False)
     held = statement.guarantee_of(cluster)
     assert held is not None
-    learner, local = f"{held.epsilon:.6g} at {held.delta:.3g} against this {held.learner}", held.local_epsilon
+    learner, local = f"{held.epsilon:.6g} at {rounded_up(held.delta)} against this {held.learner}", held.local_epsilon
     if spent.releases > 1:
         where += f"; the ledger has {spent.releases} releases of this label, in total"
         learner, local, proviso = f"{spent.epsilon:.6g} at 0 against their learners alone", spent.local_epsilon, ""
