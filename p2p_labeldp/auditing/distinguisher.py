@@ -101,16 +101,6 @@ class TailEvent:
     probability_neighbour: float
     expected_epsilon_lower: float
 
-    @property
-    def favoured_ones(self) -> int:
-        """Number of members with label 1 in the data set where the event is more likely."""
-        return self.ones + (self.direction is Direction.REMOVE)
-
-    @property
-    def other_ones(self) -> int:
-        """Number of members with label 1 in the data set where the event is less likely."""
-        return self.ones + (self.direction is Direction.ADD)
-
     def hits(self, counts: Counts) -> int:
         """Returns how many entries of ``counts`` are in this tail event. The array can have any shape."""
         inside = counts >= self.threshold if self.direction is Direction.REMOVE else counts <= self.threshold

@@ -110,8 +110,8 @@ class Witnessed:
         answers: Every answer that an honest peer sent.
         sent_reports: (peer, report) of every report that an honest peer sent.
         receipts: (peer, report) of every receipt that the learner sent.
-        timed: For each peer that followed a timetable instead of the manifest's deadlines: the two times that
-            ``exchange_of`` returns.
+        timed: For each peer that followed a timetable instead of the manifest's deadlines: when all members had sent
+            their first requests to it, and when its exchange phase ended.
         conduct: The messages of each peer under the rule of the agreed pool.
         erased: Peers that lost their state. Of their outcomes, ``facts`` has only the one after that.
         splitting_learner: Whether the learner tries to make the reports of a cluster draw from different members.
@@ -145,14 +145,6 @@ class Witnessed:
     def honest(self, kind: type[_E]) -> Iterable[_E]:
         """Yields the events of one kind, without those of malicious peers."""
         return (event for event in self.facts if isinstance(event, kind) and event.peer not in self.liars)
-
-    def exchange_of(self, peer: Name) -> tuple[float, float]:
-        """Returns when all members had sent their first requests to ``peer``, and when its exchange phase ended.
-
-        By the manifest, first requests are sent in the first three quarters of the phase. Later ones are repetitions.
-        """
-        join, exchange = self.rules.join, self.rules.exchange
-        return self.timed.get(peer, (exchange - (exchange - join) / 4, exchange))
 
 
 def holding_minimum(size: int, tolerated_loss: float) -> int:

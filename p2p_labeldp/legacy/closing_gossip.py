@@ -15,6 +15,7 @@ from collections.abc import Callable
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.legacy.ready_records import ReadyRecords
+from p2p_labeldp.legacy.unused_methods import if_small
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, address_of
 from p2p_labeldp.protocol.gossip.dissemination import MAX_OPEN_EXCHANGES, PeerGossip
@@ -130,7 +131,7 @@ class ClosingGossip:
                 self._exchanges.send(to, Push(start, Topic.CLOSING, wanted), now)
 
         self._closing_pending += 1
-        have, records = known.have(salt), known.if_small(of=closing.size)
+        have, records = known.have(salt), if_small(known, of=closing.size)
         self._exchanges.send(to, Digest(start, Topic.CLOSING, cluster, have, records, salt, None, b""), now, on_reply)
 
     def _done_with_hubs(self, now: float) -> None:

@@ -7,6 +7,7 @@ from p2p_labeldp.legacy.part import Part, part_of
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.legacy.report_phase import ReportPhase
 from p2p_labeldp.legacy.roster_comparison import RosterComparison
+from p2p_labeldp.legacy.unused_methods import silent_of
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
@@ -77,12 +78,12 @@ class EarlierRule:
         )
         if past.ready is None and now <= self.exchanging.last_return:
             self.begin(now)  # it repeats all calls, because the replies were not stored
-        elif past.silent is None and past.reported is None:  # not ready, or its older version sent no probes
+        elif silent_of(past) is None and past.reported is None:  # not ready, or its older version sent no probes
             peer.spend(now)
             peer.end(Outcome.ABSTAINED, Reason.CRASHED, now)
         else:
             assert past.ready is not None
-            part_of(peer).silent = list(past.silent or ())
+            part_of(peer).silent = list(silent_of(past) or ())
             self.exchanging.resume_closing(holding=past.ready.holding, now=now)
             if past.cleared is not None:
                 self._reporting.resume(past.cleared, past.reported, now)

@@ -111,14 +111,14 @@ class _OldPath(Loader):
 
 
 class _OldMethod:
-    """Stands in a class for a function of ``unused_methods``, which is imported when the method is first used."""
+    """Stands in a class for a function of this folder, which is imported when the method is first used."""
 
     def __init__(self, name: str) -> None:
-        self._name = name
+        self._module, _, self._name = name.rpartition(".")
 
     def __get__(self, instance: object, owner: type | None = None) -> Any:
-        function = getattr(importlib.import_module(f"{PACKAGE}.legacy.unused_methods"), self._name)
-        return function.__get__(instance, owner)
+        module = importlib.import_module(f"{PACKAGE}.legacy.{self._module or 'unused_methods'}")
+        return getattr(module, self._name).__get__(instance, owner)
 
 
 def _old_attribute(path: str) -> property:

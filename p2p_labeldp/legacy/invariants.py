@@ -38,7 +38,7 @@ def _check_answers(seen: Witnessed) -> Iterable[str]:
             yield f"{answer.peer} answered {answer.asker}, who is not in its roster"
         if not answer.in_place:
             yield f"{answer.peer} answered a request for another round or roster"
-        if answer.at > seen.exchange_of(answer.peer)[1] + 1e-9:
+        if answer.at > exchange_of(seen, answer.peer)[1] + 1e-9:
             yield f"{answer.peer} answered after the exchange deadline"
     for (peer, asker), answers in given.items():
         if len(answers) > 1:
@@ -47,7 +47,7 @@ def _check_answers(seen: Witnessed) -> Iterable[str]:
         if len(different) > 1:
             yield f"{peer} gave different labels"
     for event in seen.honest(Held):
-        if event.at > seen.exchange_of(event.peer)[1] + 1e-9:
+        if event.at > exchange_of(seen, event.peer)[1] + 1e-9:
             yield f"{event.peer} accepted an answer after the exchange deadline"
 
 
@@ -76,7 +76,16 @@ def _check_tallies(seen: Witnessed) -> Iterable[str]:
 def _check_readiness(seen: Witnessed) -> Iterable[str]:
     """Yields a message for each honest peer that declared itself ready although it was stopped and missed requests."""
     for event in seen.honest(Ready):
-        all_asked, exchange = seen.exchange_of(event.peer)
+        all_asked, exchange = exchange_of(seen, event.peer)
         for since, until in seen.held_up.get(event.peer, ()):
             if since < all_asked - 1e-9 and until > exchange + 1e-9:
                 yield f"{event.peer} was stopped while others sent requests, but says that it could answer"
+
+
+def exchange_of(self: Witnessed, peer: Name) -> tuple[float, float]:
+    """Returns when all members had sent their first requests to ``peer``, and when its exchange phase ended.
+
+    By the manifest, first requests are sent in the first three quarters of the phase. Later ones are repetitions.
+    """
+    join, exchange = self.rules.join, self.rules.exchange
+    return self.timed.get(peer, (exchange - (exchange - join) / 4, exchange))

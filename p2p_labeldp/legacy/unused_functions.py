@@ -9,6 +9,7 @@ import dataclasses
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import nullcontext
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -23,6 +24,10 @@ from p2p_labeldp.config import Config, load
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.user_tables.csv_reader import parse
+from p2p_labeldp.data.user_tables.file_kinds import content
+from p2p_labeldp.data.user_tables.findings import table_error
+from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.events import Event
 from p2p_labeldp.experiment import Progress, Run
@@ -149,3 +154,14 @@ def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
 def canonical(statement: Statement) -> bytes:
     """Returns the statement as the bytes that are signed."""
     return _canonical(_plain(statement))
+
+
+def read_text_table(path: str | Path, *, encoding: str | None = None, separator: str | None = None) -> Rows:
+    """Reads a delimited text file, which can be packed by gzip or zip, or raises ``ConfigurationError``.
+
+    ``encoding`` and ``separator`` (one of ``SEPARATORS``) are detected unless they are given.
+    """
+    found = content(path)
+    if found.kind != "text":
+        raise table_error(f"{str(path)!r} is not a text file")
+    return parse(found.data, encoding=encoding, separator=separator)

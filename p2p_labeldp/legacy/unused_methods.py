@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.errors import ProtocolError, cause
+from p2p_labeldp.protocol.messages import MAX_EAGER_BYTES
+from p2p_labeldp.protocol.stored_events import ReadyWith
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -17,10 +19,13 @@ if TYPE_CHECKING:
     from p2p_labeldp.network.host import Host
     from p2p_labeldp.protocol.address import Address
     from p2p_labeldp.protocol.codec import Message
+    from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
+    from p2p_labeldp.protocol.gossip.record_set import GossipSet
     from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
     from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
     from p2p_labeldp.protocol.peer.phase import Transition
     from p2p_labeldp.protocol.peer.resampling import Exchange
+    from p2p_labeldp.protocol.peer.restart import Past
     from p2p_labeldp.protocol.peer.state import Participant
     from p2p_labeldp.protocol.peer.timeouts import RetryingMachine
     from p2p_labeldp.protocol.retries import Try
@@ -28,6 +33,7 @@ if TYPE_CHECKING:
 
 # Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
 FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
+EAGER_SHARE = 0.25  # a set with at most this share of the expected records is sent whole; others probably lack them
 
 
 def address(self: Address) -> Address:
@@ -109,6 +115,11 @@ def place_of(self: Participant, accepted: OpenedRoster) -> dict[str, bytes]:
     return {"round_id": self.opened.round_id, "roster": accepted.digest}
 
 
+def is_first_contact(self: OtherClusters, one: Address) -> bool:
+    """Whether this address is among the contacts in the peer's configuration."""
+    return one in self._first
+
+
 spent = property(lambda exchange: exchange._flipped is not None, doc="Whether the label has been flipped.")
 
 
@@ -137,3 +148,27 @@ def take(self: Exchange, answer: Answer) -> None:
 
 def deadline(self: Exchange) -> None:
     self.requests.deadline()
+
+
+# -- what else the rule of 0.2.0 asks of today's classes ---------------------------------------------------------------
+
+
+def if_small(self: GossipSet[Any], of: int) -> tuple[bytes, ...]:
+    """Returns all records if they are few enough to be sent with a digest, otherwise nothing.
+
+    Args:
+        of: Number of records expected when gossip ends. A set is sent whole only while it has a small share of this
+            number, because other peers then probably lack its records.
+    """
+    if len(self._entries) > max(1, of * EAGER_SHARE):
+        return ()
+    envelopes = tuple(entry.envelope for entry in self)
+    return envelopes if sum(map(len, envelopes)) <= MAX_EAGER_BYTES else ()
+
+
+def silent_of(self: Past) -> tuple[bytes, ...] | None:
+    """Called members that had not replied when the peer signed its ready record; None if it is not known."""
+    return self.ready.silent if isinstance(self.ready, ReadyWith) else None
+
+
+silent = property(silent_of)

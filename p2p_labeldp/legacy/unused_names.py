@@ -4,7 +4,7 @@
 """
 
 import re
-from typing import Any, Literal, Protocol
+from typing import Any, Literal, Protocol, TypeVar
 
 import numpy as np
 import numpy.typing as npt
@@ -18,6 +18,12 @@ from p2p_labeldp.wording import counted
 MANY, TRIED_ROWS, PIPE_WAIT_SECONDS = 1000, 20_000, 0.1  # have no effect
 OPEN_FILES = 1 << 20  # maximum open files of a process, unless fs.nr_open was raised
 MechanismKind: Any = Literal[tuple(kinds.table())]
+ENDINGS = (
+    *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
+    *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
+)
+"""File name suffixes of tables."""
+T = TypeVar("T")
 Prior = npt.NDArray[np.float64]
 STAGED = {
     kind.key: lambda num_classes, epsilon, create=kind.create: create(num_classes=num_classes, epsilon=epsilon)

@@ -59,18 +59,6 @@ def draw(scale: Fraction, rng: random.Random) -> int:
             return -size if negative else size
 
 
-def mass(value: int, scale: Fraction) -> float:
-    """Returns the probability that noise of this scale equals ``value``."""
-    rate = 1.0 / float(scale)
-    return math.tanh(rate / 2.0) * math.exp(-rate * abs(value))
-
-
-def variance(scale: Fraction) -> float:
-    """Returns the variance of the noise, 2 a/(1 - a)^2 with a = e^(-1/scale)."""
-    rate = 1.0 / float(scale)
-    return 0.5 / math.sinh(rate / 2.0) ** 2 if rate < 1400 else 0.0
-
-
 def _bernoulli_exp(numerator: int, denominator: int, rng: random.Random) -> bool:
     """Returns True with probability e^-x, x = numerator/denominator <= 1.
 

@@ -24,20 +24,6 @@ Words = npt.NDArray[np.uint64]
 Members = npt.NDArray[np.intp]
 
 
-@runtime_checkable
-class LocalRandomizer(Protocol):
-    """A mechanism that a peer can apply to its own label."""
-
-    @property
-    def channel(self) -> npt.NDArray[np.float64]:
-        """``channel[i, j]`` = P(output j | input i), shape (K, K)."""
-        ...
-
-    def randomize(self, labels: Labels, words: Words) -> Labels:
-        """Returns noisy labels in the shape of ``labels``. ``words`` has one random 64-bit integer per label."""
-        ...
-
-
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Released:
     """Output of a label mechanism. Using it costs no further privacy.

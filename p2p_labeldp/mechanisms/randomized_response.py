@@ -17,7 +17,6 @@ from __future__ import annotations
 import math
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.interface import Labels, Words
@@ -110,11 +109,3 @@ def local_epsilon(flip_probability: float, num_classes: int = 2) -> float:
     if f == 0:
         return math.inf
     return max(0.0, math.log1p(-f) - math.log(f) + math.log(num_classes - 1))
-
-
-def channel(flip_probability: float, num_classes: int = 2) -> npt.NDArray[np.float64]:
-    """Returns ``channel[i, j]`` = P(output j | input i), shape (K, K); rows sum to 1."""
-    f = check_flip_probability(flip_probability, num_classes)
-    matrix = np.full((num_classes, num_classes), f / (num_classes - 1))
-    np.fill_diagonal(matrix, 1 - f)
-    return matrix

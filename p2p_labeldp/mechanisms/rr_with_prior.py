@@ -65,16 +65,6 @@ class RRWithPrior:
         keep_probability = np.cumsum(p[order]) / (1.0 + others * math.exp(-self.epsilon))
         return order[: int(keep_probability.argmax()) + 1].astype(np.int64)
 
-    def channel(self, prior: npt.ArrayLike) -> npt.NDArray[np.float64]:
-        """Returns ``channel[i, j]`` = P(output j | input i) for a prior, shape (K, K)."""
-        likely = self.likely(prior)
-        k = len(likely)
-        matrix = np.zeros((self.num_classes, self.num_classes))
-        matrix[:, likely] = 1.0 / k
-        matrix[np.ix_(likely, likely)] = self._other(k)
-        matrix[likely, likely] = 1.0 - (k - 1) * self._other(k)
-        return matrix
-
     def randomize(self, labels: Labels, prior: npt.ArrayLike, words: Words) -> Labels:
         """Returns noisy labels in the shape and type of ``labels``, (n,), using the same ``prior`` for all.
 

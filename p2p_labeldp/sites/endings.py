@@ -2,13 +2,12 @@
 
 from collections.abc import Callable
 from enum import IntEnum
-from typing import TypeAlias, TypeVar
+from typing import TypeAlias
 
 import msgspec
 
 from p2p_labeldp.network.stop_signals import first_of as first_of
 
-T = TypeVar("T")
 Say: TypeAlias = Callable[[str], None]
 """Shows a line to the user. The line can contain text of other parties."""
 

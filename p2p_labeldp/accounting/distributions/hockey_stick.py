@@ -66,6 +66,3 @@ class Pair:
         left, right = self.left[support], self.right[support]
         with np.errstate(divide="ignore"):
             return left, right, np.log(left) - np.log(right)
-
-    def reversed(self) -> Pair:
-        return Pair(left=self.right, right=self.left, omitted=self.omitted)

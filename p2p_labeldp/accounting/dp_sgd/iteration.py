@@ -25,7 +25,6 @@ from dataclasses import dataclass
 from fractions import Fraction
 
 import numpy as np
-from scipy import special
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.accounting.ranges import check_count, check_delta
@@ -84,18 +83,6 @@ class Iteration:
         if not 0 < exact <= 1:
             raise ConfigurationError(f"{share} given; it must be above 0 and at most 1", field="share")
         return self.epsilon_at(1 + math.floor((1 - exact) * self.steps), delta)
-
-    def renyi_at(self, remaining: int, alpha: float) -> float:
-        """Returns the Renyi divergence alpha mu^2/2 for an example used ``remaining`` steps from the end; alpha > 1."""
-        return check_number(alpha, "alpha", above=1) * self.mu(remaining) ** 2 / 2
-
-    def random_order_renyi(self, alpha: float) -> float:
-        """Returns a bound on the Renyi epsilon of order ``alpha`` if the examples are secretly shuffled.
-
-        The bound averages exp((alpha - 1) epsilon) over all positions that an example can have.
-        """
-        losses = (check_number(alpha, "alpha", above=1) - 1) * alpha * self._means() ** 2 / 2
-        return float(special.logsumexp(losses) - math.log(self.steps)) / (alpha - 1)
 
     def _means(self) -> gaussian.Reals:
         remaining = np.arange(1, self.steps + 1, dtype=np.float64) + self.noise_only_steps

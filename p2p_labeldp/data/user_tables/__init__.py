@@ -22,11 +22,10 @@ from p2p_labeldp.data.user_tables.choices import Choices
 from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable
 from p2p_labeldp.data.user_tables.table import NAME, Look, UserTable, from_arrays, load, look
-from p2p_labeldp.data.user_tables.table_files import ENDINGS, read
+from p2p_labeldp.data.user_tables.table_files import read
 from p2p_labeldp.data.user_tables.table_reading import NewRows, TableReading
 
 __all__ = [
-    "ENDINGS",
     "NAME",
     "Choices",
     "ColumnSummary",

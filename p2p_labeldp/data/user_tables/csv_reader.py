@@ -28,12 +28,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
-from pathlib import Path
 
 import numpy as np
 
 from p2p_labeldp.data.user_tables.encodings import encoding_of, text_of
-from p2p_labeldp.data.user_tables.file_kinds import content
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.records import Body, Part, Record, check_size
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -52,17 +50,6 @@ SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
 _PART = 500  # records that are parsed at once
 _MAX_CELL = 1 << 20
 _CONTENT = re.compile(r'[^\s,;|"]')  # spreadsheets save empty rows as separators and quotes
-
-
-def read(path: str | Path, *, encoding: str | None = None, separator: str | None = None) -> Rows:
-    """Reads a delimited text file, which can be packed by gzip or zip, or raises ``ConfigurationError``.
-
-    ``encoding`` and ``separator`` (one of ``SEPARATORS``) are detected unless they are given.
-    """
-    found = content(path)
-    if found.kind != "text":
-        raise table_error(f"{str(path)!r} is not a text file")
-    return parse(found.data, encoding=encoding, separator=separator)
 
 
 def parse(

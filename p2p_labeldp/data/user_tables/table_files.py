@@ -8,12 +8,6 @@ from p2p_labeldp.data.user_tables.file_kinds import content
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_layout import Known
 
-ENDINGS = (
-    *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
-    *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
-)
-"""File name suffixes of tables."""
-
 
 def read(path: str | Path, *, choices: Choices | None = None, label: Known = None) -> Rows:
     """Reads a text file, workbook or statistics file as a table of texts, or raises ``ConfigurationError``.

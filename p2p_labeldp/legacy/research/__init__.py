@@ -7,4 +7,6 @@ The scripts in ``simulations/`` and the tests compare today's code with them, so
     networks.py         the convolutional networks of these simulations, with JAX
     projected_sgd.py    private training in one pass over bounded features, for amplification by iteration
     bounds.py           published bounds, approximations, and slow calculations that check the fast ones
+    label_formulas.py   output distributions of the mechanisms for labels
+    methods.py          further figures of private updates, accounting and audits
 """

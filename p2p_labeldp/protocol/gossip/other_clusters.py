@@ -50,10 +50,6 @@ class OtherClusters:
         self._leads: list[Contact] = []  # members of the cluster first, then nearest first
         self._asked: set[bytes] = set()  # peers that were asked, with or without a reply
 
-    def is_first_contact(self, one: Address) -> bool:
-        """Whether this address is among the contacts in the peer's configuration."""
-        return one in self._first
-
     @property
     def has_first_contacts(self) -> bool:
         """Whether there is a configured contact that was not asked yet, and that is no known member."""

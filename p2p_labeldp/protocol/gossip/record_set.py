@@ -39,7 +39,6 @@ from p2p_labeldp.crypto.envelope import KEPT_VERIFICATIONS, Signed
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
 from p2p_labeldp.protocol.messages import (
     MAX_CLUSTER_SIZE,
-    MAX_EAGER_BYTES,
     MAX_OFFER_BYTES,
     MAX_OFFER_RECORDS,
     MAX_RECORD_BYTES,
@@ -54,7 +53,6 @@ MAX_PROOFS = 64  # proofs of contradictory records that are kept for other membe
 WORD_BYTES = 8  # part of a name that is used for salted ids
 # A record's name is this prefix of its SHA-256; even its signer cannot create two records with the same name.
 NAME_BYTES = 16
-EAGER_SHARE = 0.25  # a set with at most this share of the expected records is sent whole; others probably lack them
 MANY_IDS = 1024  # above it, the struct that splits the ids is not cached, because other peers choose the number
 MAX_OLDER = 16  # replaced records of one signer, one for each restart in a round; with more, the signer is excluded
 
@@ -317,18 +315,6 @@ class GossipSet(Generic[Content]):
         if self._sorted is None:
             self._sorted = b"".join(sorted([entry.name for entry in self]))
         return hashlib.sha256(salt.to_bytes(8, "big") + self._sorted).digest()[:ROOT_BYTES]
-
-    def if_small(self, of: int) -> tuple[bytes, ...]:
-        """Returns all records if they are few enough to be sent with a digest, otherwise nothing.
-
-        Args:
-            of: Number of records expected when gossip ends. A set is sent whole only while it has a small share of this
-                number, because other peers then probably lack its records.
-        """
-        if len(self._entries) > max(1, of * EAGER_SHARE):
-            return ()
-        envelopes = tuple(entry.envelope for entry in self)
-        return envelopes if sum(map(len, envelopes)) <= MAX_EAGER_BYTES else ()
 
     def answer(self, digest: Digest) -> Offer:
         """Returns the reply to a digest: the records that its sender lacks, and the salted ids that this set lacks.

@@ -39,7 +39,6 @@ from p2p_labeldp.protocol.stored_events import (
     GatheredThese,
     HeldBox,
     JoinedAs,
-    ReadyWith,
     ReportedAs,
     SealedFor,
     TimedBy,
@@ -67,11 +66,6 @@ class Past:
     lists: list[TookList] = field(default_factory=list)
     sealed: list[SealedFor] = field(default_factory=list)
     took: TookPool | None = None
-
-    @property
-    def silent(self) -> tuple[bytes, ...] | None:
-        """Called members that had not replied when the peer signed its ready record; None if it is not known."""
-        return self.ready.silent if isinstance(self.ready, ReadyWith) else None
 
     @property
     def unfinished(self) -> bool:

@@ -43,7 +43,7 @@ from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import (
 )
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ranges import check_count, check_target
-from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, check_number
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.updates.mechanisms.output_grid import stretch
 from p2p_labeldp.updates.mechanisms.separated import Separated
@@ -248,19 +248,6 @@ class PeerLedger:
     def spent_up(self) -> bool:
         """Whether another report would exceed the budget."""
         return self.affordable is not None and self.participations >= self.affordable
-
-    def spend(self) -> PeerLedger:
-        """Returns the ledger after one more report.
-
-        Raises:
-            BudgetExhausted: The report does not fit the budget.
-        """
-        if self.spent_up:
-            raise BudgetExhausted(
-                f"after {self.participations} reports at epsilon {self.epsilon:g}, another one would exceed the "
-                f"budget of {self.budget:g}"
-            )
-        return PeerLedger(epsilon=self.epsilon, participations=self.participations + 1, budget=self.budget)
 
     def reconstruction(self, log_prior: float) -> ReconstructionBound:
         """Bounds the probability that an adversary with all reports reconstructs the peer's data. Without the reports,

@@ -23,14 +23,14 @@ from typing import Literal
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError, check_number
-from p2p_labeldp.mechanisms.log_odds import draw_rare_events, just_below, log_expm1, log_sigmoid
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.log_odds import draw_rare_events, log_expm1, log_sigmoid
 from p2p_labeldp.updates.mechanisms import privunit_calibration
 from p2p_labeldp.updates.mechanisms.direction import Direction, EuclideanDirection
 from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.output_grid import stretch
 from p2p_labeldp.updates.mechanisms.sphere_sampling import draw_cosines
-from p2p_labeldp.updates.mechanisms.spherical_cap import Cap, cap, log_gap_of
+from p2p_labeldp.updates.mechanisms.spherical_cap import Cap, cap
 
 Calibration = Literal["exact", "theorem1"]
 
@@ -64,21 +64,6 @@ class PrivUnit2(EuclideanDirection):
         search = privunit_calibration.exact if calibration == "exact" else privunit_calibration.theorem1
         log_gap, level = search(dimension, epsilon)
         return cls(dimension=dimension, epsilon=float(epsilon), log_gap=log_gap, epsilon_exact=level)
-
-    @classmethod
-    def of_parameters(cls, *, dimension: int, gamma: float, cap_probability: float) -> PrivUnit2:
-        """Returns the mechanism whose output has a cosine of at least ``gamma`` with the input with probability
-        ``cap_probability``. Its ``epsilon`` is the exact one, rounded up."""
-        check_number(cap_probability, "cap_probability", above=0, below=1)
-        c = cap(dimension, log_gap_of(gamma))
-        level = math.log(cap_probability) - math.log1p(-cap_probability) + c.log_complement - c.log_mass
-        if not level > 0.0:
-            raise ConfigurationError(
-                f"{cap_probability} given; it must exceed the cap's share of the sphere, {math.exp(c.log_mass)}",
-                field="cap_probability",
-            )
-        claim = level + (level - just_below(level))  # includes a margin for rounding errors
-        return cls(dimension=dimension, epsilon=claim, log_gap=c.log_gap, epsilon_exact=level)
 
     @property
     def gamma(self) -> float:
