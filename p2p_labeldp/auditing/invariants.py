@@ -13,21 +13,8 @@ from collections.abc import Iterable, Mapping
 import numpy as np
 
 from p2p_labeldp.auditing import no_repeats, p_values, pool_invariants
-from p2p_labeldp.auditing.witnessed import Given, RosterSeen, Rules, Witnessed, holding_minimum
+from p2p_labeldp.auditing.witnessed import Witnessed, holding_minimum
 from p2p_labeldp.events import Accepted, Asked, Committed, Ended, Flipped, Name, Outcome, Reason, Signed
-
-__all__ = [
-    "AFTER_ACCEPTANCE",
-    "MATE_FAILURE",
-    "Given",
-    "RosterSeen",
-    "Rules",
-    "Witnessed",
-    "broken",
-    "holding_minimum",
-    "mate_p_value",
-    "mate_shifts",
-]
 
 MATE_FAILURE = 1e-9
 """Probability that uniform selections are reported as not uniform, over all scenarios of a search."""

@@ -11,7 +11,6 @@ import typer
 from p2p_labeldp import config
 from p2p_labeldp.cli.options import measuring
 from p2p_labeldp.cli.options.data_source import Mechanism, warn_of_keys
-from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
 from p2p_labeldp.cli.output.answers import Json, Quiet, answer, refusing
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
@@ -48,7 +47,6 @@ Examples:
     p2p-labeldp audit --cluster-size 16 --flip 0.1 --trials 16 --engine processes --peers 128
     p2p-labeldp audit --cluster-size 16 --epsilon 0.5 --mechanism mine.py:Mine
 """
-ENGINES = table.ENGINES
 
 
 def command(

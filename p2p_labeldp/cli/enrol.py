@@ -10,7 +10,6 @@ import typer
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.network.options import peer_id
-from p2p_labeldp.network.options import read_enrolment as read_enrolment
 
 HELP = """\
 The peer presents this file to join rounds that require enrolments. A round requires them if its manifest names the id

@@ -14,7 +14,6 @@ import typer
 from p2p_labeldp.api.arguments import Default
 from p2p_labeldp.cli.options import data_source, measuring
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.config.public_features import given_updates
 from p2p_labeldp.config.uses import Use

@@ -8,7 +8,6 @@ from typing import Annotated
 
 import typer
 
-from p2p_labeldp.network.options import SECRET_BYTES as SECRET_BYTES
 from p2p_labeldp.network.options import keys_of as keys_of
 
 HELP = """\

@@ -24,10 +24,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.deployment import needs, peer_limits
-from p2p_labeldp.deployment.needs import LEARNER_MIB as LEARNER_MIB
 from p2p_labeldp.deployment.needs import PEER_FILES as PEER_FILES
-from p2p_labeldp.deployment.needs import PEER_MIB as PEER_MIB
-from p2p_labeldp.deployment.needs import SHARD_MIB as SHARD_MIB
 from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent
 from p2p_labeldp.errors import ConfigurationError, renaming_field

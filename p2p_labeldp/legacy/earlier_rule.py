@@ -1,5 +1,7 @@
 """Connects the phases of the rule of 0.2.0 to a peer whose roster has no ``adversary``."""
 
+from collections.abc import Callable
+
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.legacy.closing_gossip import ClosingGossip
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
@@ -8,8 +10,9 @@ from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.legacy.report_phase import ReportPhase
 from p2p_labeldp.legacy.roster_comparison import RosterComparison
 from p2p_labeldp.legacy.unused_methods import silent_of
+from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
-from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Refusal
+from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.phase import PeerState, Timer
 from p2p_labeldp.protocol.peer.resampling import Exchange
@@ -21,11 +24,15 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 class EarlierRule:
     """The rule of 0.2.0 at one peer. ``protocol.peer.rule.Rule`` explains the methods."""
 
-    def __init__(self, *, peer: Participant, gossip: ClosingGossip, joining: JoinPhase) -> None:
+    def __init__(
+        self, *, peer: Participant, gossip: PeerGossip, joining: JoinPhase, on_news: Callable[[float], None]
+    ) -> None:
         self._peer = peer
-        self._gossip = gossip
-        self.exchanging = ExchangePhase(peer=peer, gossip=gossip, joining=joining)
-        self.comparing = RosterComparison(peer=peer, gossip=gossip)
+        self.gossip = ClosingGossip(
+            gossip, machine=peer, on_news=on_news, on_roster=self._on_other_roster, on_proof=self.take_proof
+        )
+        self.exchanging = ExchangePhase(peer=peer, gossip=self.gossip, joining=joining)
+        self.comparing = RosterComparison(peer=peer, gossip=self.gossip)
         self._reporting = ReportPhase(peer)
 
     @property
@@ -39,7 +46,7 @@ class EarlierRule:
     def take_part(self, accepted: OpenedRoster, exchange: Exchange, since: float) -> Part:
         """Prepares for a roster that was accepted at the time ``since``, perhaps before a restart."""
         peer = self._peer
-        self._gossip.closing = closing = ReadyRecords(roster=accepted, keys=peer.keys)
+        self.gossip.closing = closing = ReadyRecords(roster=accepted, keys=peer.keys)
         peer.on_alarm(Timer.GOSSIP, self._on_gossip)
         peer.on_alarm(Timer.FIRST_ASK, self.exchanging.on_first_ask)
         peer.on_alarm(Timer.REPORT, self._reporting.on_report)
@@ -105,9 +112,12 @@ class EarlierRule:
         """Forgets the report. The peer's exchange holds all sealed labels, and members need the ready records."""
         self._reporting.erase()
 
+    def _on_other_roster(self, shown: RosterReply, now: float) -> None:
+        self.comparing.compare(shown.roster, now, timetable=shown.timetable)
+
     def _on_gossip(self, now: float) -> None:
         if self._peer.state is PeerState.CLOSING:
-            self._gossip.tick_closing(self._peer.my.roster.members, now)
+            self.gossip.tick_closing(self._peer.my.roster.members, now)
 
     def _on_exchange_deadline(self, now: float) -> None:
         self.exchanging.on_deadline(now)

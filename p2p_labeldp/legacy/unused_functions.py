@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.comparing.methods import logits
+from p2p_labeldp.api.comparing.methods import DP_SGD, MAJORITY, logits
 from p2p_labeldp.api.measuring.cluster_audit import silent
 from p2p_labeldp.api.measuring.one_size import MeasureSettings, Playing, _cluster_audit, _tested
 from p2p_labeldp.auditing.audit import Audit
@@ -49,6 +49,9 @@ from p2p_labeldp.results.statement.content import Statement, _canonical, _plain
 from p2p_labeldp.updates.engines.interface import FederationTerms, TrainedModel, trained
 from p2p_labeldp.updates.engines.learner import Order, _as_ordered
 from p2p_labeldp.updates.learner import served
+
+ORDER = tuple(sorted((*kinds.table().values(), DP_SGD, MAJORITY), key=lambda kind: kind.order))
+"""Rows of a comparison: the table of mechanisms, and two that release no labels."""
 
 
 def learn(

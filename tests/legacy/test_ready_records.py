@@ -266,7 +266,7 @@ def asked_in_closing(*, hub=3, says=lambda asked: None, visits=4):
     ``says`` gets the members asked so far and returns the last one's reply, or None.
     """
     hand, _ = closing_peer()
-    hand.machine._closing_gossip._point = keys(hub).peer_id
+    hand.machine._earlier_rule.gossip._point = keys(hub).peer_id
     asked = []
     while len(asked) < visits:
         now = hand.machine.wake_at()

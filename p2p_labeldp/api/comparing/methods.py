@@ -15,7 +15,6 @@ from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.learning import dp_sgd
 from p2p_labeldp.learning.dp_sgd import DPSGD
-from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
 
 STEPS, CLIP, LEARNING_RATE = 20, 1.0, 1.0
@@ -39,8 +38,6 @@ MAJORITY = Kind(
     against="nobody",
     order=100,
 )
-ORDER = tuple(sorted((*kinds.table().values(), DP_SGD, MAJORITY), key=lambda kind: kind.order))
-"""Rows of a comparison: the table of mechanisms, and two that release no labels."""
 
 
 def central_delta(roster_delta: float, trained_on: int) -> float:

@@ -27,7 +27,6 @@ from p2p_labeldp.accounting.views import PERMUTE, roster_views, views
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.measuring import model_quality
 from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS, RELEASES, ClusterAudit, silent
-from p2p_labeldp.api.measuring.model_quality import ACCURACY_ROUNDS as ACCURACY_ROUNDS
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.auditing import pools

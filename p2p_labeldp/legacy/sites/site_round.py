@@ -28,7 +28,8 @@ from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, RosterReply
-from p2p_labeldp.protocol.peer.peer import Peer, PeerState
+from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.sites.endings import first_of
 from p2p_labeldp.sites.lobby import call_seconds
