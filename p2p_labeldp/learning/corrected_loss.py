@@ -31,6 +31,7 @@ from p2p_labeldp.errors import ConfigurationError, check_number
 Reals = npt.NDArray[np.floating[Any]]
 Labels = npt.NDArray[np.integer[Any]]
 
+_LINE_SEARCH_FAILED = 2  # a status of L-BFGS-B
 MAX_ITERATIONS = 500
 TOLERANCE = 1e-6
 """The minimiser stops when no entry of the gradient of the mean loss is larger. The noise has a much larger effect."""
@@ -154,10 +155,13 @@ def minimise(loss: SoftLoss, *, tolerance: float = TOLERANCE, max_iterations: in
         # ftol near rounding, because progress on noisy targets is slow; the gradient decides when to stop
         options={"maxiter": max_iterations, "maxfun": 4 * max_iterations, "gtol": tolerance, "ftol": 1e-15},
     )
+    # The line search fails if a step gains less than the rounding error of the loss. A step gains about the square of
+    # the gradient, so a smaller gradient cannot be reached, and the fit has converged.
+    rounding = np.finfo(loss.features.dtype).eps * max(1.0, abs(result.fun))
+    stopped_by_rounding = result.status == _LINE_SEARCH_FAILED and np.abs(result.jac).max() ** 2 <= rounding < np.inf
     return Minimum(
         weights=result.x.reshape(loss.shape),
         value=float(result.fun),
         iterations=int(result.nit),
-        # If rounding stops the solver first, the gradient cannot get smaller, so the fit has converged.
-        converged=bool(result.success),
+        converged=bool(result.success or stopped_by_rounding),
     )

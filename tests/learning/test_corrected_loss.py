@@ -113,3 +113,14 @@ def test_distributions_must_fit(distributions):
 def test_labels_must_be_indices(labels):
     with pytest.raises(ConfigurationError, match="labels: "):
         soft_targets(np.array(labels), num_classes=2)
+
+
+@pytest.mark.parametrize(("gradient", "converged"), [(2e-4, True), (1.0, False), (float("nan"), False)])
+def test_a_failed_line_search_counts_as_converged_only_if_rounding_explains_it(gradient, converged, monkeypatch):
+    """Whether a real line search fails depends on the processor, so the solver's result is given here."""
+    from scipy import optimize
+
+    stopped = optimize.OptimizeResult(x=np.zeros(2), fun=-6652.4, jac=[gradient, 0.0], nit=36, status=2, success=False)
+    monkeypatch.setattr(optimize, "minimize", lambda *_, **__: stopped)
+    loss = SoftLoss(features=np.ones((2, 1), np.float32), targets=np.eye(2), l2=0.03, intercept=False)
+    assert minimise(loss).converged == converged
