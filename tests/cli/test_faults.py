@@ -67,7 +67,8 @@ def test_each_seed_chooses_an_adversary_unless_one_is_given(capsys):
 
 @pytest.mark.slow
 def test_the_fault_of_the_released_rule_is_found_and_the_printed_command_repeats_it(capsys):
-    status, out, _ = faults(capsys, "--seed", "6", "--faults", "split", "--adversary", "released", "--scenarios", "2")
+    """About one scenario in fifteen has it. Which ones depends on the order of all messages, so the test searches."""
+    status, out, _ = faults(capsys, "--faults", "split", "--adversary", "released", "--scenarios", "40")
     assert status == 1
     replay = next(line for line in out.splitlines() if line.startswith("replay"))
     status, out, _ = faults(capsys, *shlex.split(replay)[3:])

@@ -40,7 +40,7 @@ def test_stdout_has_only_the_json_object(capsys, engine):
     assert ("conditions" in said) == (engine == "virtual")
     assert set(said) - {"conditions"} == {
         "peers", "outcomes", "clusters", "views", "accuracy", "seconds", "messages", "bytes", "config_hash",
-        "seed", "versions", "verdict", "rule", "learner", *["gossip"] * (engine != "population"),
+        "seed", "versions", "verdict", "rule", "learner", "mechanism", *["gossip"] * (engine != "population"),
     }  # fmt: skip
     assert (said["peers"], said["outcomes"], said["seed"]) == (60, {"reported": 60}, 5)
     assert sum(cluster["size"] for cluster in said["clusters"]) == 60
@@ -53,7 +53,7 @@ def test_stdout_has_only_the_json_object(capsys, engine):
         "local_epsilon",
         "adversary",
     }
-    assert [set(view) for view in said["views"]] == [{"view", "epsilon", "delta", "method"}] * 4
+    assert [set(view) for view in said["views"]] == [{"view", "epsilon", "delta", "method", "method_code"}] * 4
     assert [view["view"] for view in said["views"]] == ["learner", "learner+1", "learner+all", "mates"]
     assert all(0.99 < cluster["epsilon"] <= 1 < cluster["local_epsilon"] for cluster in said["clusters"])
     assert set(said["accuracy"]) == {"private", "non_private", "majority", "held_out"}

@@ -20,7 +20,7 @@ def use_seed(seed, patch=setattr):
     prepare, machine = experiment.prepare, peer.UpdatePeer.machine
 
     def seeded_machine(own, manifest):
-        return machine(replace(own, coins=Replay(seed, int(own.example.label_id))), manifest)
+        return machine(replace(own, randomness=Replay(seed, int(own.example.label_id))), manifest)
 
     patch(experiment, "prepare", lambda config, **given: prepare(config, **given | {"seed": seed}))
     patch(deployed_learner, "randomness", SimpleNamespace(secure=lambda: Replay(seed, 0)))
