@@ -1,6 +1,7 @@
 """Bytes and messages of gossip per peer, compared with the floor: every record of its cluster once.
 
-Target: gossip about members takes at most 1.5 times roster size times record size, for each peer.
+The rounds have a random graph and no quorum, so no learner tells a root when to hand the records down. That is the most
+wasteful case.
 
     python benchmarks/gossip_bytes.py [--peers 455 1000] [--sizes 20 30 100 200] [--loss 0.05]
     python benchmarks/gossip_bytes.py --clusters 25 35 36 49 53 56 64 68 69  (those of the demo)

@@ -5,19 +5,18 @@ unit of eight simulated seconds, not a round of the protocol. A *cell* is one co
 
 Claim: the number of rounds grows as log n. In one cluster of n peers, with fan-out 2 and 5 % of all messages lost,
 every peer knows all others within log2(n) + 4 rounds after the last one has started (13.97 at n = 1,000), for every
-seed. Fan-out 4 always needs fewer rounds than 1, with nearly the same number of bytes, because each record is sent
-about once in both cases. With loss and churn it takes more rounds, but in every cell all running peers know each other
+seed. Fan-out 4 always needs fewer rounds than 1, with nearly the same number of bytes, because the same records
+are sent in both cases. With loss and churn it takes more rounds, but in every cell all running peers know each other
 in the end.
 
 This limit does not hold for many clusters. Peers then first have to find the members of their own cluster, which takes
-up to 11 rounds here with 16 clusters of 64. So rounds with many clusters need a longer join phase.
+up to 13 rounds here with 16 clusters of 64. So rounds with many clusters need a longer join phase.
 
 Settings: the real state machines of the peers run on the virtual network, without encryption and without a learner. A
 peer starts with four first contacts, which form a random regular graph. There is one cluster, unless the column
 ``clusters`` says otherwise; then each cluster has 64 members.
 
-- Fan-out f: a round has f gossip periods. In each of them, a peer with news starts one push-pull exchange. A peer
-  without news waits for up to three periods.
+- Fan-out f: a round has f gossip periods. A peer passes its news on within one of them.
 - Loss: probability with which each request and each reply is lost.
 - Churn c: c n peers crash at a uniform time in the first four rounds. Each time another peer starts, which knows four
   running ones.
