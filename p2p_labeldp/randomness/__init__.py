@@ -275,7 +275,9 @@ def probes(choices: Randomness, *, round_id: bytes, roster: bytes) -> random.Ran
 
 def node_generator(seed: int | None, stream: Stream, number: int) -> random.Random:
     """Returns a generator for a seeded run of a user's nodes; without a seed, that of the operating system."""
-    return random.SystemRandom() if seed is None else random.Random(word(seed, stream, number, 0))  # noqa: S311
+    if seed is None:
+        return random.SystemRandom()
+    return random.Random(word(seed, stream, number, 0))  # noqa: S311  a seeded run is replayable
 
 
 def curator(seed: int | None) -> random.Random:
