@@ -114,6 +114,6 @@ def test_what_is_no_whole_model_is_refused_and_load_names_the_way(tmp_path):
 
 @pytest.mark.slow
 def test_a_model_of_the_last_release_is_loaded():
-    model = FederatedModel.load(Path(__file__).parents[1] / "compatibility" / "stored-e2de3da4" / "updates")
+    model = FederatedModel.load(Path(__file__).parents[1] / "compatibility" / "stored-0.3.0" / "updates")
     assert model.result.central.epsilon_changed_row is None
     assert "for a missing row" in str(model)

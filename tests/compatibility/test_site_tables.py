@@ -1,6 +1,6 @@
 """A site that entered a round with version 0.1.0 finishes with its table as that version read it.
 
-``stored-a86ebb7/sites/Graz`` is in a round with the ages 30, 50 and 70, each with the label 'yes'.
+``stored-0.1.0.post3/sites/Graz`` is in a round with the ages 30, 50 and 70, each with the label 'yes'.
 """
 
 import shutil
@@ -24,7 +24,7 @@ def join(monkeypatch, tmp_path, capsys):
         return main(["join", "heart.invite", table, "--site", "Graz", "--state", "Graz"]), capsys.readouterr().err
 
     monkeypatch.setattr("p2p_labeldp.sites.site.take_part", take_part)
-    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("stored-a86ebb7") / "sites", tmp_path / "sites"))
+    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("stored-0.1.0.post3") / "sites", tmp_path / "sites"))
     return run
 
 

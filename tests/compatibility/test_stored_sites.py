@@ -1,8 +1,8 @@
 """A study that version 0.1.0 began can be finished.
 
-``stored-a86ebb7/sites/`` was written by commit a86ebb7, with the keys and the clock of ``sites.small``. Three sites
-with three rows each, and the learner, were stopped in the first phase of a round. ``waiting`` is the directory of Graz
-before that round, just after its admission. The keys protect no data. Never regenerate these files.
+``stored-0.1.0.post3/sites/`` was written by version 0.1.0.post3, with the keys and the clock of ``sites.small``. Three
+sites with three rows each, and the learner, were stopped in the first phase of a round. ``waiting`` is the directory of
+Graz before that round, just after its admission. The keys protect no data. Never regenerate these files.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ from p2p_labeldp.sites.messages import Listed
 
 pytestmark = pytest.mark.usefixtures("site_surroundings")
 
-STORED = Path(__file__).with_name("stored-a86ebb7") / "sites"
+STORED = Path(__file__).with_name("stored-0.1.0.post3") / "sites"
 SITES, AGES = five_sites.NAMES[:3], (30.0, 50.0, 70.0)
 STOPPED_AT = 1.5  # seconds on the clock of the test
 CORRECTED = 0.119  # the invitation says 0.1

@@ -1,7 +1,8 @@
 """A model of version 0.1.0 gives the scores that it gave, although its table would be read otherwise now.
 
-``stored-a86ebb7/table-model/`` was trained on a workbook with percent cells, units, points between thousands, the code
-999, and a minus among test results. ``predicted.csv`` is what that version made of ``new.xlsx``. Never regenerate it.
+``stored-0.1.0.post3/table-model/`` was trained on a workbook with percent cells, units, points between thousands, the
+code 999, and a minus among test results. ``predicted.csv`` is what that version made of ``new.xlsx``. Never regenerate
+it.
 """
 
 import csv
@@ -9,7 +10,7 @@ from pathlib import Path
 
 from p2p_labeldp.cli import main
 
-STORED = Path(__file__).with_name("stored-a86ebb7") / "table-model"
+STORED = Path(__file__).with_name("stored-0.1.0.post3") / "table-model"
 
 
 def test_the_scores_are_those_of_the_release(capsys):

@@ -1,6 +1,6 @@
 """A learner finishes a round on a user's table that version 0.1.0 began, although it would fit other clusters now.
 
-``stored-a86ebb7/table-round/`` has a manifest, and the state of a learner that was killed after the round's three
+``stored-0.1.0.post3/table-round/`` has a manifest, and the state of a learner that was killed after the round's three
 reports. Its keys were made for these tests and protect no data. Never regenerate it.
 """
 
@@ -21,7 +21,9 @@ WARNING = "depend on the order of the rows in 'table.csv'"
 
 @pytest.fixture(autouse=True)
 def _stored(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("stored-a86ebb7") / "table-round", tmp_path / "round"))
+    monkeypatch.chdir(
+        shutil.copytree(Path(__file__).with_name("stored-0.1.0.post3") / "table-round", tmp_path / "round")
+    )
     Path("learner.key").chmod(0o600)
     experiment.preparation._read.cache_clear()
 

@@ -11,7 +11,7 @@ from p2p_labeldp.deployment.shard import read_content
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.sites import invitation
 
-SITES = Path(__file__).parents[1] / "compatibility" / "stored-a86ebb7" / "sites"
+SITES = Path(__file__).parents[1] / "compatibility" / "stored-0.1.0.post3" / "sites"
 INVITATION = (SITES / "heart.invite").read_text(encoding="utf-8")
 STUDY = INVITATION.partition("[added]")[0].replace("phase_seconds = 1.5", "phase_seconds = 60")
 READERS = {

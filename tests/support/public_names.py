@@ -7,8 +7,10 @@ A line is ``module:name(argument, optional=, *, keyword=)``, with the module's p
 records ``p2p-labeldp command --option``, ``configuration key = default`` and ``hash of configuration = hash``.
 
 Up to version 0.2.0, every name without an underscore was public, so the files of those releases list all modules.
-``released-0.1.0.txt`` was written with commit 5440487, and the file of a later commit has only the lines that this
-commit added. Never regenerate the file of a release: it records what programs can rely on.
+``released-0.1.0.txt`` was written with commit 5440487, and the file of a later version has only the lines that this
+version added. Three releases before 0.2.0 still called themselves 0.1.0. Here they are 0.1.0.post1 to 0.1.0.post3, the
+commits dfdbeed, 1d20dad and a86ebb7. Never regenerate the file of a release, because it records what
+programs can rely on.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Runs, a manifest and interrupted rounds of version 0.2.0 can be used.
 
-``stored-f63223c/`` was written by that version, commit f63223c. Its deployed rounds are those of
+``stored-0.2.0/`` was written by that version, commit f63223c. Its deployed rounds are those of
 ``protocol.deployed_rounds``, whose keys protect no data. Never regenerate it.
 
     run/, masked-run/               local runs of 24 peers, with resampling and with masked counts
@@ -23,7 +23,7 @@ from p2p_labeldp.protocol.round_outcome import collected
 
 @pytest.fixture(autouse=True)
 def _stored(tmp_path, monkeypatch):
-    work_in_copy_of(Path(__file__).with_name("stored-f63223c"), tmp_path, monkeypatch)
+    work_in_copy_of(Path(__file__).with_name("stored-0.2.0"), tmp_path, monkeypatch)
 
 
 @pytest.mark.parametrize("run", ["run", "masked-run", "signed"])

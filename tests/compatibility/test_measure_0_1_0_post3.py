@@ -1,4 +1,4 @@
-"""Rows that release a86ebb7 saved have no estimate. They open, stay in the file, and are measured again."""
+"""Rows that version 0.1.0.post3 saved have no estimate. They open, stay in the file, and are measured again."""
 
 import shutil
 from pathlib import Path
@@ -8,7 +8,7 @@ import pytest
 import p2p_labeldp
 from p2p_labeldp.api.measuring.row import from_line
 
-STORED = Path(__file__).parent / "stored-a86ebb7" / "measure" / "measure.jsonl"
+STORED = Path(__file__).parent / "stored-0.1.0.post3" / "measure" / "measure.jsonl"
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""An account that release a86ebb7 saved opens with its epsilon, and names the curator that it left out."""
+"""An account that version 0.1.0.post3 saved opens with its epsilon, and names the curator that it left out."""
 
 from pathlib import Path
 
@@ -6,7 +6,7 @@ import pytest
 
 from p2p_labeldp import Accountant
 
-SAVED = Path(__file__).parent / "stored-a86ebb7" / "accounts" / "cluster_rr.json"
+SAVED = Path(__file__).parent / "stored-0.1.0.post3" / "accounts" / "cluster_rr.json"
 
 
 def test_an_earlier_account_of_cluster_rr_names_its_curator():

@@ -1,6 +1,6 @@
-"""Commit a86ebb7 left late members out of delta. Its statements and rosters can be used, at their true epsilon.
+"""Version 0.1.0.post3 left late members out of delta. Its statements and rosters can be used, at their true epsilon.
 
-``stored-a86ebb7/late-members/guarantee.json`` is from its ``run breast-cancer --engine population``.
+``stored-0.1.0.post3/late-members/guarantee.json`` is from its ``run breast-cancer --engine population``.
 Never regenerate it.
 """
 
@@ -22,7 +22,7 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import verify
 
-STORED = Path(__file__).with_name("stored-a86ebb7") / "late-members" / "guarantee.json"
+STORED = Path(__file__).with_name("stored-0.1.0.post3") / "late-members" / "guarantee.json"
 SIZE, TARGET = 20, 2.0
 
 

@@ -1,7 +1,7 @@
-"""Runs, a manifest and the states of peers of commit a86ebb7 can be used.
+"""Runs, a manifest and the states of peers of version 0.1.0.post3 can be used.
 
-``stored-a86ebb7/rounds/`` was written by that commit. Its rounds are those of ``protocol.deployed_rounds``, whose keys
-protect no data. Never regenerate it.
+``stored-0.1.0.post3/rounds/`` was written by that commit. Its rounds are those of ``protocol.deployed_rounds``, whose
+keys protect no data. Never regenerate it.
 
     run/, new.csv, predicted.csv    a run on an invented table, and its predictions
     signed/, flipped.state          a round of resampling at epsilon 1, and the state of peer 0 after it
@@ -25,7 +25,7 @@ from p2p_labeldp.protocol.round_outcome import collected
 
 @pytest.fixture(autouse=True)
 def _stored(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("stored-a86ebb7") / "rounds", tmp_path / "stored"))
+    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("stored-0.1.0.post3") / "rounds", tmp_path / "stored"))
 
 
 def said(capsys, line):
