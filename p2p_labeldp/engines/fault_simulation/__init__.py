@@ -11,5 +11,6 @@ scenario_run.py    runs one such round and checks it
 pool_witness.py    records calls, endorsements and certificates for these checks
 sum_scenario.py    the same for masked counts
 studies/           the same for studies among sites
-search.py          runs many rounds, and finds out which faults a failing one needs
+search.py          runs many rounds
+shrinking.py       finds out which faults a failing run needs
 """

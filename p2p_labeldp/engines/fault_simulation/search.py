@@ -15,6 +15,7 @@ from p2p_labeldp.engines import tasks
 from p2p_labeldp.engines.fault_simulation import scenario, sum_scenario
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioResult
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
+from p2p_labeldp.engines.fault_simulation.shrinking import needed_faults
 from p2p_labeldp.engines.fault_simulation.studies import run as study_run
 from p2p_labeldp.engines.fault_simulation.studies import scenario as study_scenario
 from p2p_labeldp.engines.fault_simulation.studies.scenario import StudyScenario
@@ -116,15 +117,7 @@ def only(drawn: Drawn, places: Iterable[int]) -> Drawn:
 
 def shrink(drawn: Scenario | StudyScenario) -> list[int]:
     """Returns the indices of a minimal subset of the scenario's faults that still violates an invariant."""
-    needed = list(range(len(drawn.faults)))
-    shrunk = True
-    while shrunk:
-        shrunk = False
-        for candidate in list(needed):
-            fewer = [index for index in needed if index != candidate]
-            if play(only(drawn, fewer)).broken:
-                needed, shrunk = fewer, True
-    return needed
+    return needed_faults(len(drawn.faults), lambda kept: bool(play(only(drawn, kept)).broken))
 
 
 def search(
