@@ -16,6 +16,7 @@ from prometheus_client import CollectorRegistry, Counter, Gauge, generate_latest
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Answered, Ended, Event, Rejected, Traffic
+from p2p_labeldp.network import listening
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http.client import TrafficCount
 
@@ -81,7 +82,7 @@ class Operator:
         """Starts the server and returns its port. Raises ``ConfigurationError`` if the address can't be used."""
         self._web = web.Server(self._answer, access_log=None, keepalive_timeout=KEEPALIVE_SECONDS)
         try:
-            self._listener = await asyncio.get_running_loop().create_server(self._web, host, port)
+            self._listener = await listening.create_server(self._web, host, port)
         except OSError as error:
             raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="--operator") from error
         return int(self._listener.sockets[0].getsockname()[1])

@@ -11,7 +11,7 @@ from typing import Any, Protocol, cast
 from aiohttp import web
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network import open_files
+from p2p_labeldp.network import listening, open_files
 from p2p_labeldp.network.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS
 from p2p_labeldp.network.http.tls_connection import Secured
 
@@ -61,13 +61,13 @@ class Listener:
             place: dict[str, Any] = {"host": host, "port": port}
             if host.replace(".", "").isdigit():
                 place = {"sock": socket.create_server((host, port))}
-            self._listener = await asyncio.get_running_loop().create_server(
+            self._listener = await listening.create_server(
                 self.connection if tls is None else lambda: Secured(self.connection(), tls),
                 backlog=ACCEPTED_AT_ONCE,
                 **place,
             )
-            for listening in self._listener.sockets:
-                with socket.fromfd(listening.fileno(), listening.family, listening.type) as same:
+            for bound in self._listener.sockets:
+                with socket.fromfd(bound.fileno(), bound.family, bound.type) as same:
                     same.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)  # connections inherit it
                     same.listen(BACKLOG)
         except OSError as error:

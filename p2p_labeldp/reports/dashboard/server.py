@@ -31,6 +31,7 @@ from aiohttp import web
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
+from p2p_labeldp.network import listening
 from p2p_labeldp.protocol.address import authority, is_loopback
 from p2p_labeldp.reports.dashboard.board import Board, Kind
 from p2p_labeldp.reports.dashboard.page import closing_of, page
@@ -160,7 +161,7 @@ class Dashboard:
         self._loop = loop = asyncio.get_running_loop()
         server = _Server(self._answer, self._viewers, access_log=None)
         try:
-            listener = await loop.create_server(server, self._host, port)
+            listener = await listening.create_server(server, self._host, port)
         except OSError as error:
             started.set_exception(error)
             return
