@@ -121,12 +121,12 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
 
 def bind_of(address: str | None) -> str | None:
     """Returns the option ``--bind``, which must be a host name or an IP address."""
-    if address is not None:
-        from p2p_labeldp.protocol.address import authority
+    if address is None:
+        return None
+    from p2p_labeldp.protocol.address import parse_host
 
-        with renaming_field({"address": "--bind"}):
-            authority(address, 1)
-    return address
+    with renaming_field({"address": "--bind"}):
+        return parse_host(address)
 
 
 def peer_id(text: str, *, field: str) -> bytes:

@@ -12,7 +12,7 @@ from typing import TypeAlias
 import msgspec
 
 from p2p_labeldp.crypto.identity import ID_BYTES
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 # Given the id of an authenticated sender and a body, returns the body of the reply, at once.
 Handler: TypeAlias = Callable[[bytes, bytes], bytes]
@@ -76,20 +76,45 @@ def is_loopback(host: str) -> bool:
     return host == "localhost"
 
 
+def bracketed(host: str) -> str:
+    """Returns a host as it is written before a port: an IPv6 address in brackets."""
+    return f"[{host}]" if ":" in host else host
+
+
+def format_place(host: str, port: int) -> str:
+    """Returns ``host:port``, which ``parse_place`` reads."""
+    return f"{bracketed(host)}:{port}"
+
+
 def format_address(place: Address) -> str:
     """Returns ``id@host:port``, which ``parse_address`` reads."""
-    host = f"[{place.host}]" if ":" in place.host else place.host
-    return f"{place.peer_id.hex()}@{host}:{place.port}"
+    return f"{place.peer_id.hex()}@{format_place(place.host, place.port)}"
+
+
+def parse_host(text: str) -> str:
+    """Reads a host that a user wrote, or raises ``ConfigurationError``.
+
+    An IPv6 address can have brackets, capitals and leading zeros. It is returned in its usual form, because addresses
+    are signed and compared as texts.
+    """
+    host = text[1:-1] if text.startswith("[") and text.endswith("]") else text
+    if ":" in host:
+        if "%" in host:
+            problem = "the zone after % means nothing to other computers, so give an address that needs none"
+            raise ConfigurationError(f"host {host[:80]!r} given; {problem}", field="address")
+        with suppress(ValueError):
+            host = str(ipaddress.IPv6Address(host))
+    authority(host, 1)
+    return host
 
 
 def parse_address(text: str) -> tuple[bytes, str, int]:
     """Splits ``id@host:port``, or raises ``ConfigurationError``. The id is in hex, an IPv6 address in brackets."""
     match = _ADDRESS.fullmatch(text)
     if match is None:
-        raise ConfigurationError(
-            f"{text[:200]!r} given; id@host:port is needed, with an id of {2 * ID_BYTES} hex digits", field="address"
-        )
-    host, port = match[2] or match[3], int(match[4])
+        needed = f"id@host:port is needed, with an id of {2 * ID_BYTES} hex digits"
+        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_about_brackets(text)}", field="address")
+    host, port = parse_host(match[2] or match[3]), int(match[4])
     authority(host, port)
     return bytes.fromhex(match[1]), host, port
 
@@ -97,8 +122,13 @@ def parse_address(text: str) -> tuple[bytes, str, int]:
 def parse_place(text: str, *, field: str = "address") -> tuple[str, int]:
     """Splits ``host:port``, or raises ``ConfigurationError``. An IPv6 address is in brackets."""
     host, colon, port = text.rpartition(":")
-    host = host.removeprefix("[").removesuffix("]")
-    if not colon or not host or not port.isascii() or not port.isdigit() or not 1 <= int(port) <= 65535:
-        raise ConfigurationError(f"{text[:200]!r} given; host:port is needed, with a port from 1 to 65535", field=field)
-    authority(host, int(port))
-    return host, int(port)
+    has_port = colon and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535
+    if not has_port or not host or (host.endswith(":") and not host.endswith("::")):  # "::1" is not ":" and the port 1
+        needed = "host:port is needed, with a port from 1 to 65535"
+        raise ConfigurationError(f"{text[:200]!r} given; {needed}{_about_brackets(text)}", field=field)
+    with renaming_field({"address": field}):
+        return parse_host(host), int(port)
+
+
+def _about_brackets(text: str) -> str:
+    return "; write an IPv6 address as in [::1]:7800" if text.count(":") > 1 and "://" not in text else ""

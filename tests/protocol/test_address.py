@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.protocol.address import authority, format_address, parse_address
+from p2p_labeldp.protocol.address import authority, format_address, parse_address, parse_host, parse_place
 
 
 class Place(NamedTuple):
@@ -53,6 +53,21 @@ def test_an_address_has_its_id_in_hex_and_ipv6_in_brackets():
 )
 def test_authorities_follow_rfc_9421(host, port, expected):
     assert authority(host, port) == expected
+
+
+@pytest.mark.parametrize("host", ["2001:db8::1", "2001:DB8::1", "2001:0db8:0:0:0:0:0:0001"])
+def test_every_spelling_of_an_ipv6_address_gives_its_usual_form(host):
+    assert parse_place(f"[{host}]:7800") == parse_address(f"{'0' * 64}@[{host}]:7800")[1:] == ("2001:db8::1", 7800)
+    assert parse_host(host) == parse_host(f"[{host}]") == "2001:db8::1"
+
+
+@pytest.mark.parametrize(
+    ("text", "remedy"),
+    [("::1", r"\[::1\]:7800"), ("2001:db8::1", r"\[::1\]:7800"), ("[::1]", "port"), ("[fe80::1%eth0]:7800", "zone")],
+)
+def test_a_mistake_in_an_ipv6_address_is_named_with_its_option(text, remedy):
+    with pytest.raises(ConfigurationError, match=f"^--listen: .*{remedy}"):
+        parse_place(text, field="--listen")
 
 
 NO_NAMES = ["", "a b", "a/b", "u@h", "a:b", "A", "é", "a..b", ".a", "a.", "-a", "a-", "a\n", "a\r\nx: y", "a?", "a#"]

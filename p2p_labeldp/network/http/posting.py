@@ -14,6 +14,7 @@ from yarl import URL
 
 from p2p_labeldp.errors import RemoteProtocolError
 from p2p_labeldp.network.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS, is_encoded, repeated_field
+from p2p_labeldp.protocol.address import bracketed
 
 CACHED_URLS = 1 << 12
 IDLE_SECONDS = 2.0  # how long an unused connection stays open; much less than the server's timeout
@@ -138,7 +139,8 @@ async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
 
 @lru_cache(maxsize=CACHED_URLS)
 def _url(scheme: str, host: str, port: int, path: str) -> URL:
-    return URL.build(scheme=scheme, host=host, port=port, path=path, encoded=True)
+    # With ``encoded``, yarl takes the host as it is, so an IPv6 address needs its brackets here.
+    return URL.build(scheme=scheme, host=bracketed(host), port=port, path=path, encoded=True)
 
 
 def _bindable_socket(info: Any) -> socket.socket:
