@@ -30,6 +30,8 @@ from contextlib import contextmanager
 from numbers import Integral
 from types import FrameType
 
+from p2p_labeldp.remedies import worded, wordings_of
+
 
 class LabelDPError(Exception):
     """Base class of all exceptions that this package raises on purpose.
@@ -63,7 +65,13 @@ class ConfigurationError(LabelDPError):
 
     def __init__(self, message: str, *, field: str | None = None, code: str = "") -> None:
         super().__init__(f"{field}: {message}" if field else str(message))
-        self.message, self.field, self.code = message, field, code
+        self.message, self.field, self.code = str(message), field, code
+        self._wordings = wordings_of([message])
+
+    @property
+    def wording(self) -> str:
+        """The message with its words for each reader, for the package's own use; see ``remedies``."""
+        return worded(self.message, self._wordings)
 
 
 class InUse(ConfigurationError):
@@ -82,7 +90,7 @@ def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
         word = words.get(exc.field or "")
         if word is None:
             raise
-        raise ConfigurationError(exc.message, field=word, code=exc.code) from exc
+        raise ConfigurationError(exc.wording, field=word, code=exc.code) from exc
 
 
 @contextmanager

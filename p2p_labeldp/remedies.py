@@ -10,13 +10,22 @@ makes a sentence marks its options and remedies, and joins the parts with ``+``:
     too many rows; use engine='population'
     too many rows
 
-A ``Wording`` is a ``str``, because programs read notes and messages as texts. Any other operation, an f-string for
-example, keeps only the words for a command.
+Any other operation, an f-string for example, keeps only the words for a command.
+
+A ``Wording`` never reaches a user's program, because msgspec and PyYAML refuse a subclass of ``str``. A public record
+holds the plain text, and beside it what ``wordings_of`` returns, from which ``worded`` makes the ``Wording`` again. A
+public function takes a ``Reader``, and returns the words for that reader.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Mapping
+from typing import TypeAlias
+
+Reader: TypeAlias = Callable[[str], str]
+"""Chooses the words of a text: ``str`` for a command, ``for_python`` or ``plainly``."""
+Wordings: TypeAlias = Mapping[str, tuple[str, str]]
+"""The words for Python and the plain words of some texts, by their words for a command."""
 
 
 class Wording(str):
@@ -67,6 +76,19 @@ def for_python(text: str) -> str:
 def plainly(text: str) -> str:
     """Returns a text with settings in words, and without remedies that need an option."""
     return text.plain if isinstance(text, Wording) else text
+
+
+def wordings_of(texts: Iterable[str]) -> Wordings:
+    """Returns the other words of those texts that have any."""
+    return {str(text): (text.python, text.plain) for text in texts if isinstance(text, Wording)}
+
+
+def worded(text: str, wordings: Wordings) -> str:
+    """Returns a text with its other words, if ``wordings`` has them."""
+    if isinstance(text, Wording) or text not in wordings:
+        return text
+    python, plain = wordings[text]
+    return Wording(text, python=python, plain=plain)
 
 
 def plain_words(texts: Iterable[str]) -> dict[str, str]:

@@ -2,20 +2,27 @@
 
 import ast
 import copy
+import dataclasses
 import pickle
 import re
 from pathlib import Path
 
+import msgspec
 import numpy as np
 import pandas as pd
 import pytest
+import yaml
 
 import p2p_labeldp
-from p2p_labeldp import ConfigurationError, simulate
+from p2p_labeldp import ConfigurationError, experiment, load, simulate
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.data import user_tables
+from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.legacy import stored_sentences
 from p2p_labeldp.remedies import Wording, for_python, plainly, remedy, with_options
+from p2p_labeldp.reports import losses, privacy_answer
+from p2p_labeldp.results import verdict
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
 ONLY_FOR_COMMANDS = (
@@ -42,7 +49,7 @@ UNMARKED = {
 
 def test_the_parts_of_a_sentence_keep_their_words_when_they_are_joined_copied_and_sent():
     text = "'--x' is lost; " + with_options("use {} or {}", "--new-state", "--engine virtual") + remedy(" (--keep)")
-    for same in (text, copy.deepcopy(text), pickle.loads(pickle.dumps(ConfigurationError(text))).message):
+    for same in (text, copy.deepcopy(text), pickle.loads(pickle.dumps(ConfigurationError(text))).wording):
         assert same == "'--x' is lost; use --new-state or --engine virtual (--keep)"
         assert for_python(same) == "'--x' is lost; use new_state or engine='virtual'"
         assert plainly(same) == "'--x' is lost; use --new-state or --engine virtual"
@@ -51,7 +58,7 @@ def test_the_parts_of_a_sentence_keep_their_words_when_they_are_joined_copied_an
 def test_an_error_keeps_its_words_and_code_under_another_field():
     with pytest.raises(ConfigurationError) as caught, renaming_field({"a": "b"}):
         raise ConfigurationError(Wording("--x", python="x"), field="a", code="cause")
-    assert (str(caught.value), for_python(caught.value.message), caught.value.code) == ("b: --x", "x", "cause")
+    assert (str(caught.value), for_python(caught.value.wording), caught.value.code) == ("b: --x", "x", "cause")
 
 
 def unmarked_options(source):
@@ -101,6 +108,39 @@ def test_notes_in_python_name_no_option_and_keep_the_names_of_columns():
     notes = "\n".join(simulate(X=table.drop(columns="ill"), y=table["ill"], seed=0).result.notes)
     assert re.findall(r"\S*--\S*", notes) == ["'a--b':"]
     assert "features are public; remove it from X" in notes
+
+
+@pytest.mark.slow
+def test_programs_get_plain_texts_that_every_encoder_takes(tmp_path):
+    file = tmp_path / "table.csv"
+    untidy_table().to_csv(file, index=False)
+    table, rows = user_tables.load(file, label="ill"), user_tables.read(file)
+    features = feature_columns.features(rows, label="ill", choices=user_tables.Choices())
+    config = load("iris", [f"data.csv='{file}'", "data.label=ill", "clusters.count=2"])
+    lossy = simulate(data="iris", engine="virtual", seed=1, conditions={"leaving": 0.9}, tolerated_loss=0.0).result
+    with pytest.raises(ConfigurationError) as caught:
+        experiment.prepare(load("iris", ["conditions.message_loss=0.1"]), engine="population", seed=1)
+    texts = {
+        "notes": table.notes,
+        "findings": [dataclasses.asdict(one) for one in table.findings],
+        "features": features.notes,
+        "warnings": disclosure_warnings.warnings(rows, features, label="ill"),
+        "prepared": experiment.prepare(config, engine="population", seed=1).notes,
+        "message": caught.value.message,
+        "advice": verdict.mechanisms_by_trust(),
+        "losses": losses.lines(lossy),
+        "proof": privacy_answer.OUTSIDE_PROOF,
+    }
+    assert all(texts.values())
+    assert yaml.safe_load(yaml.safe_dump(texts)) == msgspec.json.decode(msgspec.json.encode(texts))
+    assert msgspec.msgpack.decode(msgspec.msgpack.encode(table.findings), type=tuple[user_tables.Finding, ...])
+
+
+def test_a_finding_keeps_the_other_words_only_of_the_texts_that_it_has():
+    finding = user_tables.Finding(text="line 7" + remedy("; --keep"), saved="a line" + remedy("; --keep"))
+    hidden = dataclasses.replace(finding, text=finding.saved)
+    assert (plainly(finding.wording), plainly(hidden.wording)) == ("line 7", "a line")
+    assert b"7" not in msgspec.json.encode(hidden)
 
 
 def test_python_is_asked_every_question_about_a_table():

@@ -108,7 +108,7 @@ TOPICS = {
     "Randomize one update": (Entry("updates.mechanisms.separated.Separated", returned=True),),
     "Errors and warnings": (
         Entry("LabelDPError"),
-        Entry("ConfigurationError"),
+        Entry("ConfigurationError", internal=("wording",)),
         Entry("errors.PrivacyError"),
         Entry("errors.BudgetExhausted"),
         Entry("errors.ClusterTooSmall"),

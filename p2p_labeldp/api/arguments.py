@@ -115,7 +115,7 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
             return function(*args, **kwargs)
         except ConfigurationError as exc:
             key = (exc.field or "").removeprefix("--")
-            raise ConfigurationError(for_python(exc.message), field=ARGUMENTS.get(key, key) or None) from exc
+            raise ConfigurationError(for_python(exc.wording), field=ARGUMENTS.get(key, key) or None) from exc
 
     return plain_arguments(checked)
 

@@ -305,7 +305,7 @@ def simulate(
     array_warnings.warn(array_warnings.about_table(own))
     done = experiment.run(config, engine=engine, seed=number, table=table, kind=kind, warn=False)
     label_space = experiment.split_of(config, seed=number, table=table).label_space
-    in_python = {note: for_python(note) for note in (own.notes if own else ())}
+    in_python = {note: for_python(note) for note in (own.worded_notes if own else ())}
     notes = [in_python.get(note, note) for note in done.result.notes]
     return Simulated(
         result=msgspec.structs.replace(done.result, notes=notes, plain_notes=None),

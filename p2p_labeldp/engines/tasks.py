@@ -101,7 +101,7 @@ def _on_dask(
                 raise ConfigurationError(f"a worker has no module {exc.name!r}; {remedy}", field="dask") from exc
             except ConfigurationError as exc:
                 same = "; each worker needs this file at the same path" * ("can't be read" in str(exc))
-                raise ConfigurationError("on a Dask worker, " + exc.message + same, field=exc.field) from exc
+                raise ConfigurationError("on a Dask worker, " + exc.wording + same, field=exc.field) from exc
             if python != _PYTHON:
                 raise ConfigurationError(f"a worker has Python {python}; use {_PYTHON} on all workers", field="dask")
             if found != __version__:

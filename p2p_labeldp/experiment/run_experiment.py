@@ -24,7 +24,6 @@ from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN, Kind
 from p2p_labeldp.plain_values import plain_arguments
-from p2p_labeldp.remedies import plain_words
 from p2p_labeldp.results import gossip_spread, saved_model, statement
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.central_mechanisms import AnyMechanism
@@ -160,8 +159,8 @@ def run(
         versions=versions(),
         unverified=not prepared.split.verified,
         reports=played.noisy.reports() if config.output.reports else None,
-        notes=[*map(str, prepared.notes), *[kind.explanation] * (kind.key == OWN)],
-        plain_notes=plain_words(prepared.notes) if prepared.notes or kind.key == OWN else None,
+        notes=[*prepared.notes, *[kind.explanation] * (kind.key == OWN)],
+        plain_notes=(prepared.plain_notes or {}) if prepared.notes or kind.key == OWN else None,
         clock=config.network.clock if engine_table.named(engine).has_processes else None,
         conditions=played.conditions,
         gossip=gossip_spread.of_events(played.facts, fan_out=prepared.study.terms.fan_out) if has_peers else None,

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.events import SHORT_ID
-from p2p_labeldp.remedies import Wording, joined
+from p2p_labeldp.remedies import Reader, Wording, joined
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, tolerated_loss_for_all
 
@@ -34,9 +34,9 @@ _CAUSES = {
 """What happened, and what to try apart from a larger tolerated loss."""
 
 
-def lines(result: Result) -> list[str]:
+def lines(result: Result, reader: Reader = str) -> list[str]:
     """Returns what the simulated conditions did, or what a real learner knows; empty for any other round."""
-    return _simulated(result) if result.turnout is None else _real(result.turnout)
+    return list(map(reader, _simulated(result) if result.turnout is None else _real(result.turnout)))
 
 
 def listed(ids: Sequence[int]) -> str:

@@ -31,10 +31,11 @@ METHODS = {
 }
 """Printed name of a method, by its code."""
 _MALICIOUS = Wording("exchange.adversary=malicious", plain="the rule for a malicious learner")
-OUTSIDE_PROOF = (
+_OUTSIDE_PROOF = (
     "In this run, calls between members could fail, which that proof does not cover. So only the local epsilon is"
     " proved here. With " + _MALICIOUS + ", the proof holds on any network."
 )
+OUTSIDE_PROOF = str(_OUTSIDE_PROOF)
 _HELP = {
     "resampling": "a malicious participant or an observer of the network helps the learner",
     "permute": "the party that mixes the labels helps the learner, or all other participants do",
@@ -107,7 +108,7 @@ def decided(result: Result) -> Claims:
         whom=NAMES[LEARNER] if held is None else held.learner,
         outside_proof=outside_proof,
         rule=None if held is None else held.rule,
-        caveats=[OUTSIDE_PROOF] if outside_proof else _older_rule(result, held),
+        caveats=[_OUTSIDE_PROOF] if outside_proof else _older_rule(result, held),
         admission=[held.admission] if held is not None and held.admission else [],
     )
 

@@ -4,12 +4,12 @@ The terminal, the report page and the dashboard all show these texts. ``privacy_
 """
 
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.remedies import Wording
+from p2p_labeldp.remedies import Reader, Wording
 from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.result import Result
 
 
-def usefulness(result: Result) -> str:
+def usefulness(result: Result, reader: Reader = str) -> str:
     """Says in one sentence whether the model is of use, or why that is not known."""
     if result.verdict is not None:
         return str(result.verdict)
@@ -18,7 +18,7 @@ def usefulness(result: Result) -> str:
     if result.accuracy.held_out == 0 and result.outcomes.get("reported"):
         if result.turnout is not None:  # a real learner
             tested = Wording("`predict` tests it", plain="it can be tested")
-            return "The learner has no labels to test the model; " + tested + " on a table that has them."
+            return reader("The learner has no labels to test the model; " + tested + " on a table that has them.")
         return "The model was not tested, because no rows were held out."
     return "No model was trained: there were no reports."
 

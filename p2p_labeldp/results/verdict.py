@@ -18,7 +18,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.remedies import Wording, plain_words
+from p2p_labeldp.remedies import Reader, Wording, plain_words
 from p2p_labeldp.results.risk_figures import NORMAL, RiskFigures, share_interval
 
 Labels = npt.NDArray[np.integer[Any]]
@@ -193,13 +193,17 @@ def _advice(rows: npt.NDArray[np.int64], flip: float, num_classes: int) -> list[
     compare = Wording("the command compare", plain="a comparison")
     return [
         *advice,
-        *mechanisms_by_trust(),
+        *_by_trust(),
         compare + " shows whether another mechanism does better at the same epsilon",
     ]
 
 
-def mechanisms_by_trust() -> list[str]:
+def mechanisms_by_trust(reader: Reader = str) -> list[str]:
     """Says which mechanism fits which trust. This depends on no label."""
+    return list(map(reader, _by_trust()))
+
+
+def _by_trust() -> list[str]:
     found: list[str] = []
     for kind in (kind for kind in kinds.table().values() if kind.fits):
         options = f"--mechanism {kind.key}{'' if kind.by_peers else ' --engine population'}"

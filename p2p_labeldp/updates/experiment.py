@@ -312,7 +312,7 @@ def _noise(planned: Rounds, chosen: Updates) -> SideBySide:
     try:
         return side_by_side(planned, epsilon=chosen.central_epsilon, delta=chosen.delta, sigma=chosen.sigma)
     except ConfigurationError as exc:
-        raise ConfigurationError(exc.message, field="updates.central_epsilon") from exc
+        raise ConfigurationError(exc.wording, field="updates.central_epsilon") from exc
 
 
 def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event: None) -> Trained:

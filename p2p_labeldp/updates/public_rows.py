@@ -73,7 +73,7 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
     def of_examined(cls, table: UserTable, source: Source) -> PublicRows:
         """Describes a table that ``protected_rows.examined`` returned."""
         assert table.reading is not None
-        return cls.of(table.reading, table.features, table.labels, source, table.notes)
+        return cls.of(table.reading, table.features, table.labels, source, table.worded_notes)
 
     @classmethod
     def of_table(cls, path: str | Path, *, label: str, choices: Choices | None = None) -> PublicRows:

@@ -144,7 +144,7 @@ def _encoded(
         public=found,
         features=protected_rows.features_of(protected, found.reading, form),
         labels=protected_rows.labels_of(protected, found.reading, choices=choices, otherwise=found.commonest),
-        remarks=tuple(f"in the {source}: " + finding.text for finding in table.findings),
+        remarks=tuple(f"in the {source}: " + finding.wording for finding in table.findings),
     )
 
 
@@ -155,9 +155,9 @@ def naming(source: Source, count: int) -> Iterator[None]:
     try:
         yield
     except UnsettledTable as exc:
-        raise UnsettledTable(replace(one, text=f"{where}: " + one.text) for one in exc.findings) from exc
+        raise UnsettledTable(replace(one, text=f"{where}: " + one.wording) for one in exc.findings) from exc
     except ConfigurationError as exc:
         if exc.field not in ("data.csv", "data.label") or exc.code == "no column":
             raise
         remedy = ", so name them with " + CLASSES_OPTION + " or hold out more rows" if exc.code == "one class" else ""
-        raise ConfigurationError(f"{where}: " + exc.message + remedy, field=exc.field) from exc
+        raise ConfigurationError(f"{where}: " + exc.wording + remedy, field=exc.field) from exc

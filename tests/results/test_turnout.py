@@ -92,6 +92,7 @@ def test_result_page_and_dashboard_say_the_same_and_only_the_result_names_member
     assert result.from_json(result.to_json(done)) == done
     assert "1-19" in msgspec.to_builtins(done)["turnout"]["silent"]
     html = page.render([kept(done)], [[]])
-    assert all(plainly(line) in html and line in closing_of(done)["remarks"] for line in said)
+    assert all(line in html for line in losses.lines(done, plainly))
+    assert all(line in closing_of(done)["remarks"] for line in said)
     assert closing_of(done)["warnings"] == said
     assert "1-19" not in html

@@ -51,6 +51,11 @@ def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> li
 
     ``remedy`` says what to do about a column, for a command that has no ``--leave-out``.
     """
+    return list(map(str, worded_warnings(rows, found, label=label, remedy=remedy)))
+
+
+def worded_warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> list[str]:
+    """Like ``warnings``, with the words for each reader."""
     lines = []
     advice = f"; {remedy}" if remedy else remedies.remedy("; --leave-out removes it", python="; remove it from X")
     kept = set(found.source)

@@ -1,5 +1,6 @@
 """Remarks and questions about a table, with the option that settles each."""
 
+import dataclasses
 import re
 import shlex
 import sys
@@ -7,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording, joined
+from p2p_labeldp.remedies import Wording, Wordings, joined, worded, wordings_of
 
 FIELD = "data.csv"
 MOST_WORDS = 8  # categories that a summary names
@@ -18,8 +19,8 @@ class Finding:
     """A note or a question about a table, for its user.
 
     Args:
-        text: The sentence. It names the column and, where one cell is meant, its value and line. A remedy that needs
-            an option is marked as in ``remedies``.
+        text: The sentence. It names the column and, where one cell is meant, its value and line. It can be given as a
+            ``Wording``, and is kept as a plain text.
         column: Name of the column; None if the whole table is meant.
         answer: Command-line arguments that would resolve it. ``look`` adds them to the command that it suggests.
         open: Whether it is a question that the user must answer before the table can be used.
@@ -28,6 +29,7 @@ class Finding:
         saved: The sentence for files, if ``text`` has a line number or quotes a cell. In a table that is sorted by its
             label, both can reveal labels.
         kind: What was found, such as ``gaps`` or ``several units``. It stays when the sentence is reworded.
+        wordings: The words of ``text`` and ``saved`` for readers who have no options. They are filled in.
     """
 
     text: str
@@ -38,6 +40,18 @@ class Finding:
     field: str = FIELD
     saved: str = ""
     kind: str = ""
+    wordings: Wordings = dataclasses.field(default_factory=dict, compare=False, repr=False)
+
+    def __post_init__(self) -> None:
+        texts = {name: worded(getattr(self, name), self.wordings) for name in ("text", "saved")}
+        object.__setattr__(self, "wordings", wordings_of(texts.values()))
+        for name, text in texts.items():
+            object.__setattr__(self, name, str(text))
+
+    @property
+    def wording(self) -> str:
+        """The sentence with its words for each reader."""
+        return worded(self.text, self.wordings)
 
 
 def table_error(text: str) -> ConfigurationError:
@@ -53,6 +67,12 @@ def as_key(name: str) -> Wording:
 def saved_notes(findings: Iterable[Finding]) -> tuple[str, ...]:
     """Returns the sentences that files may hold, sorted. They do not depend on labels or on the order of rows."""
     return tuple(sorted({finding.saved or finding.text for finding in findings if not finding.reads_labels}))
+
+
+def worded_notes(notes: Iterable[str], findings: Iterable[Finding]) -> tuple[str, ...]:
+    """Returns the ``saved_notes`` of these findings with their words for each reader."""
+    wordings = {text: words for finding in findings for text, words in finding.wordings.items()}
+    return tuple(worded(note, wordings) for note in notes)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -101,9 +121,9 @@ class UnsettledTable(ConfigurationError):
         self.findings = tuple(findings)
         self.questions = tuple(finding for finding in self.findings if finding.open)
         if len(self.questions) == 1:
-            super().__init__(self.questions[0].text, field=self.questions[0].field)
+            super().__init__(self.questions[0].wording, field=self.questions[0].field)
         else:
-            listed = joined("; ", (f"({i}) " + question.text for i, question in enumerate(self.questions, 1)))
+            listed = joined("; ", (f"({i}) " + question.wording for i, question in enumerate(self.questions, 1)))
             super().__init__(f"{len(self.questions)} questions: " + listed, field=FIELD)
 
     @property

@@ -32,6 +32,7 @@ from p2p_labeldp.data.user_tables.findings import (
     UnsettledTable,
     saved_notes,
     table_error,
+    worded_notes,
 )
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -74,6 +75,11 @@ class UserTable:
 
     def __len__(self) -> int:
         return len(self.labels)
+
+    @property
+    def worded_notes(self) -> tuple[str, ...]:
+        """The ``notes`` with their words for each reader; see ``remedies``."""
+        return worded_notes(self.notes, self.findings)
 
     def split(
         self, *, seed: int, test_share: float, peers: int | None = None, rows: npt.NDArray[np.int64] | None = None
@@ -194,7 +200,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
     found = _features(rows, taking_part, kept, label=label, choices=choices)
     findings = [*notes, *about_labels.findings, *found.findings]
     if found.columns:
-        warnings = disclosure_warnings.warnings(taking_part, found, label=label)
+        warnings = disclosure_warnings.worded_warnings(taking_part, found, label=label)
         findings += [Finding(text=text, kind="disclosure") for text in warnings]
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing

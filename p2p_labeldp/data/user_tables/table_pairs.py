@@ -154,11 +154,11 @@ def named(table: str, *, path: str | None = None, field: str = FIELD, remedy: st
     try:
         yield
     except UnsettledTable as exc:
-        raise UnsettledTable(replace(one, text=f"in {table}: " + one.text) for one in exc.findings) from exc
+        raise UnsettledTable(replace(one, text=f"in {table}: " + one.wording) for one in exc.findings) from exc
     except ConfigurationError as exc:
         where = "" if path is not None and repr(path) in exc.message else f"in {table}: "
         key = field if exc.field == FIELD else exc.field
-        raise ConfigurationError(where + exc.message + remedy, field=key) from exc
+        raise ConfigurationError(where + exc.wording + remedy, field=key) from exc
 
 
 def _is_unicode(found: Content) -> bool:

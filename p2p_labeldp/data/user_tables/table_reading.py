@@ -114,7 +114,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
             if isinstance(rules, NumberColumn):
                 column = Column(name, cells, rows, decimal=decimals[name], choice=ColumnChoice(), keep=True)
                 values, more = known_numbers(column, rules)
-                findings += [replace(finding, text=plainly(finding.text), answer=()) for finding in more]
+                findings += [replace(finding, text=plainly(finding.wording), answer=()) for finding in more]
             else:
                 dated, ambiguous, more = _with_dates(rules, cells)
                 values = dated.columns(cells, others=others)

@@ -47,7 +47,7 @@ _TEMPLATES = jinja2.Environment(
 )
 _TEMPLATES.filters.update(epsilon=epsilon, delta=delta, digits_up=digits_up, thousands="{:,}".format)
 _TEMPLATES.filters.update(plainly=plainly, stored=_stored_plainly)
-_TEMPLATES.globals["scale"] = epsilon_scale.DESCRIPTION
+_TEMPLATES.globals.update(scale=epsilon_scale.DESCRIPTION, plainly=plainly)
 
 
 def filled(template: str, **values: object) -> str:

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import PurePath
 
 from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.remedies import plainly
 from p2p_labeldp.reports import explanations, losses, privacy_answer, result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
@@ -62,7 +63,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         privacy=privacy_answer.statements(run.result),
         claims=privacy_answer.decided(run.result),
         protections=privacy_answer.protections(run.result),
-        losses=losses.lines(run.result),
+        losses=losses.lines(run.result, plainly),
         cautions=result_warnings.due(run.result),
         mechanism=MECHANISMS.get(run.mechanism, ""),
         masked=kinds.is_masked(run.mechanism),
@@ -76,7 +77,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         ],
         not_protected=NOT_PROTECTED,
         outcomes=OUTCOMES,
-        by_trust=mechanisms_by_trust(),
+        by_trust=mechanisms_by_trust(plainly),
         most_rows=MOST_ROWS,
         flips=flips,
         figures=figures,
