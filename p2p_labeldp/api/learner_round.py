@@ -1,7 +1,7 @@
 """``open_round``: a real learner in the caller's event loop, in any thread.
 
 It runs the code of the command ``learner``. Signals and output are left to the caller. Cancelling it does what SIGTERM
-does to the command.
+does to the command, and ``resumable`` corresponds to ``--exit-status``.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from p2p_labeldp.config.public_features import asks_for_updates, given_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import deployed_learner, public_round, training
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -105,6 +106,7 @@ async def open_round(
     tls_key: str | None = None,
     tls_authority: str | None = None,
     on_event: Callable[[Event], object] | None = None,
+    resumable: bool = False,
 ) -> AsyncIterator[OpenRound]:
     """Runs the learner of one round among real peers, in your own event loop. Use it with ``async with``.
 
@@ -135,6 +137,8 @@ async def open_round(
         tls_key: The certificate's private key.
         tls_authority: Certificate authority of the peers.
         on_event: Gets the learner's events. It can be a coroutine function.
+        resumable: Keep the round if the block is cancelled or raises an exception, so that the same call continues it.
+            Set this in a service, whose tasks are cancelled before a reboot. It needs ``key``.
 
     Raises:
         ConfigurationError: An argument is wrong, or the key is in use. No round was opened.
@@ -179,6 +183,8 @@ async def open_round(
         public = PublicRows.of(reading, rows, (), "public rows")
         return public_run.of_public_rows(config, public, given=given_updates(overrides))
 
+    if resumable and key is None:
+        raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
     address: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
     async with listening(on_event) as tell, AsyncExitStack() as files:
@@ -209,7 +215,7 @@ async def open_round(
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
                 lead = _lead_labels(prepared, setup, stopped, out=directory, classes=classes)
-        async with running(lead, stopped) as task:
+        async with running(lead, stopped, resumable=resumable) as task:
             either: list[asyncio.Future[Any]] = [address, task]
             await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
             if task.done():

@@ -42,13 +42,21 @@ logging.getLogger("p2p_labeldp.network").addHandler(logging.NullHandler())
 
 
 @asynccontextmanager
-async def running(work: Coroutine[Any, Any, _T], stopped: asyncio.Event) -> AsyncIterator[asyncio.Task[_T]]:
-    """Runs a party during the block. Then it stops the party and waits for it, also if the block was cancelled."""
+async def running(
+    work: Coroutine[Any, Any, _T], stopped: asyncio.Event, *, resumable: bool = False
+) -> AsyncIterator[asyncio.Task[_T]]:
+    """Runs a party during the block. Then it stops the party and waits for it, also if the block was cancelled.
+
+    If ``resumable``, an exception or a cancellation only interrupts the party, so its round stays in its state file.
+    """
     task = asyncio.create_task(work)
     try:
         yield task
     except BaseException:
-        stopped.set()
+        if resumable:
+            task.cancel()
+        else:
+            stopped.set()
         await first_of(asyncio.gather(task, return_exceptions=True))  # the block's exception is the one to raise
         raise
     stopped.set()

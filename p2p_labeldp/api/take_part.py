@@ -1,7 +1,7 @@
 """``take_part``: a real peer in the caller's event loop, in any thread.
 
-It runs the code of the command ``peer``. Signals and output are left to the caller. Cancelling it does what SIGTERM
-does to the command.
+It runs the code of the command ``peer``. Signals and output are left to the caller. Cancelling it does what Ctrl-C
+does to the command, or with ``resumable`` what SIGTERM does.
 """
 
 from __future__ import annotations
@@ -135,6 +135,7 @@ async def take_part(
     updates: bool = False,
     max_delta: float | None = None,
     mechanism: str | None = None,
+    resumable: bool = False,
 ) -> PeerOutcome:
     """Runs one peer, which holds one example, in a round of a real learner.
 
@@ -176,6 +177,8 @@ async def take_part(
         max_delta: Largest delta of the round. A delta above 1/400, which is that of 20 members, causes a warning.
         mechanism: Take part only in ``resampling``, or only in ``masked_counts``. By default the learner chooses, and
             a masked sum causes a warning, because its protocol is only partly proved.
+        resumable: Keep the round if the call is cancelled, so that the same call continues it. Set this in a service,
+            whose tasks are cancelled before a reboot. By default a cancelled peer leaves its round.
 
     Raises:
         ConfigurationError: An argument is wrong, or the key is in use. Nothing was sent.
@@ -213,7 +216,7 @@ async def take_part(
             work = deployed_peers.run_to_outcomes(
                 [peer], stopped, tell=tell, ended=ends.append, operator=monitor, tls=tls
             )
-            async with running(work, stopped) as task:
+            async with running(work, stopped, resumable=resumable) as task:
                 await asyncio.wait([task])
 
     with naming_arguments():

@@ -47,7 +47,8 @@ learner makes up. Only --max-local-epsilon holds against them.
 
 The state file records that the label was released: each label is released only once, to whatever learner. The state
 file belongs to the key, and this command does not start with a key whose state file is missing. It also holds the
-peer's round: after a crash, start the same command again. The peer then continues or abstains. SIGTERM ends it.
+peer's round: after a crash, a reboot or SIGTERM, start the same command again, and the peer continues. Ctrl-C and
+SIGUSR1 make it leave the round. If it has accepted a roster by then, it leaves for good, and its label is spent.
 
 With --updates the peer takes part in private updates instead, and in nothing else: its features stay private too. It
 only calls the learner, so it needs no --listen and no open port. --max-epsilon then limits one report, and
@@ -204,9 +205,12 @@ def command(
         warn_without_limit(policy, budget=label_budget, log_json=serving.log_json)
         take_part([party], tell=on_event, ended=outcome, stopping=stopping, operator=place, tls=tls)
         spent = party.spent
-    status, line = peer_ending.of(ends[0] if ends else None, spent=spent, stopped=stopping.asked)
+    ended = ends[0] if ends else None
+    status, line = peer_ending.of(ended, spent=spent, stopped=stopping.asked, interrupted=stopping.interrupted)
     if status and as_text:
         typer.echo(line, err=True)
+    elif status and stopping.asked:  # the outcome alone does not say whether the round can be continued
+        serving.say(line)
     return int(status) if exit_status else 0
 
 
@@ -253,12 +257,24 @@ def take_part(
 ) -> None:
     """Runs ``deployed_peers.run_to_outcomes`` in an event loop of its own, until a signal at the latest.
 
-    After a signal the peers abstain. If ``resumable``, they keep their rounds in their state files instead.
+    SIGTERM only interrupts peers with state files, and ``ended`` then gets their outcomes so far. After SIGUSR1 or
+    Ctrl-C they leave their round. If ``resumable``, Ctrl-C only interrupts them too, and ``ended`` gets only final
+    outcomes.
     """
     from p2p_labeldp.network import deployed_peers, event_loop
 
-    work = partial(deployed_peers.run_to_outcomes, parties, tell=tell, ended=ended, operator=operator, tls=tls)
-    event_loop.run(stopping.around(work, cancel=resumable))
+    waiting = {party.name: party for party in parties}
+
+    def finished(outcome: events.Ended) -> None:
+        del waiting[outcome.peer]
+        ended(outcome)
+
+    work = partial(deployed_peers.run_to_outcomes, parties, tell=tell, ended=finished, operator=operator, tls=tls)
+    can_continue = resumable or all(party.store is not None for party in parties)
+    event_loop.run(stopping.around(work, cancel=can_continue, ctrl_c_ends=not resumable))
+    if not resumable:
+        for party in waiting.values():
+            ended(deployed_peers.outcome_so_far(party))
 
 
 def tell_outcome(outcome: events.Ended, *, as_json: bool) -> None:

@@ -37,7 +37,8 @@ revealed, and this command warns.
 
 With "updates": true in FILE, the peers take part in private updates and in nothing else, as with `peer --updates`.
 
-With --exit-status, the status is 0 when every peer has an outcome. After SIGTERM the same command continues.
+After a crash, a reboot or SIGTERM, the same command continues the round. SIGUSR1 makes the peers leave it, and so does
+Ctrl-C without --exit-status. With that option, the status is 0 only when every peer has an outcome.
 
 All peers share one process. Anyone who can read its memory can read all their labels.
 
@@ -88,8 +89,9 @@ def command(
             del waiting[outcome.peer]
             tell_outcome(outcome, as_json=as_json)
 
-        for last in [party.last_outcome() for party in waiting.values() if exit_status]:
-            if last is not None and last.outcome is Outcome.REPORTED:  # its learner may be gone by now
+        for party in list(waiting.values()) if exit_status else ():
+            last = party.last_outcome()
+            if last is not None and (last.outcome is Outcome.REPORTED or party.spent):  # its learner may be gone by now
                 ended(last)
         if parties := list(waiting.values()):
             take_part(
@@ -97,6 +99,10 @@ def command(
             )
     if exit_status and waiting:
         statuses.end_stopped(serving.say)
+    if stopping.interrupted:
+        serving.say(statuses.INTERRUPTED)
+    elif stopping.asked and not shard.updates:
+        serving.say("stopped by a signal: the peers that had accepted a roster have left their round for good")
 
 
 def _for_labels(shard: Shard, policy: Policy, bind: str | None) -> _OpenPeer:

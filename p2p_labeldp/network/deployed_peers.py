@@ -22,6 +22,7 @@ from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.network.tls import Tls
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.remedies import with_options
@@ -125,6 +126,14 @@ async def run_to_outcomes(
         await run_peers(parties, heard, stopped=stopped, watcher=watcher, tls=tls)
     for name in sorted(missing, key=str):
         ended(Ended(peer=name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY))
+
+
+def outcome_so_far(party: PeerSetup | PollingPeer) -> Ended:
+    """Returns what to print for a peer that was interrupted. It is not stored, so the peer can still continue."""
+    past = None if party.store is None else restart.read(party.store.facts())
+    if past is not None and past.unfinished and past.reported is not None:
+        return Ended(peer=party.name, outcome=Outcome.FAILED, reason=Reason.NO_RECEIPT)
+    return Ended(peer=party.name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY)
 
 
 def epsilon_of(guarantee: Guaranteed) -> float:

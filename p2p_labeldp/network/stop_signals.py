@@ -1,11 +1,12 @@
-"""Handles SIGTERM and SIGINT while a command runs.
+"""Handles the signals that stop a command.
 
-After the first signal, a peer or learner finishes its current step or abstains, writes its results and exits with
-status 0. Another SIGTERM has no effect, because results are being written. SIGINT after the first signal interrupts the
-command at once. On Windows, Ctrl-C is SIGINT and Ctrl-Break counts as SIGTERM.
+A party can stop in two ways. If it *ends* its round, it tells the others, and cannot come back. If it is *interrupted*,
+its work is cancelled and the round stays in its state file, so the same command continues it. A system sends SIGTERM
+before a reboot as well as for a final stop, so that signal does not show that anybody wants to end a round. SIGUSR1 is
+always sent on purpose, and always ends it.
 
-A party that is cancelled instead leaves its round in its state file, and can resume it. SIGUSR1 never cancels, so an
-operator can end a round with it even where SIGTERM would only interrupt the round.
+Only the first signal counts. Another SIGTERM has no effect, because results are being written. SIGINT after the first
+signal aborts the command at once. On Windows, Ctrl-C is SIGINT and Ctrl-Break counts as SIGTERM.
 
 The handlers are those of ``signal``, because asyncio has none on Windows.
 """
@@ -24,11 +25,16 @@ _SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGINT", "SIGBREAK", 
 
 
 class Stopping:
-    """Context manager that turns SIGTERM and SIGINT into a request to stop. Use it in the main thread."""
+    """Context manager that turns SIGTERM and SIGINT into a request to stop. Use it in the main thread.
+
+    Attributes:
+        asked: Whether a signal has arrived.
+        interrupted: Whether ``around`` has cancelled its work because of that signal.
+    """
 
     def __init__(self) -> None:
-        self.asked = False
-        self._to_end = False  # whether the first signal was SIGUSR1
+        self.asked = self.interrupted = False
+        self._first = ""  # name of the first signal
         self._event: asyncio.Event | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._before: dict[signal.Signals, Any] = {}
@@ -48,8 +54,14 @@ class Stopping:
             self._event.set()
         return self._event
 
-    async def around(self, work: Callable[[asyncio.Event], Awaitable[T]], *, cancel: bool = False) -> T | None:
-        """Returns the result of ``work(stopped)``. A signal sets ``stopped``, or cancels the work and gives None."""
+    async def around(
+        self, work: Callable[[asyncio.Event], Awaitable[T]], *, cancel: bool = False, ctrl_c_ends: bool = False
+    ) -> T | None:
+        """Returns the result of ``work(stopped)``. A signal sets ``stopped``, which ends the round.
+
+        With ``cancel``, a signal cancels the work instead, and the result is None. SIGUSR1 still ends the round, and so
+        does SIGINT if ``ctrl_c_ends``.
+        """
         signalled = self.event()
         if not cancel:
             return await work(signalled)
@@ -57,16 +69,17 @@ class Stopping:
 
         async def cancelled() -> None:
             await signalled.wait()
-            if self._to_end:
+            if self._first == "SIGUSR1" or (self._first == "SIGINT" and ctrl_c_ends):
                 stopped.set()
                 await asyncio.Future()  # the work ends by itself
+            self.interrupted = True
 
         return await first_of(work(stopped), cancelled())
 
     def _handle(self, number: int, _frame: FrameType | None) -> None:
         if self.asked and number == signal.SIGINT:
             raise KeyboardInterrupt
-        self._to_end |= not self.asked and number == getattr(signal, "SIGUSR1", None)
+        self._first = self._first or signal.Signals(number).name
         self.asked = True
         if self._loop is not None and self._event is not None and not self._loop.is_closed():
             self._loop.call_soon_threadsafe(self._event.set)  # also wakes the loop

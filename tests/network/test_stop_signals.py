@@ -67,3 +67,16 @@ def test_only_sigusr1_ends_a_round_that_other_signals_would_interrupt(number, re
 
     with Stopping() as stopping:
         assert asyncio.run(stopping.around(work, cancel=True)) == result
+
+
+@pytest.mark.parametrize(("number", "result"), [(signal.SIGTERM, None), (signal.SIGINT, "ended")])
+def test_ctrl_c_can_end_a_round_that_sigterm_interrupts(number, result):
+    async def work(stopped):
+        tell(number)
+        tell(signal.SIGUSR1)  # only the first signal counts
+        await stopped.wait()
+        return "ended"
+
+    with Stopping() as stopping:
+        assert asyncio.run(stopping.around(work, cancel=True, ctrl_c_ends=True)) == result
+    assert stopping.interrupted == (result is None)

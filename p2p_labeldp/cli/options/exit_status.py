@@ -14,6 +14,8 @@ from p2p_labeldp.errors import InUse, LabelDPError
 if TYPE_CHECKING:
     from p2p_labeldp.network.store import Store
 
+INTERRUPTED = "stopped by a signal; the same command continues the round"
+
 ExitStatus: TypeAlias = Annotated[
     bool,
     typer.Option(
@@ -39,7 +41,7 @@ def end_stopped(say: Callable[[str], None]) -> NoReturn:
     """Ends a command that a signal has stopped in the middle of its round."""
     from p2p_labeldp.sites.endings import Exit
 
-    say("stopped by a signal; the same command continues the round")
+    say(INTERRUPTED)
     raise typer.Exit(Exit.STOPPED.value)
 
 

@@ -1,20 +1,30 @@
 """Exit status and last line of ``peer``."""
 
+from p2p_labeldp.cli.options.exit_status import INTERRUPTED
 from p2p_labeldp.events import Ended, Outcome, Reason
 from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.sites.endings import Exit
 
+_LEFT_FREE = (
+    "Label free: the same command joins again. If this peer had accepted a roster, it has left that round for good"
+)
 
-def of(ended: Ended | None, *, spent: bool, stopped: bool) -> tuple[Exit, str]:
+
+def of(ended: Ended | None, *, spent: bool, stopped: bool, interrupted: bool = False) -> tuple[Exit, str]:
     """Returns a peer's exit status and the last line to print.
 
-    ``spent`` says whether its label is recorded as released, and ``stopped`` whether a signal stopped the peer.
+    ``spent`` says whether its label is recorded as released, and ``stopped`` whether a signal stopped the peer. If
+    it was only ``interrupted``, its round is still in its state file.
     """
     if ended is not None and ended.outcome is Outcome.REPORTED:
         return Exit.REPORTED, "reported"
     label = "Label spent: it counts as released" if spent else "Label free: the same command joins the next round"
+    if interrupted:
+        return Exit.STOPPED, INTERRUPTED
+    if stopped and spent:
+        return Exit.STOPPED, f"stopped by a signal: this peer has left its round for good. {label}"
     if stopped or ended is None:
-        return Exit.STOPPED, f"stopped by a signal. {label}"
+        return Exit.STOPPED, f"stopped by a signal. {label if spent else _LEFT_FREE}"
     status = Exit.SPENT if spent else Exit.FREE
     if ended.reason in (Reason.POLICY, Reason.LABEL_SPENT):
         status = Exit.REFUSED

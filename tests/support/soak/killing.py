@@ -141,12 +141,12 @@ class Round:
             if now > self._give_up or self._ended >= set(range(PEERS)):
                 for pid, party in self._running.items():
                     if now > self._give_up + 4.0:
-                        self.outcome.found.append(f"party {party} does not end within four seconds of SIGTERM")
+                        self.outcome.found.append(f"party {party} does not end within four seconds of SIGUSR1")
                         os.kill(pid, signal.SIGKILL)
                         self._ended.add(party)
                     elif now > self._told_to_end.get(pid, 0.0) and (party == LEARNER or now > self._give_up):
                         self._told_to_end[pid] = now + 1.0
-                        os.kill(pid, signal.SIGTERM)
+                        os.kill(pid, signal.SIGUSR1)
             time.sleep(0.005)
         for one in self._reserved:
             one.close()
@@ -200,7 +200,7 @@ class Round:
     # -- in a child -------------------------------------------------------------------------------------------------
 
     def _live(self, party: int) -> int:
-        signal.signal(signal.SIGTERM, signal.SIG_IGN)  # until the command has a handler; the signal repeats each second
+        signal.signal(signal.SIGUSR1, signal.SIG_IGN)  # until the command has a handler; the signal repeats each second
         for number, name in ((1, "out"), (2, "err")):
             os.dup2(os.open(self._directory / f"{party}.{name}", os.O_CREAT | os.O_APPEND | os.O_WRONLY), number)
         journal = os.open(self._directory / f"{party}.facts", os.O_CREAT | os.O_APPEND | os.O_WRONLY)
