@@ -10,9 +10,10 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network import column_names
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.messages import STATE_BYTES, GetManifest
+from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, GetManifest
 from p2p_labeldp.protocol.parties import masking_peer
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.peer import Peer
@@ -102,10 +103,25 @@ class PeerSetup:
         past = None if self.store is None else restart.read(self.store.facts())
         return None if past is None or past.unfinished else past.outcome
 
+    def check_learner(self, now: float) -> None:
+        """Checks that the peer has not spent its label in a round of another learner that goes on at Unix time ``now``.
+
+        A peer without a roster can change to another learner, because its label is free and nobody depends on it.
+
+        Raises:
+            ConfigurationError: It has, so the manifest of this learner would make it give up that round.
+        """
+        past = self._unfinished_round()
+        if past is None or past.committed is None or _is_over(past, now):
+            return
+        signer = self.keys.verify(roster.KIND, past.committed.roster, max_bytes=MAX_ENVELOPE_BYTES).peer_id
+        if signer != self.learner.peer_id:
+            raise restart.conflict(f"its learner has the id {signer.hex()}", field="--learner")
+
     def left_behind(self, now: float) -> list[Event]:
         """Returns the events to persist for a round in which this peer crashed, if it is over at Unix time ``now``."""
         past = self._unfinished_round()
-        if past is None or now <= past.joined.over_by + ALLOWED_SKEW_SECONDS:
+        if past is None or not _is_over(past, now):
             return []
         return self._end_round(past, Abandoned(peer=self.name, round_id=past.joined.round_id))
 
@@ -183,3 +199,8 @@ class PeerSetup:
             state_id=self.state_id,
             fan_out=fan_out,
         )
+
+
+def _is_over(past: Past, now: float) -> bool:
+    """Whether the round has certainly ended at Unix time ``now``."""
+    return now > past.joined.over_by + ALLOWED_SKEW_SECONDS

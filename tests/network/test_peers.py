@@ -31,7 +31,7 @@ from support.rounds.socket_round import (
 )
 
 from p2p_labeldp import randomness
-from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
+from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS, ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason, Rejected
 from p2p_labeldp.legacy.unused_learner_functions import serve
@@ -272,6 +272,35 @@ async def test_a_restarted_peer_waits_for_its_learner_only_until_the_end_of_its_
         (Outcome.FAILED, Reason.CRASHED)
     ]
     assert after == 600.0
+
+
+@pytest.mark.parametrize("off", [-300.0, 300.0, 200_000.0], ids=["behind", "ahead", "beyond the end of the round"])
+@on_own_clock
+async def test_a_restarted_peer_keeps_its_round_until_its_clock_is_right(tmp_path, monkeypatch, caplog, off):
+    right, asked = time.time, []
+
+    async def fetch_manifest(*_, **__):
+        asked.append(time.time() - right())
+        if len(asked) == 3:
+            monkeypatch.setattr(time, "time", right)
+        if asked[-1] == 0:
+            raise asyncio.CancelledError
+        raise ClockSkew(theirs=right(), ours=right() + off, allowed_seconds=ALLOWED_SKEW_SECONDS)
+
+    ports, learner = free_ports(3), Address(LEARNER.peer_id, "127.0.0.1", 1)
+    monkeypatch.setattr(peers, "fetch_manifest", fetch_manifest)
+    with ExitStack() as keep:
+        party = parties(tmp_path, ports, learner, keep=keep)[0]
+        party.store(left_behind(party, over_by=right() + 3600))
+        try:
+            monkeypatch.setattr(time, "time", lambda: right() + off)
+            with pytest.raises(asyncio.CancelledError):
+                await run_peers([party], lambda _: None)
+        finally:
+            monkeypatch.undo()
+        assert party.is_in_a_round
+    assert asked == pytest.approx([off, off, off, 0], abs=0.01)
+    assert caplog.text.count("continues when the clock is right") == 1
 
 
 @pytest.mark.parametrize("told_to_end", [False, True])

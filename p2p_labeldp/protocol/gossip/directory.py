@@ -151,6 +151,10 @@ class Directory:
         self._enrolment_key = enrolment_key
         self._elsewhere: set[bytes] = set()  # signers of records of other clusters
 
+    def add_own(self, envelope: bytes) -> None:
+        """Adds the peer's own record. That needs no enrolment, because a peer without one never shows its record."""
+        self.mates.add(open_entry(envelope, KIND, _decoder, self._keys.verify))
+
     def absorb(self, envelopes: tuple[bytes, ...], now: float) -> tuple[int, list[str]]:
         """Adds received records. Returns the number of new ones and the reasons for refused ones."""
         news, refused = 0, []

@@ -63,6 +63,11 @@ class Ledger:
         for release in releases:
             self._releases.setdefault(release.label_id, []).append(release)
 
+    def before(self, round_id: bytes) -> "Ledger":
+        """Returns the ledger as it was when the peer joined its last round, which has this id."""
+        earlier = (one for releases in self._releases.values() for one in releases if one.round_id != round_id.hex())
+        return Ledger(earlier, another_roster=self._another_roster, budget=self._budget)
+
     def against_round(self, label_id: str, *, round_id: bytes, label_space: str) -> str | None:
         """Returns why the label cannot be released in this round, or None. ``label_space`` is a digest."""
         if (why := self._against_label_space(label_id, label_space)) is not None:

@@ -44,7 +44,7 @@ class OwnRecord:
         self.moved = False  # whether the peer restarted in this round with another address
         self._peer = peer
         self._announced_to = {context.keys.peer_id}
-        peer.directory.absorb((self.envelope,), 0.0)
+        peer.directory.add_own(self.envelope)
 
     def store(self, now: float) -> None:
         """Stores the data of the record before it is sent. From now on, the peer can resume the round."""

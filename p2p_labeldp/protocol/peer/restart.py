@@ -15,6 +15,10 @@ In a patient round, a peer without a roster can ask for it until the round's lim
 until the round is over, and its outcome is then ``failed`` (``crashed``). The label is spent if the peer had accepted a
 roster.
 
+A restart checks the peer's options as its first start did. If one of them does not fit the unfinished round, the peer
+can neither go on, which would ignore the option, nor refuse the round, which could waste the labels of its whole
+cluster for a typing error. So it exits with an error and stores nothing (``conflict``).
+
 The peer keeps its earlier random choices and its flipped label. It skips the steps of phases that ended before its
 restart.
 """
@@ -95,6 +99,15 @@ class Past:
         if (joined.round_id, joined.host, joined.port) == (round_id, host, port):
             return joined.sequence
         return max(fresh, joined.sequence + 1)
+
+
+def conflict(about: str, *, field: str | None = None) -> ConfigurationError:
+    """Returns the error for a peer whose options do not fit its unfinished round. ``about`` says what differs."""
+    return ConfigurationError(
+        f"this peer's unfinished round does not fit its options: {about.removeprefix('policy: ')}. The round is kept;"
+        " start the peer with the options with which it joined, to continue or to leave the round",
+        field=field,
+    )
 
 
 def read(facts: Iterable[Event]) -> Past | None:

@@ -68,12 +68,12 @@ class RosterCheck:
             return Objection(Reason.CLUSTER_TOO_SMALL, str(exc))
         except (PrivacyError, ConfigurationError) as exc:
             return Objection(Reason.POLICY, f"policy: {exc}")
-        return self._check_limits(pending)
+        return self.check_limits(pending)
 
     def _check_guarantee(self, pending: OpenedRoster) -> None:
         roster.check_guarantee(pending.roster, len(pending.members), self._opened)
 
-    def _check_limits(self, pending: OpenedRoster) -> Approval | Objection:
+    def check_limits(self, pending: OpenedRoster) -> Approval | Objection:
         """Checks the roster against the peer's privacy limits and the earlier releases of its label."""
         ledger, label_id, signed = self._ledger, self._label_id, pending.roster
         place = {"round_id": self._opened.round_id, "roster": pending.digest}

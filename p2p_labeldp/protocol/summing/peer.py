@@ -33,7 +33,7 @@ from p2p_labeldp.protocol.messages import (
     Report,
     Summands,
 )
-from p2p_labeldp.protocol.peer.label_ledger import Spent, total
+from p2p_labeldp.protocol.peer.label_ledger import Ledger, Spent, total
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.roster_check import Approval, Objection, RosterCheck
@@ -53,7 +53,7 @@ class GroupCheck(RosterCheck):
         if not pending.roster.is_for_sum or pending.roster.holding_minimum != group.minimum:
             raise PrivacyError("the roster's parameters are not those of a masked sum")
 
-    def _check_limits(self, pending: OpenedRoster) -> Approval | Objection:
+    def check_limits(self, pending: OpenedRoster) -> Approval | Objection:
         opened, mechanism = self._opened, counts.mechanism_of(self._opened)
         group = counts.terms_of(opened, roster=pending.digest, members=pending.members).group
         if about := self._policy.against_sum(mechanism, group):
@@ -76,10 +76,10 @@ class SummingPeer(Peer):
     _member: Member | None = None
     _report: Report | None = None
 
-    def spent_elsewhere(self) -> str | None:
+    def spent_elsewhere(self, ledger: Ledger | None = None) -> str | None:
         """Returns why the label cannot be summed in this round, or None if it can."""
         assert self.opened.manifest.target_epsilon is not None
-        return self.ledger.against_sum(
+        return (ledger or self.ledger).against_sum(
             self.example.label_id,
             round_id=self.opened.round_id,
             epsilon=self.opened.manifest.target_epsilon,
