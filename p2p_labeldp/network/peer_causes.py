@@ -4,7 +4,7 @@ from p2p_labeldp.events import Ended, Outcome, Reason
 from p2p_labeldp.remedies import with_options
 
 _CAUSES: dict[Outcome | Reason, str] = {
-    Outcome.LATE: "joining had ended",
+    Outcome.LATE: "joining had ended, or the cluster had finished or could no longer report",
     Outcome.UNREACHABLE: with_options("the learner did not answer; check {}", "--learner"),
     Reason.CLOCK_SKEW: "this clock differs too much from the learner's; set it (Linux: timedatectl set-ntp true)",
     Reason.CLUSTER_TOO_SMALL: "the cluster had too few members",

@@ -19,7 +19,7 @@ from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn
+from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn, SteppedOut
 from p2p_labeldp.randomness import Randomness
 
 A_MOMENT_SECONDS = 0.1  # after the end of a round, so that rounding of clock readings does not matter
@@ -129,7 +129,8 @@ class PeerSetup:
         """Returns the events to persist and publish, in order, for a peer that ends without joining a round.
 
         The outcome comes last. If the peer crashed in an earlier round, this outcome ends that round, and later starts
-        do not resume it. It becomes ``failed`` (``no_receipt``) if the peer sent a report in that round.
+        do not resume it. It becomes ``failed`` (``no_receipt``) if the peer sent a report in that round. Only a peer
+        that is stopped before it has accepted a roster can still return.
         """
         past = self._unfinished_round()
         if past is None:
@@ -137,6 +138,8 @@ class PeerSetup:
         if past.reported is not None:
             outcome, reason = Outcome.FAILED, Reason.NO_RECEIPT
         at, round_id = past.joined.at, past.joined.round_id
+        if past.committed is None and reason is Reason.NOT_READY:
+            return [SteppedOut(peer=self.name, at=at, outcome=outcome, reason=reason)]
         return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
 
     def patience(self, now: float, *, usual: float) -> float:

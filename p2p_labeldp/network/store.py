@@ -242,7 +242,7 @@ class Store:
             case LeftRound():
                 self._erase("WHERE kind != 'LeftRound'")
             case Closed():
-                self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Introduced', 'Replied', 'StepEnded')")
+                self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Introduced', 'Recorded', 'Replied', 'StepEnded')")
         self._log(event)
 
     def _log(self, event: Event) -> None:

@@ -58,12 +58,19 @@ def told_by_a_restart(one):
     return [(event.outcome, event.reason) for event in again.facts(Ended)]
 
 
-@pytest.mark.parametrize("left", [joined, committed])
-@pytest.mark.parametrize("end", [UNREACHABLE, NOT_READY])
+@pytest.mark.parametrize(("left", "end"), [(joined, UNREACHABLE), (committed, UNREACHABLE), (committed, NOT_READY)])
 def test_a_peer_that_gives_up_an_unfinished_round_has_the_same_outcome_after_a_restart(left, end):
     one = party(left())
     assert gives_up(one, end) == end
     assert told_by_a_restart(one) == [end]
+
+
+def test_a_peer_that_is_stopped_without_a_roster_has_an_outcome_but_can_join_again():
+    one = party(joined())
+    assert gives_up(one, NOT_READY) == NOT_READY
+    assert not one.is_in_a_round
+    assert one.last_outcome().reason is Reason.NOT_READY
+    assert told_by_a_restart(one) == []
 
 
 def test_without_a_stored_outcome_the_peer_resumes_the_round():

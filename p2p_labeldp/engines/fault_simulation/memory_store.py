@@ -12,6 +12,7 @@ from p2p_labeldp.protocol.stored_events import (
     JoinedAs,
     LeftRound,
     OpenedWith,
+    Recorded,
     Replied,
     StepEnded,
     Summed,
@@ -62,7 +63,7 @@ class MemoryStore:
                 self._log = [
                     event
                     for event in self._log
-                    if not isinstance(event, OpenedWith | Heard | Introduced | Replied | StepEnded)
+                    if not isinstance(event, OpenedWith | Heard | Introduced | Recorded | Replied | StepEnded)
                 ]
         self._log.append(fact)
 

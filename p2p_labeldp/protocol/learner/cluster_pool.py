@@ -21,8 +21,8 @@ closing deadline of the manifest.
 In a patient round (``protocol.waiting``), the roster's minimum decides instead of these deadlines. The learner goes on
 without the missing members if they are no more than the tolerated loss, and if nothing has happened for a while. If
 more are missing, it waits for them: for a pool, and later for their reports. Only when they seem to be gone does it
-take a pool with fewer reports. It gives up early if so many members have refused the roster, or were not ready, that
-there can be no pool.
+take a pool with fewer reports, and only if enough members are there to certify it. It gives up early if so many members
+have left, or were not ready, that there can be no pool.
 
 These times affect only the number of reports. The guarantee holds for every pool.
 """
@@ -38,7 +38,7 @@ from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
 from p2p_labeldp.protocol.outbox import Outbox
-from p2p_labeldp.protocol.stored_events import Certified
+from p2p_labeldp.protocol.stored_events import Certified, GaveUp
 
 _RETURNS = 4  # requests of one member that count as news; a member that always crashes must not delay the pool forever
 
@@ -88,6 +88,7 @@ class ClusterPool:
         self._given_up = False
         self._minimum = roster.plan.holding_minimum
         self._returns: Counter[bytes] = Counter()
+        self._polled_at: dict[int, float] = {}
         self._left = 0  # members that have said that they take no further part
 
     @property
@@ -134,15 +135,18 @@ class ClusterPool:
         return [member for member, place in self._places.items() if not members >> place & 1]
 
     def note_return(self, member: bytes, now: float) -> None:
-        """Notes that a member has asked for the manifest or its roster, and so is about to call or to report."""
+        """Notes that a member has asked for the manifest or its roster, and so is about to call or to report.
+
+        A member that leaves counts too, because its owner may only be starting it again.
+        """
         self._returns[member] += 1
         if self.waiting.patience and self._returns[member] <= _RETURNS:
             self._news_at = now
 
-    def note_loss(self, member: bytes) -> None:
-        """Notes that a member of a patient round has refused the roster, or that its owner has stopped it."""
-        if self.waiting.patience:
-            self._left |= 1 << self._places[member]
+    def note_leaver(self, member: bytes, *, is_gone: bool) -> None:
+        """Notes that a member of a patient round has left, or that it has come back (``leavers``)."""
+        bit = 1 << self._places[member]
+        self._left = self._left | bit if is_gone else self._left & ~bit
 
     def has(self, member: bytes) -> bool:
         """Whether a member is in the pool."""
@@ -157,8 +161,11 @@ class ClusterPool:
             self._news_at = now
         return self._finished != before
 
-    def recall(self, event: Pooled | Certified) -> None:
+    def recall(self, event: Pooled | Certified | GaveUp) -> None:
         """Applies a stored event, now or after a restart."""
+        if isinstance(event, GaveUp):
+            self._given_up = True
+            return
         if isinstance(event, Pooled):
             self._pool = event.pool
             self._awaited |= pool.members_of(event.pool, self._size)
@@ -167,7 +174,7 @@ class ClusterPool:
         if self._certificate or not self._malicious:
             self._agreed_at = event.at
 
-    def _store(self, event: Pooled | Certified) -> None:
+    def _store(self, event: Pooled | Certified | GaveUp) -> None:
         self._out.persist(event)  # before any member gets it, so that a restarted learner fixes no second pool
         self.recall(event)
 
@@ -179,6 +186,7 @@ class ClusterPool:
         try:
             reach, place = pool.members_of(poll.reach, self._size), self._places[member]
             self._present |= 1 << place
+            self._polled_at[place] = now
             if not self._pool:
                 self._take_reach(place, reach, now)
             elif poll.endorsement and not self.agreed:
@@ -253,22 +261,33 @@ class ClusterPool:
     def _tick_patiently(self, now: float, *, news_at: float, pause: float) -> None:
         times, quiet = self.waiting, now - news_at - pause
         gone = waiting.gone_after(times.patience)
-        if quiet >= times.for_reports and self._is_hopeless():
-            self._given_up = True
+        if quiet >= times.for_reports and self.is_hopeless():
+            self._give_up(now)
         elif now < times.for_all or quiet < min(waiting.quiet_after(news_at - times.signed_at), max(gone, times.quiet)):
             return
         elif self.agreed:
-            self._given_up = (self._finished | self._left).bit_count() >= self._minimum and quiet >= times.for_reports
+            if (self._finished | self._left).bit_count() >= self._minimum and quiet >= times.for_reports:
+                self._give_up(now)
         elif not self._pool and (choice := self._current_choice()) is not None:
             expected = min(self._minimum, self._size - self._left.bit_count())
-            if choice.reporters >= expected or (quiet >= gone and now >= times.for_most):
+            is_overdue = quiet >= gone and now >= times.for_most
+            if choice.reporters >= expected or (is_overdue and self._can_certify(now - waiting.SLOW_SECONDS - pause)):
                 self._fix(choice, now)
 
-    def _is_hopeless(self) -> bool:
-        """Whether the cluster cannot agree on a pool, even if all missing members come back."""
+    def _can_certify(self, since: float) -> bool:
+        """Whether enough members have polled recently. Otherwise a poor pool would only stop the calls for nothing."""
+        return not self._malicious or sum(at >= since for at in self._polled_at.values()) >= pool.majority(self._size)
+
+    def _give_up(self, now: float) -> None:
+        self._store(GaveUp(peer=self._out.name, at=now, cluster=self._roster.cluster))
+
+    def is_hopeless(self) -> bool:
+        """Whether the cluster cannot agree on a pool, even if all members come back that have not left."""
         if self._pool:
             endorsed = sum(1 << self._places[member] for member in self._endorsements)
             return not self.agreed and self._size - (self._left & ~endorsed).bit_count() < pool.majority(self._size)
+        if self._malicious and self._size - self._left.bit_count() < pool.majority(self._size):
+            return True
         not_ready = sum(1 << place for place, reach in self._reaches.items() if not reach and not self._malicious)
         return self._size - (self._left | not_ready).bit_count() < self._minimum and self._current_choice() is None
 

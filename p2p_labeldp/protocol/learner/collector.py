@@ -17,7 +17,8 @@ A member that abstains sends an empty report, so that the learner need not wait 
 
 The class has no I/O: messages and the time come in, and effects go out (``protocol.machine``). ``state`` lists which
 messages it answers in which state. After a restart, it restores the rosters, pools, certificates, reports and receipts
-from its log. It does not store whom the members have reached, because their next polls say that again.
+from its log, and in a patient round also the peer records, the leavers and the clusters that it has given up. It does
+not store whom the members have reached, because their next polls say that again.
 """
 
 from __future__ import annotations
@@ -31,8 +32,8 @@ from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Opened, Pooled, Settled
 from p2p_labeldp.protocol import report, waiting
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
+from p2p_labeldp.protocol.learner.leavers import Leavers
 from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
 from p2p_labeldp.protocol.learner.state import CollectorState
@@ -58,8 +59,11 @@ from p2p_labeldp.protocol.stored_events import (
     AcceptedFrom,
     Certified,
     Closed,
+    Departed,
+    GaveUp,
     Heard,
     Introduced,
+    Recorded,
     Rostered,
     TimedBy,
     exported,
@@ -107,7 +111,7 @@ class Collector(RosterSigner):
             flawless_network=flawless_network,
         )
         self._patience = opened.manifest.patience
-        self._left: set[bytes] = set()  # peers that have left for good
+        self._leavers = Leavers(machine=self, gone=self._records.gone, on_change=self._note_leaver)
         self._only_pools = False  # whether it has stopped waiting for members of clusters that form no pool
         self.whole = False  # whether the round ran to its end
         self.reports: dict[bytes, AcceptedReport] = {}
@@ -140,6 +144,7 @@ class Collector(RosterSigner):
         if self.state is CollectorState.GATHERING:
             self._start_joining(now, restarted=bool(self._log))
         else:
+            self.addresses |= {one.peer_id: one for one in self._recorded_addresses()}  # members may have moved
             self._pools.start(now)
             self._resume_deliveries(now)
         self._log = []
@@ -192,6 +197,10 @@ class Collector(RosterSigner):
             case Heard():
                 self._discovery.recall(event)
                 self.addresses |= {address[0]: Address(*address) for address in event.addresses}
+            case Recorded():
+                self._discovery.recall_records(event)
+            case Departed():
+                self._leavers.recall(event)
             case Introduced():
                 self._rules.recall(event)
             case Rostered():
@@ -200,7 +209,7 @@ class Collector(RosterSigner):
                 self._discovery.end()
             case TimedBy():
                 self._follow(open_timetable(event.timetable, keys=self._keys, opened=self.opened))
-            case Pooled() | Certified():
+            case Pooled() | Certified() | GaveUp():
                 self._pools.of[event.cluster].recall(event)
             case AcceptedFrom():
                 self._keep_report(event)
@@ -216,7 +225,7 @@ class Collector(RosterSigner):
         """Replies to a message of an authenticated sender."""
         self.wake(now)  # a message may come in before the timer that is due
         self.refusal_detail = ""
-        if isinstance(message, GetManifest | GetRoster) and (agreement := self._agreement_of(sender)) is not None:
+        if isinstance(message, GetManifest | GetRoster | Refusal) and (agreement := self._agreement_of(sender)):
             agreement.note_return(sender, now)
         match message:
             case GetManifest():
@@ -226,15 +235,16 @@ class Collector(RosterSigner):
             case Digest() if self._fan_out:
                 reply = self._discovery.introduce(message, sender)
             case Push():
-                reply = self._discovery.take_record(message, now)
+                reply = self._take_record(message, sender, now)
             case GetRoster():
+                self._leavers.note(sender, now, is_gone=False)  # a peer that has its outcome asks no more
                 reply = self._reply_with_roster(message, sender)
             case GetPool():
                 reply = self._reply_with_pool(message, sender, now)
             case Report():
                 reply = self._take_report(message, sender, now)
             case Refusal(reason="left") if self._patience:
-                self._on_refusal(sender)
+                self._on_refusal(sender, now)
                 reply = Done()
             case _:
                 reply = Refusal("not_for_a_learner")
@@ -260,7 +270,7 @@ class Collector(RosterSigner):
 
     def _still_waiting(self) -> list[Address]:
         if not self.rosters:
-            return [address_of(entry) for cluster in self._records for entry in self._records.members(cluster)]
+            return self._recorded_addresses()
         return [self.addresses[member] for one in self._pools.of.values() for member in one.unfinished_members]
 
     def _closed(self, at: float) -> None:
@@ -274,25 +284,54 @@ class Collector(RosterSigner):
 
     def _on_join_deadline(self, now: float) -> None:
         super()._on_join_deadline(now)
-        for member in list(self._left):
-            self._on_refusal(member)
         self._pools.start(now)
         self._limit_stragglers(now)
 
     def _agreement_of(self, member: bytes) -> ClusterPool | None:
         return self._pools.of.get(self._cluster_of.get(member, -1))
 
-    def _on_refusal(self, member: bytes) -> None:
+    def _take_record(self, message: Push, sender: bytes, now: float) -> Message:
+        """Takes a peer's own record. In a patient round, ``Done`` promises that the peer's roster will list it."""
+        self._leavers.note(sender, now, is_gone=False)
+        if not self._patience or self.state is CollectorState.GATHERING:
+            return self._discovery.take_record(message, now)
+        if self.over or not self._knows(sender):
+            return Refusal("too_late")
+        if sender in self._cluster_of:
+            self._discovery.take_new_address(message, sender, self._cluster_of[sender], now)
+        return Done()
+
+    def _knows(self, peer_id: bytes) -> bool:
+        return peer_id in self._cluster_of or self._records.has(peer_id)
+
+    def _on_refusal(self, member: bytes, now: float) -> None:
+        if self._patience and self._knows(member) and not self.over:
+            self._leavers.note(member, now, is_gone=True)
+
+    def _note_leaver(self, member: bytes, is_gone: bool) -> None:
+        """Stops waiting for a member that has left, or waits for it again."""
         if (agreement := self._agreement_of(member)) is not None:
-            agreement.note_loss(member)
-        if self._patience and self._records.has(member):
-            self._left.add(member)
+            agreement.note_leaver(member, is_gone=is_gone)
+        if is_gone:
             self._unpooled.discard(member)
             self._pools.uninformed.discard(member)
+        elif agreement is None and member in self._cluster_of and member not in self.reports:
+            self._unpooled.add(member)
 
-    def _can_take_part(self, member: bytes) -> bool:
-        agreement = self._agreement_of(member)
-        return not self._patience or agreement is None or not (agreement.agreed or agreement.done)
+    def _without_roster(self, member: bytes) -> Refusal | None:
+        if self.over:
+            return Refusal("too_late")
+        roster = self.rosters.get(self._cluster_of.get(member, -1))
+        if not self._patience or roster is None or len(roster.members) < self.opened.manifest.minimum_size:
+            return None  # the members of a cluster that is too small spend nothing, and learn why from its roster
+        if (agreement := self._agreement_of(member)) is None:
+            if self.opened.manifest.masking is not None:  # a masked sum spends labels only in a later step
+                return None
+            remaining = len(set(roster.members) - self._records.gone)
+            return Refusal("too_late") if remaining < roster.plan.holding_minimum else None
+        if agreement.agreed or agreement.done:
+            return Refusal("too_late")
+        return Refusal("not_yet", retry=True) if agreement.is_hopeless() else None  # until it gives the cluster up
 
     def awaited(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
@@ -322,6 +361,8 @@ class Collector(RosterSigner):
                 self._unpooled.update(roster.members)
             else:
                 self._pools.add(roster, rostered.at)
+        for member in self._records.gone:
+            self._note_leaver(member, is_gone=True)
 
     def _reply_with_roster(self, message: GetRoster, sender: bytes) -> Message:
         reply = super()._reply_with_roster(message, sender)

@@ -55,8 +55,9 @@ class EarlyEndings:
     """Sends members their rosters before the join deadline, and then a timetable with earlier deadlines.
 
     ``signed`` is called with the timetable, its deadlines and ``now``, before it is sent. ``refused`` is called with
-    the id of each member that refuses its roster. ``is_wanted`` says whether a member can still make use of its roster.
-    ``tried`` is called with a member's id, whether it accepted a roster without records, and ``now``, after each try.
+    the id of each member that refuses its roster, and ``now``. ``is_wanted`` says whether a member can still make use
+    of its roster. ``tried`` is called with a member's id, whether it accepted a roster without records, and ``now``,
+    after each try.
     """
 
     def __init__(
@@ -66,7 +67,7 @@ class EarlyEndings:
         opened: OpenedManifest,
         keys: KeyRing,
         signed: Callable[[bytes, Deadlines, float], None],
-        refused: Callable[[bytes], None] = lambda _member: None,
+        refused: Callable[[bytes, float], None] = lambda _member, _now: None,
         is_wanted: Callable[[bytes], bool] = lambda _member: True,
         tried: Callable[[bytes, bool, float], None] = lambda _member, _knew, _now: None,
     ) -> None:
@@ -112,7 +113,7 @@ class EarlyEndings:
         self._begin(clusters, now, have_records, timed=signed[0] if signed else b"")
 
     def resume(self, rosters: Iterable[ClusterRoster], addresses: Mapping[bytes, Address], now: float) -> None:
-        """Sends the rosters again after a restart. The learner no longer has the records, but the members have them."""
+        """Sends the rosters again after a restart, without records. A member that lacks some asks for its roster."""
         self._begin([(one, [addresses[member] for member in one.members], ()) for one in rosters], now, ())
 
     def _begin(
@@ -162,7 +163,7 @@ class EarlyEndings:
                     self._have_records.add(member)
                 return
             if isinstance(message, RosterReply) and reply != Done():
-                self._refused(member.peer_id)
+                self._refused(member.peer_id, now)
             elif isinstance(message, RosterReply) and member not in self._untimed:
                 self._accepted[member] = now - self._began
             self._news_at = now

@@ -3,12 +3,20 @@
 It gets the first addresses from peers that request the manifest. From these peers, and from known members of each
 cluster, it requests peer records by gossip. In a round with a ``quorum``, each peer also sends its own record to the
 learner, so that joining can end as soon as the last peer is there.
+
+In a patient round every peer sends its record, and the learner stores it before it replies. After a restart it could
+not collect the records again, because their peers may be asleep, or no longer gossip. Such a learner also takes the new
+record of a member that has moved after the rosters were signed, so that the other members can find it.
 """
 
 from __future__ import annotations
 
 import random
+from collections import Counter
 from collections.abc import Callable
+from contextlib import suppress
+
+from msgspec import structs
 
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
@@ -34,12 +42,13 @@ from p2p_labeldp.protocol.messages import (
     Topic,
 )
 from p2p_labeldp.protocol.outbox import Outbox
-from p2p_labeldp.protocol.stored_events import Heard
+from p2p_labeldp.protocol.stored_events import Heard, Recorded
 
 FIRST_CONTACTS_A_TICK = 8  # minimum number of first contacts to ask in a gossip period
 ASKED_A_CLUSTER = 3  # first contacts per cluster to ask in a period, until there is a record of every cluster
 SEND_SECONDS = 5.0
 MAX_EARLY_MEMBERS = 800  # largest cluster whose peer records fit into one message with the roster
+MAX_STORED_RECORDS = 32  # of one peer, which could otherwise fill the disk
 SLOWEST_PULL = 4  # longest pause between requests to a cluster without new records, in gossip periods
 
 
@@ -82,6 +91,7 @@ class PeerDiscovery:
         self._next_pull: dict[int, float] = {}
         self._unsaved: list[tuple[bytes, str, int]] = []  # addresses not yet persisted
         self._saved_count = 0
+        self._stored_records: Counter[bytes] = Counter()  # by signer
         self._over = False
         self._all_there = all_there
         self._rule = rule
@@ -113,8 +123,16 @@ class PeerDiscovery:
     def recall(self, heard: Heard) -> None:
         """Restores stored addresses after a restart."""
         for peer_id, host, port in heard.addresses:
-            if self._contacts.add(Address(peer_id, host, port)):
+            if not self._records.has(peer_id) and self._contacts.add(Address(peer_id, host, port)):
                 self._expected.add(peer_id)
+
+    def recall_records(self, event: Recorded) -> None:
+        """Restores stored records after a restart. Contradictory ones exclude their signer again."""
+        for envelope in event.records:
+            with suppress(ProtocolError):
+                entry = self._open(envelope, event.at)
+                self._stored_records[entry.signer] += 1
+                self._add(entry)
 
     def on_pull(self, now: float) -> None:
         """Requests records, once in each gossip period.
@@ -217,12 +235,27 @@ class PeerDiscovery:
         self._end_early(now)
         return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
 
+    def take_new_address(self, message: Push, member: bytes, cluster: int, now: float) -> None:
+        """Replaces the record of a rostered member by a later one, if that changes only its address.
+
+        Any other record is ignored. It could exclude the member, and nobody could accept the roster without its record.
+        """
+        known = None if (records := self._records.of(cluster)) is None else records.get(member)
+        with suppress(ProtocolError):
+            for entry in (self._open(envelope, now) for envelope in message.records[:1]):
+                new = entry.content
+                old = structs.replace(new, sequence=-1) if known is None else known.content  # None after an upgrade
+                moved = structs.replace(old, host=new.host, port=new.port, sequence=new.sequence)
+                if (entry.signer, new.cluster, new) == (member, cluster, moved) and new.sequence > old.sequence:
+                    self._absorb((entry.envelope,), None, now)
+
     def _end_early(self, now: float) -> None:
         """Ends the join phase if the learner has the records of ``quorum`` peers, and waits for no other record.
 
         Without gossip, the records of every cluster must also fit into one message.
         """
-        if self._expected or not (0 < self._manifest.quorum <= len(self._records) or self._rest_is_gone(now)):
+        present = len(self._records) - len(self._records.gone)
+        if self._expected or not (0 < self._manifest.quorum <= present or self._rest_is_gone(now)):
             return
         if self._awaits_gossip or all(len(self._records.members(one)) <= MAX_EARLY_MEMBERS for one in self._records):
             self._all_there(now)
@@ -235,32 +268,46 @@ class PeerDiscovery:
 
     def _absorb(self, envelopes: tuple[bytes, ...], pulled: int | None, now: float) -> list[str]:
         """Adds received records. Returns the reasons for refused ones."""
-        news, refused = 0, []
+        news, refused, to_store = 0, [], []
         for envelope in envelopes:
             try:
-                entry = open_record(
-                    envelope,
-                    keys=self._keys,
-                    round_id=self._opened.round_id,
-                    expires_by=self._manifest.deadlines.report,
-                    now=now - self._manifest.patience,  # see ``Directory``
-                    enrolment_key=self._manifest.enrolment_key,
-                )
+                entry = self._open(envelope, now)
                 if self._records.knows(entry):
                     continue
                 if entry.content.cluster >= self._opened.clustering.count:
                     raise MalformedMessage(f"the record is for cluster {entry.content.cluster}, which does not exist")
-                news += self._records.add(entry)
-                self._contacts.remove(entry.signer)
-                self._expected.discard(entry.signer)
+                try:
+                    news += self._add(entry)
+                finally:  # a contradictory record is needed too, as the proof of why its signer is left out
+                    if self._records.has(entry.signer) and self._stored_records[entry.signer] < MAX_STORED_RECORDS:
+                        self._stored_records[entry.signer] += 1
+                        to_store.append(envelope)
             except ProtocolError as exc:
                 refused.append(cause(exc))
                 self._machine.reject(refused[-1], now)
+        if to_store and self._manifest.patience:
+            self._machine.persist(Recorded(peer=self._machine.name, at=now, records=tuple(to_store)))
         if news:
             self._news_at = now
         if pulled is not None:
             self._quiet[pulled] = 0 if news else min(self._quiet.get(pulled, 0) + 1, 16)
         return refused
+
+    def _open(self, envelope: bytes, now: float) -> PeerEntry:
+        return open_record(
+            envelope,
+            keys=self._keys,
+            round_id=self._opened.round_id,
+            expires_by=self._manifest.deadlines.report,
+            now=now - self._manifest.patience,  # see ``Directory``
+            enrolment_key=self._manifest.enrolment_key,
+        )
+
+    def _add(self, entry: PeerEntry) -> bool:
+        added = self._records.add(entry)
+        self._contacts.remove(entry.signer)
+        self._expected.discard(entry.signer)
+        return added
 
     def _save_addresses(self, now: float) -> None:
         if self._unsaved:

@@ -15,6 +15,7 @@ class PeerRecords:
     """
 
     def __init__(self) -> None:
+        self.gone: set[bytes] = set()  # peers that have left; the roster still lists them, because members know them
         self._clusters: dict[int, GossipSet[PeerRecord]] = {}
         self._cluster_named: dict[bytes, int] = {}  # signer -> cluster of its first record
         self._proofs: dict[int, tuple[bytes, ...]] = {}

@@ -14,8 +14,8 @@ If the manifest has a ``quorum``, the learner need not wait for the deadline. Su
 ten minutes, and all have joined after one. It then lets gossip finish (``gossip_survey``), signs the rosters, and sends
 them to the members itself (``early_endings``). A peer that comes after that is told that joining is over.
 
-After a restart the learner still has the addresses of the peers, but requests their records again. If the join deadline
-has passed meanwhile, it signs the rosters a few gossip periods later.
+After a restart the learner still has the addresses of the peers, and in a patient round their records. It requests what
+it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
 """
 
 from __future__ import annotations
@@ -102,7 +102,7 @@ class RosterSigner(StateMachine):
             keys=keys,
             signed=self._on_timetable,
             refused=self._on_refusal,
-            is_wanted=self._can_take_part,
+            is_wanted=lambda member: self._without_roster(member) is None,
             tried=self._survey.confirm,
         )
         self.addresses: dict[bytes, Address] = {}  # the last known address of each member
@@ -136,12 +136,12 @@ class RosterSigner(StateMachine):
         """Called when ``early_endings`` has signed earlier deadlines for the rest of the round."""
 
     @abstractmethod
-    def _on_refusal(self, member: bytes) -> None:
+    def _on_refusal(self, member: bytes, now: float) -> None:
         """Called when a member has refused its roster."""
 
     @abstractmethod
-    def _can_take_part(self, member: bytes) -> bool:
-        """Whether a member that accepted its roster now could still report."""
+    def _without_roster(self, member: bytes) -> Refusal | None:
+        """Returns the reply to a member that would spend its label in vain if it accepted its roster now, or None."""
 
     # -- joining ---------------------------------------------------------------------------------------------------
 
@@ -238,9 +238,12 @@ class RosterSigner(StateMachine):
         quorum = self.opened.manifest.quorum
         return bool(quorum) and (self.opened.clustering.count > 1 or len(self._records) >= quorum)
 
+    def _recorded_addresses(self) -> list[Address]:
+        return [address_of(entry) for cluster in self._records for entry in self._records.members(cluster)]
+
     def _store_addresses(self, now: float) -> None:
         """Stores where the members are, if the learner may have to send them a message after a restart."""
-        members = [address_of(entry) for cluster in self._records for entry in self._records.members(cluster)]
+        members = self._recorded_addresses()
         self.addresses |= {member.peer_id: member for member in members}
         if self.opened.manifest.patience or self.opened.manifest.masking is not None:
             addresses = tuple((member.peer_id, member.host, member.port) for member in members)
@@ -271,6 +274,6 @@ class RosterSigner(StateMachine):
         roster = self.rosters.get(message.cluster)
         if roster is None:
             return Refusal("no_roster")
-        if not self._can_take_part(sender):  # its label stays free
-            return Refusal("too_late")
+        if (refusal := self._without_roster(sender)) is not None:  # its label stays free
+            return refusal
         return RosterReply(roster.envelope, roster.proofs, records=self._discovery.records_for(sender, message.cluster))

@@ -137,6 +137,11 @@ class Calls:
         for member in called:
             self._hurry[member] = self._retries.add(partial(self._try, member), now)
 
+    def note_progress(self, now: float) -> None:
+        """Ends the long pauses between the tries of all open calls."""
+        if self._retries is not None:
+            self._retries.note_progress(now)
+
     def announce_return(self, now: float) -> None:
         """Calls the members that still need this peer's answer, which would otherwise notice its return only slowly.
 

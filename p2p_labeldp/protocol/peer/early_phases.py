@@ -134,6 +134,9 @@ class EarlyPhases:
         if not self._joining.waits_for_records:
             self._joining.take_roster(message, "", now)
             self._peer.hasten_alarm(Timer.GOSSIP, now)  # if a record is missing, any member should have it
+        elif isinstance(message, RosterReply) and self._manifest.patience:  # those members may be away for long
+            self._gossip.take_records(message.records, now)
+            self._joining.on_news(now)
         if self._phase.state is PeerState.COMMITTING:
             return Refusal("not_yet", retry=True)
         if isinstance(message, RosterReply) and message.timetable and not self._peer.over:
@@ -150,6 +153,8 @@ class EarlyPhases:
         except ProtocolError:
             return None  # the join phase refuses it
         if context.opened.clustering.count == 1 and len(found.members) < self._manifest.quorum:
+            if self._manifest.patience:  # this peer's clock may have stood still, so it waits for its own join deadline
+                return Refusal("not_yet", retry=True)
             about = "roster: signed early, and has fewer members than the quorum"
             self._peer.refuse(Reason.ROSTER_MISMATCH, about, now)
             return Refusal("refused")

@@ -1,16 +1,31 @@
-"""The signed record by which others know a peer, and its announcement after a restart at another address."""
+"""The signed record by which others know a peer, and how the peer makes it known besides gossip.
 
-from collections.abc import Iterable
+Members refuse a roster that lacks a peer of which they have heard. In a patient round, the learner can be down or cut
+off for a long time, so an honest learner could sign such a roster. Therefore a peer of a patient round first
+*registers* its record with the learner, which stores it, and only then shows it to other peers.
+
+A peer that restarts at another address signs a new record. Gossip has often ended by then, so it *announces* that
+record to every member, until each has confirmed it. All members are treated alike, so this shows no selection.
+"""
+
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Protocol
 
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.events import SHORT_ID
+from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, sign_record
-from p2p_labeldp.protocol.messages import Push, Topic
+from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, sign_record
+from p2p_labeldp.protocol.messages import AnyMessage, Push, Refusal, Topic
 from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.phase import PeerPhase, PeerState
+from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
+from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.stored_events import JoinedAs
+
+_REGISTER_ALARM, _ANNOUNCE_ALARM = "register", "announce"
 
 
 class RecordOwner(Outbox, Protocol):
@@ -20,6 +35,8 @@ class RecordOwner(Outbox, Protocol):
     directory: Directory
     example: Example
     round_secret: bytes
+    phase: PeerPhase
+    schedule: PeerSchedule
 
 
 class OwnRecord:
@@ -43,7 +60,9 @@ class OwnRecord:
         self.envelope = sign_record(self.content, context.keys)
         self.moved = False  # whether the peer restarted in this round with another address
         self._peer = peer
+        self._push = Push(self.content.round_id, Topic.DIRECTORY, (self.envelope,))
         self._announced_to = {context.keys.peer_id}
+        self._announcements: Retries | None = None
         peer.directory.add_own(self.envelope)
 
     def store(self, now: float) -> None:
@@ -65,12 +84,35 @@ class OwnRecord:
             )
         )
 
+    def register(self, now: float, *, then: Callable[[bool, float], None]) -> None:
+        """Sends the record to the learner until it replies. ``then`` gets whether that was in time, and ``now``."""
+
+        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            if is_final(reply) and not self._peer.over:
+                then(reply != Refusal("too_late"), now)
+
+        request = self._context.learner, self._push, on_reply
+        self._retries(_REGISTER_ALARM, kinds=1).add(lambda: request, now)
+
     def announce(self, others: Iterable[Address], now: float) -> None:
-        """If the peer has moved, sends the record once to each of ``others``, which may not ask for it again."""
+        """If the peer has moved, sends the record to each of ``others`` that has not been sent it."""
         if not self.moved:
             return
+        self._announcements = self._announcements or self._retries(_ANNOUNCE_ALARM, kinds=2)
         for address in others:
             if address.peer_id not in self._announced_to:
                 self._announced_to.add(address.peer_id)
-                push = Push(self.content.round_id, Topic.DIRECTORY, (self.envelope,))
-                self._peer.send(address, push, lambda *_: None, now, self._context.opened.manifest.limit)
+                self._announcements.add(partial(self._announcement, address), now)
+
+    def _retries(self, alarm: str, *, kinds: int) -> Retries:
+        schedule = self._peer.schedule
+        beat, slowest = waiting.FIRST_PAUSE_SECONDS, waiting.PAUSE_SECONDS
+        return Retries(
+            self._peer, alarm, beat=beat, patience=slowest, slowest=slowest, kinds=kinds * schedule.is_patient
+        )
+
+    def _announcement(self, to: Address) -> Try | None:
+        """Returns the next try, unless it is of no more use. The recipient can have moved too."""
+        entry, state = self._context.record_of(to.peer_id), self._peer.phase.state
+        is_needed = state in (PeerState.JOINING, PeerState.COMMITTING) or (state is PeerState.EXCHANGING and entry)
+        return (to if entry is None else address_of(entry), self._push, lambda *_: None) if is_needed else None

@@ -136,7 +136,9 @@ class PoolRule:
         """Does nothing, because ``begin`` follows, and sets all timers from the new deadlines."""
 
     def on_news(self, now: float) -> None:
-        """Does nothing, because each try of a call looks up the member's address."""
+        """Repeats the open calls soon, because a member has moved. Each try of a call looks up the member's address."""
+        if self._malicious:  # otherwise the time of the only call would show for which address the peer has waited
+            self.calls.note_progress(now)
 
     def take_proof(self, proof: Contradiction, now: float) -> None:
         """Does nothing. Members answer only calls that name their own roster, so a second roster gains nothing."""

@@ -15,6 +15,9 @@ In a patient round, a peer without a roster can ask for it until the round's lim
 until the round is over, and its outcome is then ``failed`` (``crashed``). The label is spent if the peer had accepted a
 roster.
 
+A peer that its owner has stopped before it accepted a roster has an outcome, but nobody depends on it yet. It resumes
+the round like a peer that crashed, if it is started again in time.
+
 A restart checks the peer's options as its first start did. If one of them does not fit the unfinished round, the peer
 can neither go on, which would ignore the option, nor refuse the round, which could waste the labels of its whole
 cluster for a typing error. So it exits with an error and stores nothing (``conflict``).
@@ -45,6 +48,7 @@ from p2p_labeldp.protocol.stored_events import (
     JoinedAs,
     ReportedAs,
     SealedFor,
+    SteppedOut,
     TimedBy,
     TookList,
     TookPool,
@@ -70,17 +74,19 @@ class Past:
     lists: list[TookList] = field(default_factory=list)
     sealed: list[SealedFor] = field(default_factory=list)
     took: TookPool | None = None
+    stepped_out: SteppedOut | None = None
+    has_moved: bool = False  # whether it has had several addresses in this round
 
     @property
     def unfinished(self) -> bool:
-        """Whether the peer crashed in this round."""
-        return self.ended is None
+        """Whether the peer crashed in this round, or was interrupted."""
+        return self.ended is None and self.stepped_out is None
 
     @property
     def outcome(self) -> Ended:
         """Outcome of the round for this peer."""
-        ended = self.ended
-        if isinstance(ended, EndedIn):
+        ended = self.ended or self.stepped_out
+        if isinstance(ended, EndedIn | SteppedOut):
             return Ended(peer=ended.peer, at=ended.at, outcome=ended.outcome, reason=ended.reason)
         return Ended(peer=self.joined.peer, at=self.joined.at, outcome=Outcome.FAILED, reason=Reason.CRASHED)
 
@@ -124,7 +130,10 @@ def read(facts: Iterable[Event]) -> Past | None:
 def _add(past: Past, event: Event) -> None:
     match event:
         case JoinedAs():
-            past.joined = event  # the same round, from another address
+            past.has_moved |= event.sequence != past.joined.sequence
+            past.joined, past.stepped_out = event, None  # the same round, from another address or after it has left
+        case SteppedOut():
+            past.stepped_out = event
         case GatheredThese():
             past.gathered = event
         case CommittedTo():

@@ -7,6 +7,9 @@ away, and all that time its cluster would wait. So it asks the learner in three 
 * It has restarted.
 * A member calls it, which shows that there is a roster.
 * It has heard nothing for a while. This also covers a frozen peer, whose timer is overdue when it continues.
+
+The learner's reply has the members' latest records. So the peer also asks while it lacks the record of a member, and
+once after a restart with a roster, because members may have moved while it was down.
 """
 
 import math
@@ -18,7 +21,8 @@ from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Message, Refusa
 from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.phase import EndRound, PeerPhase, PeerState
-from p2p_labeldp.protocol.retries import WAIT_SECONDS
+from p2p_labeldp.protocol.peer.timeouts import Timeouts
+from p2p_labeldp.protocol.retries import WAIT_SECONDS, Try
 
 ALARM = "roster watch"
 
@@ -33,9 +37,12 @@ class RosterWatch:
         phase: PeerPhase,
         *,
         take: Callable[[RosterReply | Refusal, float], Message],
+        lacks_records: Callable[[], bool],
         end: EndRound,
     ) -> None:
         self._out, self._context, self._phase, self._take, self._end = out, context, phase, take, end
+        self._lacks_records = lacks_records
+        self._request = GetRoster(context.opened.round_id, context.cluster)
         self._signed_at = math.inf  # when this peer first learned that there is a roster
 
     def begin(self, now: float, *, restarted: bool = False) -> None:
@@ -48,18 +55,37 @@ class RosterWatch:
         self._signed_at = min(self._signed_at, now)
         self._out.hasten_alarm(ALARM, now + self._pause(now))
 
+    def fetch_records(
+        self, schedule: Timeouts, now: float, *, then: Callable[[tuple[bytes, ...], float], None]
+    ) -> None:
+        """Requests the records of the members while the peer still calls them, and passes them to ``then``."""
+
+        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            if isinstance(reply, RosterReply) and self._phase.state is PeerState.EXCHANGING:
+                then(reply.records, now)
+
+        def make() -> Try | None:
+            is_calling = self._phase.state is PeerState.EXCHANGING
+            return (self._context.learner, self._request, on_reply) if is_calling else None
+
+        schedule.learner_retries(self._out, "records", now, self._context.opened.manifest.limit).add(make, now)
+
     def _pause(self, now: float) -> float:
         waited = now - self._signed_at if now >= self._signed_at else math.inf
         return max(waiting.PAUSE_SECONDS, waiting.pause_after(waited, kinds=2))  # it gossips too
 
+    @property
+    def _is_needed(self) -> bool:
+        state = self._phase.state
+        return state is PeerState.JOINING or (state is PeerState.COMMITTING and self._lacks_records())
+
     def _ask(self, now: float) -> None:
-        if self._phase.state is PeerState.JOINING:
+        if self._is_needed:
             self._out.set_alarm(ALARM, now + self._pause(now))
-            request = GetRoster(self._context.opened.round_id, self._context.cluster)
-            self._out.send(self._context.learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+            self._out.send(self._context.learner, self._request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        if self._phase.state is not PeerState.JOINING:
+        if not self._is_needed:
             return
         if reply == Refusal("too_late"):  # its cluster has gone on without it
             self._end(Outcome.LATE, None, now)

@@ -103,10 +103,10 @@ class SumCollector(Collector):
         """Returns the members for which each group waits, if that group has made no progress for a while."""
         return {group: missing for group, one in self._sums.items() if (missing := one.awaited(now))}
 
-    def _on_refusal(self, member: bytes) -> None:
-        super()._on_refusal(member)
-        if self._patience and (one := self._sums.get(self._cluster_of.get(member, -1))) is not None:
-            one.note_loss(member)
+    def _note_leaver(self, member: bytes, is_gone: bool) -> None:
+        super()._note_leaver(member, is_gone)
+        if (one := self._sums.get(self._cluster_of.get(member, -1))) is not None:
+            one.note_leaver(member, is_gone=is_gone)
 
     def _still_waiting(self) -> list[Address]:
         unfinished = (roster for group, roster in self.rosters.items() if group not in self.ended)

@@ -106,9 +106,10 @@ class GroupSum:
         if self._retries is not None:
             self._retries.note_progress(now)
 
-    def note_loss(self, member: bytes) -> None:
-        """Stops waiting for a member that has refused the roster, or that its owner has stopped."""
-        self._lost.add(self.adder.terms.members.index(member))
+    def note_leaver(self, member: bytes, *, is_gone: bool) -> None:
+        """Stops waiting for a member that has left, or waits for it again."""
+        place = {self.adder.terms.members.index(member)}
+        self._lost = self._lost | place if is_gone else self._lost - place
 
     def awaited(self, now: float) -> list[bytes]:
         """Returns the members whose reply is missing, if no other has come for a while."""

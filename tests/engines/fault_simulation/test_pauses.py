@@ -17,7 +17,7 @@ def test_long_pauses_break_no_invariant(early_endings, adversary):
 
 
 def learner_gives_up(patch):
-    patch.setattr(ClusterPool, "_is_hopeless", lambda self: not self.agreed)
+    patch.setattr(ClusterPool, "is_hopeless", lambda self: not self.agreed)
 
 
 def peer_gives_up_its_roster(patch):

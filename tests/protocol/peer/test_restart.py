@@ -267,11 +267,10 @@ def test_a_crash_before_the_roster_does_not_spend_the_label():
 
 
 def test_a_finished_round_is_not_repeated_after_a_restart():
-    hand = Hand(peer())
-    hand.start()
-    hand.machine.close(3.0)
+    hand = committed()
+    hand.machine.close(19.0)
     hand.settle()
-    again = back(hand, 4.0)
+    again = back(hand, 20.0)
     assert again.machine.over
     assert again.effects
     assert [again.machine.outcome] == again.facts(Ended)

@@ -171,7 +171,10 @@ def test_an_operator_who_ends_the_round_releases_the_waiting_peers():
 def test_nobody_waits_for_members_that_have_refused_the_roster(quorum):
     strict = dict.fromkeys(MANY, Policy(local_epsilon=0.1))
     cluster = Cluster(patience=DAY, quorum=quorum, policies=strict).play(120)
-    assert [cluster.reason(peer) for peer in range(SIZE)] == [Reason.NO_POOL] * 5 + [Reason.POLICY] * 3
+    assert [cluster.reason(peer) for peer in MANY] == [Reason.POLICY] * 3
+    for peer in range(5):  # a member that asks for its roster after those refusals keeps its label
+        ended = cluster.of(peer, Ended)[-1]
+        assert (ended.reason or ended.outcome) is (Reason.NO_POOL if cluster.of(peer, Flipped) else Outcome.LATE)
     assert cluster.learner.complete
 
 
