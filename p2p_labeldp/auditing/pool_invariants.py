@@ -41,14 +41,19 @@ def violations(seen: Witnessed) -> Iterable[str]:
 
 
 def _without_certificate(seen: Witnessed, *, spent: Set[Name]) -> Iterable[str]:
-    """Yields a line for each cluster that has spent labels, but in which no member got a certificate.
+    """Yields a line for each refusal of the honest learner's rosters, and for each cluster without a certificate.
 
-    A roster that some of its members have refused does not count. They did so for its content, and not for a pause.
+    Owners can take so many members out of the round that a cluster has no pool. If the learner knew that before it
+    signed the roster, no label may be spent. Only if it heard of it later, it could not prevent the loss.
     """
-    refusing = {event.peer for event in seen.honest(Ended) if event.outcome is Outcome.REFUSED}
+    for event in seen.honest(Ended):
+        if event.outcome is Outcome.REFUSED:
+            yield f"{event.peer} refused an honest roster ({event.reason})"
     for cluster, roster in seen.rosters.items():
-        members = spent & set(roster.members) if refusing.isdisjoint(roster.members) else set()
-        if members and not any(seen.conduct[member].certificates for member in members & seen.conduct.keys()):
+        members = set(roster.members)
+        is_complete = len(members) >= seen.rules.minimum_size and members.isdisjoint(seen.left_joining)
+        is_owed = (is_complete or members & spent) and members.isdisjoint(seen.left_roster)
+        if is_owed and not any(seen.conduct[member].certificates for member in members & seen.conduct.keys()):
             yield f"cluster {cluster} got no certified pool, although all parties came back in time"
 
 

@@ -117,6 +117,8 @@ class Witnessed:
         splitting_learner: Whether the learner tries to make the reports of a cluster draw from different members.
         made_up: Members whose keys the learner has created, and which nobody has enrolled.
         all_came_back: Whether the round was patient, nobody lied, and every party was back well before its limit.
+        left_joining: Peers that told the learner that they had left, before it signed the rosters. They may be back.
+        left_roster: Peers that told it so later.
     """
 
     rules: Rules
@@ -141,6 +143,8 @@ class Witnessed:
     splitting_learner: bool = False
     made_up: frozenset[Name] = frozenset()
     all_came_back: bool = False
+    left_joining: frozenset[Name] = frozenset()
+    left_roster: frozenset[Name] = frozenset()
 
     def honest(self, kind: type[_E]) -> Iterable[_E]:
         """Yields the events of one kind, without those of malicious peers."""

@@ -9,6 +9,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.auditing import invariants
 from p2p_labeldp.auditing.witnessed import Given, RosterSeen, Rules, Witnessed
 from p2p_labeldp.engines.fault_simulation import made_up_members, misbehaviour, splitting
+from p2p_labeldp.engines.fault_simulation.accidents import Accidents
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.engines.fault_simulation.pool_witness import PoolWitness
 from p2p_labeldp.engines.fault_simulation.scenario import (
@@ -22,7 +23,7 @@ from p2p_labeldp.engines.fault_simulation.scenario import (
     generator,
     outcome_name,
 )
-from p2p_labeldp.engines.faults import LEARNER, STRANGER, Crash, Lie, Partition, Skew, SlowDisk, Stop
+from p2p_labeldp.engines.faults import LEARNER, STRANGER, Accident, Crash, Lie, Partition, Skew, Sleep, SlowDisk, Stop
 from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.engines.virtual import cast, joins_at
 from p2p_labeldp.engines.virtual_network import VirtualNetwork
@@ -82,6 +83,8 @@ class ScenarioRun:
         self._reports: list[tuple[Name, bytes]] = []
         self._receipts: list[tuple[Name, bytes]] = []
         self._commitments: dict[Name, OpenedRoster] = {}
+        self._left_joining: set[Name] = set()
+        self._left_roster: set[Name] = set()
         self._known: dict[Name, frozenset[Name]] = {}
         self._timed: dict[Name, tuple[float, float]] = {}
         self.network = VirtualNetwork(
@@ -107,6 +110,8 @@ class ScenarioRun:
                     misbehaviour.arrange(self, fault, random.Random(rng.getrandbits(64)))  # noqa: S311  replayable
                 elif isinstance(fault, Stop):
                     self.network.at(fault.start, self.network.stop, self._ids[fault.party], fault.seconds)
+            if self.study.terms.patience:
+                self._arrange_accidents()
             splitting.arrange(self, self._splitting, self._scenario.seed)
             made_up_members.arrange(self, self._inventing, self._scenario.seed)
             if self.study.terms.adversary is not None:
@@ -148,8 +153,18 @@ class ScenarioRun:
             self._disks[peer] = MemoryStore(state_id=f"{self._starts[peer]:02x}" * 16)
             self._erased[peer] = self._flipped_in.get(peer, self._starts[peer])
             self._events = [event for event in self._events if event.peer != peer or not isinstance(event, Ended)]
-        self._next_start[peer] = away, False
-        self.network.kill(self._ids[peer])
+        self._interrupt(peer, away, moved=False)
+
+    def _arrange_accidents(self) -> None:
+        accidents = Accidents(self.network, ids=self._ids, machines=self._machines, restart=self._interrupt)
+        for fault in self._scenario.faults:
+            if isinstance(fault, Accident):
+                accidents.schedule(fault)
+
+    def _interrupt(self, party: int, away: float, moved: bool) -> None:
+        if self.network.alive(self._ids[party]):
+            self._next_start[party] = away, moved
+            self.network.kill(self._ids[party])
 
     def _start(self, party: int) -> None:
         starts = self._starts[party] + 1
@@ -247,6 +262,13 @@ class ScenarioRun:
         self._events.append(fact)
         if isinstance(fact, Flipped):
             self._flipped_in.setdefault(self._parties[party], self._starts[self._parties[party]])
+        elif isinstance(fact, stored_events.JoinedAs):  # a peer that joins again gets a new outcome
+            self._events = [
+                one for one in self._events if one.peer != name or type(one) is not stored_events.SteppedOut
+            ]
+        elif isinstance(fact, stored_events.Departed) and not fact.is_back:
+            is_signed = any(isinstance(one, stored_events.Rostered) for one in self._events)
+            (self._left_roster if is_signed else self._left_joining).add(self._name(fact.member))
         elif isinstance(fact, stored_events.TookPool):
             self._witness.took_pool(party)
         elif isinstance(fact, stored_events.CommittedTo):
@@ -358,6 +380,8 @@ class ScenarioRun:
             erased=frozenset(self._erased),
             splitting_learner=bool(self._splitting),
             all_came_back=self._all_came_back(),
+            left_joining=frozenset(self._left_joining),
+            left_roster=frozenset(self._left_roster),
             made_up=frozenset(self._name(keys.peer_id) for keys in made_up_members.KEYS),
         )
 
@@ -368,6 +392,8 @@ class ScenarioRun:
             return False
         joined_again = (fault.start + fault.seconds for fault in faults if isinstance(fault, Partition))
         back = max((*self.network.unable_until.values(), *joined_again))
+        slept = {fault.start: fault.seconds for fault in faults if isinstance(fault, Sleep)}
+        back += sum(slept.values())  # a party whose clock has stood still reaches each deadline that much later
         return all(self.network.alive(self._ids[party]) for party in self._disks) and back < self._limit - TO_FINISH
 
     def _skew(self, party: bytes) -> float:
