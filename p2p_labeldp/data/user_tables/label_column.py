@@ -51,10 +51,18 @@ def labels(
     cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None
 ) -> tuple[npt.NDArray[np.int64], LabelSpace, list[str]]:
     """Returns each row's class index (-1 without a label), the classes, and notes. Questions raise an error."""
+    indices, space, findings = settled(cells, name=name, classes=classes)
+    return indices, space, list(saved_notes(findings))
+
+
+def settled(
+    cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None
+) -> tuple[npt.NDArray[np.int64], LabelSpace, list[Finding]]:
+    """Like ``labels``, with all findings in place of the notes."""
     found = examine(cells, name=name, classes=classes)
     if found.space is None:
         raise UnsettledTable(found.findings)
-    return found.indices, found.space, list(saved_notes(found.findings))
+    return found.indices, found.space, found.findings
 
 
 def examine(

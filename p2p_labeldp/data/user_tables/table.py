@@ -271,7 +271,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
             label = unique([*rows.names, "y"])[0][-1]  # a feature can be called y
             choices = Choices(classes=classes, decimal=".", read=category_options(features))
             return _settled(_examine(rows, Cells.of(cells), label=label, choices=choices))
-        indices, label_space, notes = label_column.labels(cells, name="y", classes=classes)
+        indices, label_space, findings = label_column.settled(cells, name="y", classes=classes)
     if not (np.abs(table) < MAX_NUMBER).all():
         raise ConfigurationError("a value is missing or infinite; fill it in, or give a data frame", field="X")
     has_label = indices >= 0
@@ -280,7 +280,8 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         labels=indices[has_label].astype(np.uint8),
         label_space=label_space,
         names=tuple(f"x{i}" for i in range(table.shape[1])),
-        notes=(*notes, *disclosure_warnings.repeated_rows(table[has_label].T)),
+        notes=(*saved_notes(findings), *disclosure_warnings.repeated_rows(table[has_label].T)),
+        findings=tuple(findings),
     )
 
 
