@@ -1,8 +1,8 @@
 """Upper bounds on what others can learn about one label. Nothing here samples, and nothing is re-exported.
 
 The *victim* is the member whose label differs between two neighbouring data sets. A *label count* is the number of
-other members with true label 1. The *pool* consists of the members that answer label requests. Direction ``add`` is the
-divergence of the reports given the victim's label 0 from those given label 1, and ``remove`` is the reverse.
+other members with true label 1. The *pool* consists of the members whose labels can be reported. Direction ``add`` is
+the divergence of the reports given the victim's label 0 from those given label 1, and ``remove`` is the reverse.
 
 These arguments mean the same in all modules. A value that is out of range raises ``ConfigurationError``.
 
@@ -11,7 +11,7 @@ These arguments mean the same in all modules. A value that is out of range raise
 - ``num_classes``: K. For K > 2, an upper bound on delta replaces the exact value
 - ``reports``: r, the number of reports of one round; s unless given
 - ``colluders``: t, the number of members that follow the protocol and pass what they see to the learner; below s
-- ``holding_minimum``, ``holding``: h. Peers report only if at least h members got an answer to their label request
+- ``holding_minimum``, ``holding``: h, the smallest pool with which a cluster still reports
 - ``epsilon``, ``delta``: the point at which the other one is evaluated; at least 0, and delta is below 1
 - ``rule``: the ``Rule`` by which members decide to report. ``rule_arguments`` finds it from the keywords of earlier
   versions, and warns if a call names none

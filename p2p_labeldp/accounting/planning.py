@@ -73,7 +73,7 @@ class RosterPlan:
     Args:
         size: Number of members in the roster, s.
         delta: Delta of the guarantee, 1/s^2.
-        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
+        holding_minimum: Smallest pool, h, with which the cluster still reports.
         flip_probability: Smallest flip probability that meets the target epsilon, rounded up to five significant
             digits.
         num_classes: Number of classes, K.
@@ -249,7 +249,7 @@ def roster_epsilon(
 
     Args:
         size: Number of members in the roster, s.
-        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
+        holding_minimum: Smallest pool, h, with which the cluster still reports.
         flip_probability: Probability f that a label is flipped.
         delta: Delta of the guarantee, at least 0 and below 1.
         colluders: Number of members that work with the learner and follow the protocol.

@@ -1,8 +1,8 @@
 """The label ledger makes sure that each label is released only once, for all learners and clusterings.
 
-A label is spent when its flipped value is recorded, before the first answer is sent. This is final. A label that no
-member requested is spent when the exchange ends. Otherwise, the peer could join the next round, which would reveal to
-the learner that its label is in no report. The entries are the ``Flipped`` events themselves.
+A label is spent when its flipped value is recorded, which happens as soon as the peer accepts its roster. This is
+final, also if no member selects the peer. Otherwise, the peer could join the next round, which would reveal to the
+learner that its label is in no report. The entries are the ``Flipped`` events themselves.
 
     the same label is requested in      result
     the same round and roster           the same flipped value again, for example after a restart
