@@ -77,6 +77,12 @@ def own_state(monkeypatch, tmp_path_factory):
     return base / "p2p-labeldp"
 
 
+@pytest.fixture
+def spawning(monkeypatch):
+    """Makes rounds of processes run without a fork, as they do on Windows and macOS."""
+    monkeypatch.setenv("P2P_LABELDP_SPAWN", "1")
+
+
 @pytest.fixture(scope="session")
 def round_of():
     """Returns ``make_round``."""

@@ -3,13 +3,14 @@
 import os
 
 import pytest
+from support.features import has_mode
 
 from p2p_labeldp.user_state import state_directory
 
 
 def test_the_directory_is_created_for_the_user_alone(own_state):
     assert state_directory() == own_state
-    assert own_state.stat().st_mode & 0o777 == 0o700
+    assert has_mode(own_state, 0o700)
 
 
 @pytest.mark.parametrize("value", ["", "relative"])

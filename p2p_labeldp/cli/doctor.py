@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.engines.processes import NOT_ON_WINDOWS
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -18,8 +17,9 @@ if TYPE_CHECKING:
     from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 
 HELP = """\
-Each peer counts as one process. Memory and processes are those that are free now on this machine, or in the container
-or control group (version 1 or 2) of this process. Cores set no limit: with more peers a round only takes longer.
+On Linux each peer counts as one process. On Windows and macOS the peers share a few, as they do in a run.
+Memory and processes are those that are free now on this machine, or in the container or control group (version 1 or 2)
+of this process. Cores set no limit: with more peers a round only takes longer.
 The line `deploy` is for containers with many peers each. It does not affect the exit status.
 
 With an invitation it tests the clock and the connections to learner and relays instead. This does not join the study.
@@ -61,7 +61,7 @@ def command(
     else:
         typer.echo("\n".join([*_lines(limits, fits), _deploy_line(limits, peers or _USUAL_PEERS)]))
     if not enough:
-        why = NOT_ON_WINDOWS if "system" in fits.by else f"the limit on {fits.bound_by} allows {fits.peers:,}"
+        why = f"the limit on {fits.bound_by} allows {fits.peers:,}"
         typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {why}", err=True)
     return 0 if enough else NOT_ENOUGH
 
@@ -77,9 +77,7 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
     if limits.clock_error_seconds is not None:
         clock = f"accurate to {limits.clock_error_seconds:.3g} s"
     largest = f"{fits.peers:,} peers, limited by {fits.bound_by}; a round takes {fits.round_seconds:.0f} s"
-    if "system" in fits.by:
-        largest = f"0 peers: {NOT_ON_WINDOWS}"
-    elif limits.memory is None:
+    if limits.memory is None:
         largest += "; fewer if the memory is short"
     return [
         line("memory", limits.memory, lambda left: f"{left / 1e9:.2f} GB left ({limits.memory_of})"),
@@ -88,8 +86,17 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
         line("addresses", limits.addresses, lambda count: f"{count:,} local network addresses"),
         f"clock        {clock}; a peer whose clock is more than {ALLOWED_SKEW_SECONDS:g} s off cannot take part",
         f"cores        {limits.cores:g}",
+        *_sharing_lines(fits.shared_processes),
         f"largest      {largest}",
     ]
+
+
+def _sharing_lines(processes: int | None) -> list[str]:
+    from p2p_labeldp.engines.processes.capacity import SHARING_PEER_BYTES
+    from p2p_labeldp.engines.processes.sharing import SPAWNED_BYTES
+
+    costs = f"a process needs {SPAWNED_BYTES / 1e6:.0f} MB here, and each of its peers {SHARING_PEER_BYTES / 1e6:g} MB"
+    return [] if processes is None else [f"sharing      the peers share {processes} processes; {costs}"]
 
 
 def _deploy_line(limits: MachineLimits, peers: int) -> str:

@@ -99,7 +99,7 @@ def command(
         str,
         typer.Option(
             metavar="processes|virtual|population",
-            help="How to run the rounds: one process per peer, in memory, or as arrays.",
+            help="How to run the rounds: in real processes, in memory, or as arrays.",
         ),
     ] = "processes",
     seed: Annotated[
@@ -183,11 +183,14 @@ def _played(prepared: Prepared, *, quiet: bool) -> Trained:
         typer.echo(f"warning: {warning}", err=True)
     if quiet:
         return experiment.play(prepared)
-    planned, engine = prepared.planned, prepared.engine
+    from p2p_labeldp.engines.processes import sharing
+
+    planned, engine, network = prepared.planned, prepared.engine, prepared.config.network
+    shared = sharing.described(planned.population, sharing.processes(planned.population, network.peers_per_process))
     cohort = f"{planned.expected_cohort:.3g}" if planned.expected_cohort < 999 else f"{planned.expected_cohort:.0f}"
     typer.echo(
         f"{planned.population} peers, {planned.rounds} rounds of about {cohort} each, on the {engine} engine"
-        + f", with the {prepared.config.network.clock} clock" * engines.named(engine).has_processes,
+        + f", with the {network.clock} clock{shared}" * engines.named(engine).has_processes,
         err=True,
     )
     with watching(sys.stderr, rounds=planned.rounds) as on_event:

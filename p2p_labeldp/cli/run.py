@@ -68,7 +68,7 @@ def command(
         str,
         typer.Option(
             metavar="processes|virtual|population",
-            help="How to run the round: one process per peer, in memory, or as arrays.",
+            help="How to run the round: in real processes, in memory, or as arrays.",
         ),
     ] = "processes",
     seed: data_source.Seed = None,

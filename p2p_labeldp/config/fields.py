@@ -7,6 +7,7 @@ import reprlib
 import typing
 from collections.abc import Iterator
 from dataclasses import dataclass
+from enum import IntEnum
 from typing import Any, ClassVar, Protocol
 
 import msgspec
@@ -26,6 +27,14 @@ class Rule(Protocol):
         """Returns whether ``value`` is allowed. Booleans, NaN and infinities do not count as numbers."""
 
 
+class Default(IntEnum):
+    """A default that can be told from the same number given by the user. It is saved and hashed as that number."""
+
+    ONE = 1
+
+    __repr__ = int.__repr__
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Whole:
     """A whole number from ``at_least`` to ``at_most``. Errors name the ``unit``, if there is one."""
@@ -38,7 +47,7 @@ class Whole:
         return f"a whole number from {self.at_least} to {self.at_most}"
 
     def admits(self, value: Any) -> bool:
-        return type(value) is int and self.at_least <= value <= self.at_most
+        return type(value) in (int, Default) and self.at_least <= value <= self.at_most
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

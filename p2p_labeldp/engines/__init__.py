@@ -3,7 +3,7 @@
 population.py       with NumPy arrays, without messages
 virtual.py          with the state machines on an in-memory network
 virtual_network.py  that network; faults.py has the faults that it can inject
-processes/          with a process for each peer, on the clock of local_round_clock.py
+processes/          with real processes and sockets, on the clock of local_round_clock.py
 fault_simulation/   on the same network with injected faults, to check the protocol
 
 ``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs.

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.engines import table
+from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.protocol.learner import gossip_survey
 from p2p_labeldp.protocol.learner.pools import POLLS_A_SECOND
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -50,6 +51,7 @@ class Pace:
         closing: Further time for members to tell the learner whom they have reached.
         report: Time to send the reports to the learner.
         clock: Clock on which these seconds pass on the engine ``processes``: ``real`` or ``simulated``.
+        processes: Number of processes with peers on that engine, if it is known.
     """
 
     gossip_period: float
@@ -58,6 +60,7 @@ class Pace:
     closing: float
     report: float
     clock: str = "real"
+    processes: int | None = None
 
     @property
     def total(self) -> float:
@@ -143,4 +146,5 @@ def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs:
         closing=default.closing + masking if given.closing is None else given.closing,
         report=default.report + masking / 2 if given.report is None else given.report,
         clock=config.network.clock,
+        processes=sharing.processes(peers, config.network.peers_per_process),
     )

@@ -48,7 +48,10 @@ def check_processes(engine: str, *, peers: int, packed: int, most: int = MAX_PRO
     """Refuses a table whose rows would be more than ``most`` processes, with ``packed`` peers in each."""
     processes = -(-peers // packed)
     if named(engine).has_processes and processes > most:
+        from p2p_labeldp.engines.processes import sharing
+
         packing, fewer = f"network.peers_per_process={-(-peers // most)}", f"data.peers={most}"
         settings = Wording(f", or --set {packing}, or --set {fewer}", python=f", or {packing}, or {fewer}")
-        problem = f"{peers} rows for training would be {processes} processes, more than {most}"
+        unit = "peers on one computer" if sharing.is_automatic(packed) else "processes"
+        problem = f"{peers} rows for training would be {processes} {unit}, more than {most}"
         raise ConfigurationError(problem + with_options("; use {}", "--engine population") + settings, field="engine")

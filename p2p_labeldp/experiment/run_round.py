@@ -5,7 +5,6 @@ The population engine also runs the trusted shuffler and the central mechanisms,
 
 from __future__ import annotations
 
-import sys
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -76,8 +75,6 @@ class RoundResult:
 
 def starting(engine: str) -> AbstractContextManager[None]:
     """Starts what the engine can start before the round is prepared, for one ``play`` in the block."""
-    if sys.platform == "win32":  # the engine is refused there
-        return nullcontext()
     if not table.named(engine).has_processes:
         return nullcontext()
     from p2p_labeldp.engines.processes import launcher, supervisor

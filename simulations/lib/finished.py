@@ -7,7 +7,6 @@ lists. After changing code that they do not mention, delete the file.
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import json
 import os
@@ -19,6 +18,7 @@ from pathlib import Path
 from typing import Any, Protocol, Self, TypeVar
 
 from lib.frame import Row, Simulation
+from p2p_labeldp import durable_files
 
 Value = dict[str, Any]
 """Result of a cell, as JSON values."""
@@ -51,7 +51,7 @@ class Finished:
         path.parent.mkdir(parents=True, exist_ok=True)
         self._file = path.open("a+b")
         try:
-            fcntl.flock(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            durable_files.lock(self._file.fileno())
         except OSError:
             self._file.close()
             raise SystemExit(f"{path} is in use by another run; wait for it to end, or choose another folder") from None

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from support.features import in_quotes
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.enrol import read_enrolment
@@ -66,7 +67,7 @@ def test_peer_accepts_only_its_own_enrolment(made, capsys):
     peer = ["peer", str(directory / "e.json"), "--key", str(directory / "alice.key"), "--classes", "a,b"]
     peer += ["--listen", "127.0.0.1:7801", "--learner", LEARNER]
     for file, why in (("none", "can't be read"), ("garbage", "is not an enrolment"), ("bob.enrolment", "of peer")):
-        assert f"--enrolment: '{directory / file}' {why}" in complaint(
+        assert f"--enrolment: {in_quotes(directory / file)} {why}" in complaint(
             capsys, [*peer, "--enrolment", str(directory / file)]
         ).replace("is the enrolment of peer", "of peer")
     assert "--enrolment-key: 'x' given" in complaint(capsys, [*peer, "--enrolment-key", "x"])

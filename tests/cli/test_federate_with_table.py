@@ -9,6 +9,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from support.features import FORKS
 from support.inputs import patient_table
 
 from p2p_labeldp import config, randomness
@@ -166,7 +167,8 @@ def test_a_large_table_is_not_started_as_processes(capsys, monkeypatch):
     monkeypatch.setattr(experiment, "play", lambda *_, **__: pytest.fail("the rounds began"))
     Path("t.csv").write_text(patient_table.text(patient_table.rows(2000)), encoding="utf-8")
     assert main(["federate", "t.csv", "--label=outcome", *patient_table.QUICK]) == 2
-    assert capsys.readouterr().err.startswith("p2p-labeldp: --engine: 1600 rows for training would be 1600 processes")
+    too_many = "1600 processes" if FORKS else "1600 peers"
+    assert capsys.readouterr().err.startswith(f"p2p-labeldp: --engine: 1600 rows for training would be {too_many}")
 
 
 def restate(change, keys=None):

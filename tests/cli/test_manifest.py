@@ -1,11 +1,11 @@
 """``manifest`` writes a round's signed parameters, and ``check`` says whether a peer would take part."""
 
 import json
-import stat
 import time
 from pathlib import Path
 
 import pytest
+from support.features import has_mode, in_quotes
 from support.inputs.damaged_bytes import altered
 from support.network.free_ports import free_ports
 
@@ -78,7 +78,7 @@ def check(capsys, file, *arguments):
 def test_manifest_is_signed_and_only_its_owner_can_read_the_round_key(made):
     _, file, learner = made
     secret = Path(f"{file}.round-key")
-    assert stat.S_IMODE(secret.stat().st_mode) == 0o600
+    assert has_mode(secret, 0o600)
     opened = manifests.open_manifest(Path(file).read_bytes(), keys=Keys(bytes(32)), learner=bytes.fromhex(learner))
     assert opened.manifest.round_key == Keys(bytes.fromhex(secret.read_text())).sealing_public
     assert opened.manifest.deadlines.report == 90
@@ -163,7 +163,7 @@ def test_show_refuses_a_changed_manifest_and_says_why(made, tmp_path, capsys):
     assert main(["manifest", "show", str(tmp_path / "changed")]) == 1
     out, err = capsys.readouterr()
     assert out == ""
-    assert f"'{tmp_path / 'changed'}': signature does not verify" in err
+    assert f"{in_quotes(tmp_path / 'changed')}: signature does not verify" in err
     assert err.count("\n") == 1
 
 

@@ -8,6 +8,7 @@ import sys
 
 import numpy as np
 import pytest
+from support.features import WINDOWS
 from support.inputs import tiny_images
 from support.inputs.damaged_bytes import altered
 
@@ -129,7 +130,8 @@ def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved)
 def test_the_next_commands_name_the_program_by_its_path_if_the_shell_would_not_find_it(capsys, monkeypatch):
     monkeypatch.setenv("PATH", "")
     monkeypatch.setattr(sys, "argv", ["my env/bin/p2p-labeldp"])
-    assert " 'my env/bin/p2p-labeldp' deploy " in told(capsys).out.splitlines()[-1]
+    program = r'& ".\my env\bin\p2p-labeldp"' if WINDOWS else "'my env/bin/p2p-labeldp'"
+    assert f" {program} deploy " in told(capsys).out.splitlines()[-1]
 
 
 def test_progress_goes_to_stderr_unless_it_is_turned_off(capsys):

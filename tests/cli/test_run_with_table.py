@@ -4,11 +4,11 @@ import hashlib
 import json
 import os
 import random
-import stat
 from pathlib import Path
 
 import numpy as np
 import pytest
+from support.features import FORKS, has_mode, in_quotes
 from support.inputs.table_mistakes import HEADER, MISTAKES, NAMED, complaint, lines, write, write_all
 
 import p2p_labeldp
@@ -218,7 +218,8 @@ def test_configuration_can_name_a_table(capsys, tmp_path, csv, monkeypatch):
         ((*NAMED, "--seed", "-1"), "--seed: -1 given"),
         (
             ("--csv", "many.csv", "--label", "outcome"),
-            "--engine: 1600 rows for training would be 1600 processes, more than 1500; use --engine population, or",
+            f"--engine: 1600 rows for training would be 1600 {'processes' if FORKS else 'peers on one computer'},"
+            " more than 1500; use --engine population, or",
         ),
     ],
 )
@@ -312,15 +313,15 @@ def test_examples_are_readable_only_by_their_owner_and_never_overwritten(capsys,
             assert main(["examples", "--csv", csv, "--label", "outcome", "--out", str(out)]) == 0
     finally:
         os.umask(before)
-    assert stat.S_IMODE(made.stat().st_mode) == 0o700
-    assert stat.S_IMODE(present.stat().st_mode) == 0o755  # the mode of an existing directory is not changed
-    assert [stat.S_IMODE(file.stat().st_mode) for out in (made, present) for file in out.iterdir()] == [0o600] * 6
+    assert has_mode(made, 0o700)
+    assert has_mode(present, 0o755)  # the mode of an existing directory is not changed
+    assert [has_mode(file, 0o600) for out in (made, present) for file in out.iterdir()] == [True] * 6
     (made / "0.json").unlink()
     (made / "1.json").write_text("mine")
     capsys.readouterr()
     assert main(["examples", "--csv", csv, "--label", "outcome", "--out", str(made)]) == 2
     err = capsys.readouterr().err
-    assert err == f"p2p-labeldp: --out: '{made / '1.json'}' exists already; choose a new directory\n"
+    assert err == f"p2p-labeldp: --out: {in_quotes(made / '1.json')} exists already; choose a new directory\n"
     assert (made / "1.json").read_text() == "mine"
     assert not (made / "0.json").exists()
 

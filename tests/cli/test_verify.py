@@ -4,6 +4,7 @@ import json
 import shutil
 
 import pytest
+from support.features import in_quotes
 
 from p2p_labeldp.cli import main
 
@@ -125,9 +126,12 @@ def test_receipt_of_another_round_fails(one, tmp_path, capsys):
         (["a\0b"], "cannot be read"),
         (["one", "--learner-key", "me"], "--learner-key: 'me' given; an id of 64 hexadecimal digits is needed"),
         (["one", "--receipt", "nowhere"], "--receipt: 'nowhere' is not a state file"),
-        (["one/facts.jsonl"], "p2p-labeldp: 'one/facts.jsonl': is not a statement of a guarantee: "),
-        (["one/result.json"], "'one/result.json': the keys statement, public and signature are needed"),
-        (["one-other/cp1252.csv"], "'one-other/cp1252.csv': is not a statement of a guarantee: it is not JSON"),
+        (["one/facts.jsonl"], f"p2p-labeldp: {in_quotes('one/facts.jsonl')}: is not a statement of a guarantee: "),
+        (["one/result.json"], f"{in_quotes('one/result.json')}: the keys statement, public and signature are needed"),
+        (
+            ["one-other/cp1252.csv"],
+            f"{in_quotes('one-other/cp1252.csv')}: is not a statement of a guarantee: it is not JSON",
+        ),
         (["one-other"], "p2p-labeldp: guarantee.json: is not a statement of a guarantee: it is not JSON"),
     ],
 )

@@ -5,6 +5,7 @@ import os
 import shutil
 
 import pytest
+from support.features import needs
 from support.rounds.deployed_rounds import SUM, Round
 
 from p2p_labeldp.cli import main
@@ -48,6 +49,7 @@ def test_the_digest_of_the_model_is_signed(run, verified):
     assert verified(run)["signature"][0] == "failed"
 
 
+@needs("named pipes in folders")
 def test_a_model_that_is_missing_is_not_checked_and_one_that_is_a_pipe_fails(run, verified):
     assert verified(run / "guarantee.json")["model"][0] == "not checked"
     (run / "model.npz").unlink()

@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.features import has_mode
 
 from p2p_labeldp.data import row_order, user_tables
 from p2p_labeldp.data.labels import LabelSpace
@@ -108,7 +109,7 @@ def test_commands_that_start_together_keep_one_secret_that_only_the_user_can_rea
     with ThreadPoolExecutor(4) as pool:
         assert set(pool.map(arranged, [EQUAL] * 4)) == {arranged(EQUAL)}
     (file,) = own_state.iterdir()
-    assert file.stat().st_mode & 0o777 == 0o600
+    assert has_mode(file, 0o600)
 
 
 def test_without_a_state_directory_a_process_has_one_secret_and_warns_once(monkeypatch, tmp_path, caplog):

@@ -4,13 +4,13 @@ import json
 import os
 import re
 import shlex
-import stat
 from itertools import pairwise
 from pathlib import Path
 
 import kubernetes_validate
 import pytest
 import yaml
+from support.features import has_mode
 from support.soak.kubernetes import write_table
 
 from p2p_labeldp.cli.app import main
@@ -113,8 +113,8 @@ def test_contacts_have_the_addresses_at_which_peers_listen(deployed):
 def test_only_the_owner_can_read_secrets_and_no_other_file_has_them(deployed):
     out = deployed("compose")
     secrets = [*(out / "secrets").iterdir()]
-    assert {stat.S_IMODE(file.stat().st_mode) for file in secrets} == {0o644}  # for any user of a container
-    assert stat.S_IMODE((out / "secrets").stat().st_mode) == 0o700
+    assert {has_mode(file, 0o644) for file in secrets} == {True}  # for any user of a container
+    assert has_mode(out / "secrets", 0o700)
     keys = [peer["key"] for file in secrets if file.suffix == ".json" for peer in json.loads(file.read_text())["peers"]]
     keys.append((out / "secrets" / "learner.key").read_text().strip())
     for file in (out / "compose.yaml", out / "round.toml"):
@@ -138,7 +138,7 @@ def test_kubernetes_files_match_the_schema_of_the_api(deployed):
     version = kubernetes_validate.latest_version()
     kinds = []
     for file in (out / "peers.yaml", out / "learner.yaml"):
-        assert stat.S_IMODE(file.stat().st_mode) == 0o600
+        assert has_mode(file, 0o600)
         for document in documents(file):
             kubernetes_validate.validate(document, version, strict=True)
             kinds.append(document["kind"])
@@ -414,7 +414,7 @@ def test_compose_shows_only_the_learner_pulls_no_default_image_and_gives_up(depl
         out = deployed("compose")
     finally:
         os.umask(usual)
-    assert stat.S_IMODE((out / "round.toml").stat().st_mode) == 0o644
+    assert has_mode(out / "round.toml", 0o644)
     for name, service in documents(out / "compose.yaml")[0]["services"].items():
         assert service.get("attach", True) == (name == "learner")
         assert "--quiet" not in service["command"]  # the learner's progress is all that a person sees for minutes

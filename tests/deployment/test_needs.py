@@ -2,11 +2,11 @@
 
 import csv
 import dataclasses
-import stat
 from pathlib import Path
 
 import pytest
 import yaml
+from support.features import has_mode
 from support.soak.kubernetes import write_table
 
 from p2p_labeldp.cli.app import main
@@ -93,7 +93,7 @@ def test_held_out_rows_are_exactly_the_labelled_rows_without_a_peer(deploy):
     Path("t.csv").write_text("\n".join([header, "50,120.5,east,", *lines]))
     assert any("round/held-out.csv with their true labels" in line for line in deploy("compose", *TABLE))
     held_out = Path("round/held-out.csv")
-    assert stat.S_IMODE(held_out.stat().st_mode) == 0o600
+    assert has_mode(held_out, 0o600)
     names, *rows = csv.reader(held_out.read_text().splitlines())
     peers = [peer.example for file in Path("round/secrets").glob("shard-*") for peer in read(str(file)).peers]
     found = [(*one.features[:2], one.label) for one in peers] + [(float(a), float(b), label) for a, b, _, label in rows]

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from support.features import has_mode
 from support.inputs import unique_value_table
 
 from p2p_labeldp.cli import main
@@ -102,7 +103,7 @@ def test_a_limit_that_equals_the_epsilon_of_a_report_is_accepted():
 def test_other_users_cannot_reach_the_held_out_rows():
     assert main(["deploy", "compose", *TABLE]) == 0
     [file] = Path("run").rglob("run.updates.json")
-    assert file.parent.stat().st_mode & 0o077 == 0
+    assert has_mode(file.parent, 0o700)
     mounts = yaml.safe_load(Path("run/compose.yaml").read_text())["services"]["learner"]["volumes"]
     assert f"./{file.relative_to('run').as_posix()}:/run.updates.json:ro" in mounts
 

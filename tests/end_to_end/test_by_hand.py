@@ -2,9 +2,7 @@
 
 import itertools
 import json
-import os
 import socket
-import stat
 import time
 from contextlib import ExitStack
 from pathlib import Path
@@ -14,6 +12,7 @@ import pytest
 from support.commands import unhurried
 from support.commands.forked import Command
 from support.commands.peer_command import ADDRESS, CLASSES, peer_command
+from support.features import has_mode
 from support.network.free_ports import free_ports
 from support.results.secrecy import told
 
@@ -218,7 +217,7 @@ def test_key_file_is_readable_only_by_its_owner_and_never_overwritten(tmp_path, 
     key = tmp_path / "a.key"
     assert main(["keygen", str(key), "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["file"] == str(key)
-    assert stat.S_IMODE(os.stat(key).st_mode) == 0o600
+    assert has_mode(key, 0o600)
     secret = key.read_text()
     assert main(["keygen", str(key)]) == 2
     assert "exists already" in capsys.readouterr().err

@@ -24,7 +24,7 @@ from p2p_labeldp.crypto.identity import peer_id
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import population
-from p2p_labeldp.engines.processes import launcher, supervisor
+from p2p_labeldp.engines.processes import launcher, round_processes
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import SHORT_ID, Accepted, Asked, Exchanged, Flipped
 from p2p_labeldp.protocol import report, wire
@@ -196,7 +196,9 @@ def captures(request, round_of, tmp_path_factory):
     rounds = ("nothing", *DEFENCES_OFF)
     with pytest.MonkeyPatch.context() as patch, ThreadPoolExecutor(len(rounds)) as pool:
         patch.setattr(
-            supervisor, "subprocess", SimpleNamespace(Popen=Tapped, PIPE=subprocess.PIPE, DEVNULL=subprocess.DEVNULL)
+            round_processes,
+            "subprocess",
+            SimpleNamespace(Popen=Tapped, PIPE=subprocess.PIPE, DEVNULL=subprocess.DEVNULL),
         )
         return dict(pool.map(play, rounds))
 

@@ -6,7 +6,6 @@ import contextlib
 import json
 import os
 import re
-import resource
 import signal
 import socket
 import subprocess
@@ -17,6 +16,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from support.features import WINDOWS, needs
 from support.network.free_ports import free_ports
 from support.network.own_clock import on_own_clock
 from support.network.raw_http import ADA, BEN, Place, ask, client, clock, listening, parsed, request, send
@@ -36,6 +36,9 @@ from p2p_labeldp.network.peers import FINISH_SECONDS
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
 from p2p_labeldp.protocol.messages import Answer, Ask, CallReply, Refusal
 from p2p_labeldp.reports.dashboard.server import FAREWELL_SECONDS
+
+if not WINDOWS:
+    import resource
 
 BAD_BOX, NOT_IN_POOL = (Outcome.INVALID, Reason.BAD_BOX), (Outcome.ABSTAINED, Reason.NOT_IN_POOL)
 
@@ -252,6 +255,7 @@ def test_7_an_answer_that_arrives_two_rounds_late_is_refused_by_the_round_in_its
 
 
 @pytest.mark.slow
+@needs("a limit of open files")
 async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descriptors_than_it_has_connections():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     hits = collections.Counter()

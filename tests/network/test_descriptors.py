@@ -5,13 +5,13 @@ import errno
 import itertools
 import logging
 import os
-import resource
 import socket
 import sys
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 import pytest
+from support.features import WINDOWS, needs
 from support.network.raw_http import ask, listening, until
 
 from p2p_labeldp.cli import main
@@ -19,6 +19,9 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import event_loop, http, open_files
 from p2p_labeldp.network.event_loop import Complaints
 from p2p_labeldp.network.store import Store
+
+if not WINDOWS:
+    import resource
 
 WAITING = 20
 
@@ -60,6 +63,7 @@ async def complaints(server, place):
 
 
 @pytest.mark.parametrize("at_once", [http.connection.ACCEPTED_AT_ONCE, http.connection.BACKLOG])
+@needs("a limit of open files")
 async def test_without_file_descriptors_a_server_logs_only_a_few_errors_per_attempt(monkeypatch, at_once):
     """Control: a server that accepts its whole backlog at once logs about one error for each place in it."""
     monkeypatch.setattr(http.connection, "ACCEPTED_AT_ONCE", at_once)
@@ -71,6 +75,7 @@ async def test_without_file_descriptors_a_server_logs_only_a_few_errors_per_atte
         assert await ask(ben) == (200, b"noitseuq")
 
 
+@needs("/proc")
 async def test_the_backlog_keeps_its_full_length():
     async with listening() as (server, _):
         assert [room_of(listener) for listener in server._listener.sockets] == [
@@ -103,6 +108,7 @@ def test_missing_file_descriptors_are_logged_once_in_one_line(caplog):
     loop.close()
 
 
+@needs("a limit of open files")
 def test_every_command_raises_the_soft_limit():
     with few_descriptors(100):
         hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -111,6 +117,7 @@ def test_every_command_raises_the_soft_limit():
 
 
 @pytest.mark.parametrize("left", [0, 1])
+@needs("a limit of open files")
 def test_a_state_file_that_lacks_descriptors_is_not_called_invalid(tmp_path, left):
     Store(tmp_path / "state", peer_id="ab").close()
     with ExitStack() as stack, few_descriptors(20):
@@ -123,6 +130,7 @@ def test_a_state_file_that_lacks_descriptors_is_not_called_invalid(tmp_path, lef
             Store(tmp_path / "state", peer_id="ab")
 
 
+@needs("a limit of open files")
 def test_a_server_on_uvloop_warns_before_it_has_to_reset_connections(caplog):
     async def crowd():
         async with listening() as (server, ben):

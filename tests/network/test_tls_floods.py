@@ -7,16 +7,16 @@ import socket
 import ssl
 
 import pytest
-import uvloop
 from support.network.certificates import CLIENT, HOST, SERVER, loaded
 from support.network.raw_http import until
 
 from p2p_labeldp.errors import TransportError
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer
 from p2p_labeldp.protocol.address import Address
 
 FORGED = f"POST {ROUTE} HTTP/1.1\r\nhost: a\r\ncontent-type: {CONTENT_TYPE}\r\ncontent-length: 0\r\n\r\n".encode()
-LOOPS = {"asyncio": None, "uvloop": uvloop.new_event_loop}
+LOOPS = {"asyncio": None, "uvloop": event_loop.busy}
 ROOM = 4
 
 

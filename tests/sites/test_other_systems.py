@@ -1,18 +1,21 @@
 """A study works where locks follow the rules of NFS, and where TLS has the defaults of Python 3.13."""
 
 import errno
-import fcntl
 import os
 import ssl
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from support.features import WINDOWS, needs
 from support.rounds.five_sites import KEYS
 
 from p2p_labeldp import durable_files
 from p2p_labeldp.sites import office, services
 from p2p_labeldp.sites.study import Service
+
+if not WINDOWS:
+    import fcntl
 
 
 @pytest.fixture
@@ -28,6 +31,7 @@ def nfs(monkeypatch):
     monkeypatch.setattr(fcntl, "flock", strict)
 
 
+@needs("flock")
 def test_the_office_can_lock_its_list_on_nfs(nfs, tmp_path):
     (tmp_path / "office.key").touch(0o400)
     sites = SimpleNamespace(
@@ -36,6 +40,7 @@ def test_the_office_can_lock_its_list_on_nfs(nfs, tmp_path):
     assert office._signed("Graz", b"", sites, Path(tmp_path, "office.key"), KEYS["office"]) is sites
 
 
+@needs("flock")
 def test_a_state_directory_can_be_locked_on_nfs(nfs, tmp_path):
     first, second = durable_files.open_to_lock(tmp_path), durable_files.open_to_lock(tmp_path)
     durable_files.lock(first)

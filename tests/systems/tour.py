@@ -1,6 +1,7 @@
 """Every command, with a little real work, and what macOS and Windows do differently with files and processes.
 
-``test_stand_ins.py`` runs this file under the stand-ins. On a real Mac or Windows, give it to pytest by its name.
+``test_stand_ins.py`` runs this file under the stand-in for macOS, and ``make test-windows`` under Wine. On a real Mac
+or Windows, give it to pytest by its name.
 """
 
 import gc
@@ -11,7 +12,6 @@ import multiprocessing
 import os
 import pkgutil
 import re
-import signal
 import subprocess
 import sys
 import threading
@@ -24,9 +24,10 @@ from support.network.free_ports import free_ports
 from support.rounds.five_sites import Small, described, on_own_clock
 
 import p2p_labeldp
-from p2p_labeldp import config, durable_files, experiment
+from p2p_labeldp import durable_files
 from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli.app import COMMANDS, main
+from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.errors import ConfigurationError
@@ -36,12 +37,11 @@ from p2p_labeldp.sites import codes, invitation
 
 SYSTEM = os.environ.get("STAND_IN", sys.platform)
 SMALL = "--set data.peers=12 --set clusters.count=1 --set clusters.minimum_size=12"
-REFUSAL = "'processes' does not run on Windows; use --engine virtual"
-only_windows = pytest.mark.skipif(SYSTEM != "win32", reason="about Windows")
-only_mac = pytest.mark.skipif(SYSTEM != "darwin", reason="about macOS")
-only_stand_in = pytest.mark.skipif("STAND_IN" not in os.environ, reason="needs Linux below")
+only_windows = pytest.mark.skipif(SYSTEM != "win32", reason="needs Windows")
+only_mac = pytest.mark.skipif(SYSTEM != "darwin", reason="needs macOS")
+only_stand_in = pytest.mark.skipif("STAND_IN" not in os.environ, reason="needs the stand-in, which sees each flush")
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")  # the tour's own, in ``start``
-gc.set_threshold(50_000)  # as in ``conftest.py``, which the stand-ins run without
+gc.set_threshold(50_000)  # as in ``conftest.py``, which the stand-in runs without
 
 
 @pytest.fixture(autouse=True)
@@ -127,7 +127,7 @@ def test_every_module_can_be_imported():
         try:
             importlib.import_module(module.name)
         except ImportError as exc:
-            if exc.name != "jax" and not (SYSTEM == "win32" and "the engine 'processes' needs" in str(exc)):
+            if exc.name != "jax" and not (SYSTEM == "win32" and "Windows" in str(exc)):
                 raise
 
 
@@ -171,10 +171,10 @@ def test_a_table_of_ones_own(run):
 
 def test_doctor_says_what_it_does_not_know(run):
     said = run("doctor")
-    assert "memory       unknown\n" in said
+    assert ("memory       unknown\n" in said) == (SYSTEM == "darwin")
     assert "accuracy unknown" in said
-    assert (REFUSAL in said) == (SYSTEM == "win32")
-    run("doctor --peers 3 --json", 1 if SYSTEM == "win32" else 0)
+    assert "sharing      the peers share" in said
+    run("doctor --peers 455 --json")
 
 
 def test_keys_and_files_for_a_deployment(run, start):
@@ -226,7 +226,6 @@ def test_the_commands_of_a_study(run, start):
     assert "Graz has used" in run(f"join {options.replace('patients', 'renamed')}", 2)
 
 
-@only_stand_in
 @on_own_clock
 async def test_a_whole_study():
     study = Small()
@@ -262,7 +261,7 @@ def test_what_records_a_spent_label_is_on_disk(tmp_path):
     flushed = sys.modules["sitecustomize"].flushed
     with closing(key_state.open_beside(tmp_path / "key", peer_id="00")) as state:
         assert state._db.execute("PRAGMA fullfsync").fetchone() == (1,)
-    assert flushed[-2:] == [f"{tmp_path}/key.used.new", f"{tmp_path}/key.used" if SYSTEM == "win32" else str(tmp_path)]
+    assert flushed[-2:] == [f"{tmp_path}/key.used.new", str(tmp_path)]
 
 
 @only_windows
@@ -292,63 +291,24 @@ def test_printed_commands_are_quoted_for_cmd_and_powershell(argument, printed):
 
 @only_windows
 @pytest.mark.parametrize(
-    "line",
+    ("program", "printed"),
     [
-        "run --out out",
-        "run table.csv --label y --out out",
-        "federate",
-        "measure --engine processes --sizes 8 --out out",
-        "audit --engine processes --cluster-size 8 --flip 0.1 --trials 16",
+        (r"{here}\.venv\Scripts\p2p-labeldp.exe", r".\.venv\Scripts\p2p-labeldp.exe"),
+        (r"C:\My tools\p2p-labeldp.exe", r'& "C:\My tools\p2p-labeldp.exe"'),
     ],
 )
-def test_windows_refuses_processes_in_one_line(run, line):
-    Path("table.csv").write_text("x,y\n" + "".join(f"{i % 17},{i % 2}\n" for i in range(90)))
-    [said] = run(line, 2).splitlines()
-    assert REFUSAL in said
-    assert not Path("out").exists()
+def test_a_printed_command_starts_its_program_in_powershell(monkeypatch, program, printed):
+    Path("my folder").mkdir()
+    monkeypatch.chdir("my folder")
+    monkeypatch.setenv("PATH", "")
+    monkeypatch.setattr(sys, "argv", [program.format(here=Path.cwd())])
+    assert next_commands.formatted({"check": ["verify", "saved"]}) == f"to check: {printed} verify saved"
 
 
-@only_windows
-@pytest.mark.parametrize(
-    "call",
-    [
-        lambda: p2p_labeldp.simulate(engine="processes"),
-        lambda: p2p_labeldp.federate(engine="processes"),
-        lambda: p2p_labeldp.audit(cluster_size=8, flip_probability=0.1, trials=16, engine="processes"),
-        lambda: experiment.run(config.load("by-hand", []), engine="processes", seed=0),
-    ],
-)
-def test_windows_refuses_processes_in_python(call):
-    with pytest.raises(ConfigurationError, match=r"does not run on Windows; use .*engine.*virtual"):
-        call()
-
-
-@only_mac
 def test_a_round_of_processes_gives_the_reports_of_the_population_engine(run):
     run(f"run {SMALL} --out processes")
     run(f"run {SMALL} --out population --engine population")
     assert Path("processes/noisy.csv").read_bytes() == Path("population/noisy.csv").read_bytes()
-
-
-@only_mac
-def test_children_end_when_their_parent_is_killed():
-    program = """if True:
-        import os, signal
-        from p2p_labeldp.engines.processes.parent_death import tie
-        for generation in range(2):
-            parent = os.getpid()
-            if os.fork():
-                break
-            tie(parent)
-        else:
-            print(flush=True)
-        while True:
-            signal.pause()
-    """
-    with subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE) as parent:
-        assert parent.stdout.readline() == b"\n"
-        parent.send_signal(signal.SIGKILL)
-        assert parent.stdout.read() == b""  # returns when no process has the pipe any more
 
 
 @only_mac

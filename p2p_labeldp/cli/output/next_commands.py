@@ -109,13 +109,16 @@ def _with_result(result: str, table: str | None) -> dict[str, list[str]]:
 
 def formatted(commands: Mapping[str, Sequence[str]]) -> str:
     """Formats each command as one line, after its purpose. All are ours, except those of Docker and Kubernetes."""
+    width = max(map(len, commands)) + 1
+    return "\n".join(f"to {purpose + ':':<{width}} {_line(words)}" for purpose, words in commands.items())
+
+
+def _line(words: Sequence[str]) -> str:
     from p2p_labeldp.data.user_tables.findings import quoted
 
-    width = max(map(len, commands)) + 1
-    return "\n".join(
-        f"to {purpose + ':':<{width}} {quoted(words if words[0] in ('docker', 'kubectl') else [*_program(), *words])}"
-        for purpose, words in commands.items()
-    )
+    line = quoted(words if words[0] in ("docker", "kubectl") else [*_program(), *words])
+    # PowerShell takes a line that begins with quotes for a text, unless its operator & comes first.
+    return f"& {line}" if sys.platform == "win32" and line.startswith('"') else line
 
 
 def _program() -> list[str]:
@@ -123,10 +126,20 @@ def _program() -> list[str]:
     started = Path(sys.argv[0])
     if shutil.which(_PROGRAM) is None:
         if started.name.removesuffix(".exe") == _PROGRAM:
-            return [sys.argv[0]]
+            return [_near(sys.argv[0])]
         if started.parts[-2:] == ("p2p_labeldp", "__main__.py"):
-            return [sys.executable, "-m", "p2p_labeldp"]
+            return [_near(sys.executable), "-m", "p2p_labeldp"]
     return [_PROGRAM]
+
+
+def _near(program: str) -> str:
+    """On Windows, names a program below the working directory by its relative path, which seldom needs quotes.
+
+    A line without them runs both in PowerShell and in cmd.
+    """
+    if sys.platform != "win32" or not Path(program).absolute().is_relative_to(Path.cwd()):
+        return program
+    return os.path.join(os.curdir, os.path.relpath(program))
 
 
 def _argument(path: str) -> str:

@@ -62,10 +62,14 @@ class ProgressLine:
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """Prints the size of the round that begins."""
-        clock = f", with the {pace.clock} clock" if table.named(engine).has_processes else ""
+        from p2p_labeldp.engines.processes import sharing
+
+        how = ""
+        if table.named(engine).has_processes:
+            how = f", with the {pace.clock} clock" + sharing.described(peers, pace.processes or peers)
         self._peers = peers
         self._updated = self.clock()
-        self.say(f"{peers} peers in {counted(clusters, 'cluster')}, on the {engine} engine{clock}")
+        self.say(f"{peers} peers in {counted(clusters, 'cluster')}, on the {engine} engine{how}")
 
     def happened(self, fact: Event) -> None:
         """Counts an event, and prints the phases that are over."""

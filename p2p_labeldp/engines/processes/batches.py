@@ -11,7 +11,7 @@ from p2p_labeldp.engines.processes import process_table
 from p2p_labeldp.errors import TransportError
 
 if sys.platform == "win32":
-    raise ImportError("the engine 'processes' needs Linux or macOS")
+    raise ImportError("Windows cannot fork")
 
 PREPARATION, BATCH = b"p", b"b"  # the two messages
 

@@ -1,13 +1,13 @@
-"""Computes how many peer processes a computer can run.
+"""Computes how many peers a computer can run, if they are divided among processes as ``sharing`` does by default.
 
 The needs of one peer were measured. A test compares them with a round of real processes. The number of cores sets no
 limit: with more peers the phases are longer (``phase_lengths``).
 """
 
-import sys
 from dataclasses import dataclass
 
 from p2p_labeldp.engines import phase_lengths
+from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 
@@ -17,38 +17,44 @@ PEER_PROCESSES = 1  # its only thread
 SHARED_PROCESSES = 16  # launcher, learner and zygote, with the threads of their libraries
 PEER_DESCRIPTORS = 32  # open files of a peer process: its listener, event loop, log and a few connections
 SHARED_DESCRIPTORS = 64  # open files of the learner, besides one connection for each peer
+SPAWNED_THREADS = 4  # the main one, and those for orders, CPU time and looking up addresses
+SHARING_PEER_BYTES = 1_000_000  # a peer in a process that it shares
 LEAST_PEERS = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Capacity:
-    """Maximum number of peer processes.
+    """Maximum number of peers.
 
     Args:
-        peers: Number of peer processes that fit; 0 if they are too few for a round.
+        peers: Number of peers that fit; 0 if they are too few for a round.
         bound_by: Resource that limits the number.
         by: Maximum number for each resource alone.
         round_seconds: Length of a round with this number of peers on the available cores.
+        shared_processes: Number of processes that the peers share; None if each has its own.
     """
 
     peers: int
     bound_by: str
     by: dict[str, int]
     round_seconds: float
+    shared_processes: int | None = None
 
 
 def of(limits: MachineLimits) -> Capacity:
-    """Computes the maximum number of peer processes within these limits."""
+    """Computes the maximum number of peers within these limits."""
     by = {"addresses": max(limits.addresses, 0)}
+    shared = sharing.default_processes() if sharing.spawns() else None
     if limits.memory is not None:
-        by["memory"] = max((limits.memory - SHARED_BYTES) // PEER_BYTES, 0)
-    if limits.processes is not None:
+        left = limits.memory - SHARED_BYTES - (shared or 0) * sharing.SPAWNED_BYTES
+        by["memory"] = max(left // (SHARING_PEER_BYTES if shared else PEER_BYTES), 0)
+    if limits.processes is not None and shared is None:
         by["processes"] = max((limits.processes - SHARED_PROCESSES) // PEER_PROCESSES, 0)
+    elif limits.processes is not None and limits.processes < SHARED_PROCESSES + (shared or 0) * SPAWNED_THREADS:
+        by["processes"] = 0
     # With more descriptors, the learner's own limit holds.
     if limits.descriptors is not None and limits.descriptors < MAX_CONNECTIONS + SHARED_DESCRIPTORS:
         by["descriptors"] = max(limits.descriptors - SHARED_DESCRIPTORS, 0)
-    if sys.platform == "win32":  # it cannot fork
-        by = {"system": 0, **by}
     bound_by = min(by, key=lambda name: by[name])
     peers = by[bound_by] if by[bound_by] >= LEAST_PEERS else 0
     return Capacity(
@@ -56,4 +62,5 @@ def of(limits: MachineLimits) -> Capacity:
         bound_by=bound_by,
         by=by,
         round_seconds=phase_lengths.phases(peers=peers, engine="processes", cores=limits.cores).total,
+        shared_processes=shared,
     )

@@ -1,9 +1,9 @@
 """Pipe through which the processes of a local run send their events to the launcher.
 
-All processes write to the same pipe. Each write contains whole lines and at most PIPE_BUF bytes, so lines never mix. A
-longer event, such as ``Tallied`` for a roster of 12,000, is split into several lines. Each of these has the process id
-of the writer, a mark for the first, middle or last piece, and some bytes. Pieces of one writer arrive in order, but
-lines of other writers can be between them.
+All forked processes write to the same pipe. Each write contains whole lines and at most PIPE_BUF bytes, so lines never
+mix. A longer event, such as ``Tallied`` for a roster of 12,000, is split into several lines. Each of these has the
+process id of the writer, a mark for the first, middle or last piece, and some bytes. Pieces of one writer arrive in
+order, but lines of other writers can be between them.
 """
 
 import asyncio
@@ -15,12 +15,10 @@ from collections.abc import Iterable, Iterator
 from p2p_labeldp import events
 from p2p_labeldp.events import Event, Exchanged, Met
 
-if sys.platform == "win32":
-    raise ImportError("the engine 'processes' needs Linux or macOS")
-
 DELAYED = (Exchanged, Met)
 FIRST, MIDDLE, LAST = b"<", b"-", b">"
-PIECE_BYTES = select.PIPE_BUF - 32  # process ids have 10 digits or fewer
+_WHOLE_BYTES: int = getattr(select, "PIPE_BUF", 4096)  # Windows has no such number, and there no pipe is shared
+PIECE_BYTES = _WHOLE_BYTES - 32  # process ids have 10 digits or fewer
 
 
 class EventPipe:
@@ -38,12 +36,12 @@ class EventPipe:
 
     def __call__(self, fact: Event) -> None:
         line = events.encode(fact) + b"\n"
-        if len(line) > select.PIPE_BUF:
+        if len(line) > _WHOLE_BYTES:
             self.flush()
             for piece in _pieces(line[:-1]):
                 os.write(self._fd, piece)
             return
-        if len(self._waiting) + len(line) > select.PIPE_BUF:
+        if len(self._waiting) + len(line) > _WHOLE_BYTES:
             self.flush()
         self._waiting += line
         if not isinstance(fact, DELAYED):

@@ -1,8 +1,8 @@
 """The clock of a local round. The launcher moves it while it waits for events.
 
 The simulated clock stands still while any process works or any event is unread. Then it jumps to the next timer. So a
-busy or suspended computer makes a round slower, but no peer misses a deadline. SIGURG wakes the processes that are due.
-Any other process would ignore that signal.
+busy or suspended computer makes a round slower, but no peer misses a deadline. The launcher wakes the processes that
+are due (``orders``).
 
 A hung process would stop this clock for ever, so it is killed, and the round goes on as after a crash. When nothing
 moves, the launcher wakes all processes, and judges those that do not respond:
@@ -13,31 +13,28 @@ moves, the launcher wakes all processes, and judges those that do not respond:
     unknown, on a system without /proc       killed after ``UNKNOWN_SECONDS``
 
 If most are silent, the whole run is stopped or starved, and the launcher waits. Only a process that sleeps for
-``UNKNOWN_SECONDS`` is killed then. The launcher counts only the time in which it runs itself, so Ctrl-Z and a sleeping
-computer count for nothing.
+``UNKNOWN_SECONDS`` is killed then, and one of unknown state after ``LAST_SECONDS``. The launcher counts only the time
+in which it runs itself, so Ctrl-Z and a sleeping computer count for nothing.
 """
 
 import logging
 import math
 import os
-import selectors
 import signal
 import sys
 import time
-from collections.abc import Callable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, suppress
 from pathlib import Path
 
 import numpy as np
 
+from p2p_labeldp.engines.processes import pipes
 from p2p_labeldp.engines.processes.process_table import COLUMNS, ENDED, FIRST_PEER, LEARNER, PID, ZYGOTE, ProcessTable
 from p2p_labeldp.network import shared_clock
 from p2p_labeldp.network.shared_clock import BUSY, CHANGES, DUE, NOW, PEERS, WAKINGS
 
-if sys.platform == "win32":
-    raise ImportError("the engine 'processes' needs Linux or macOS")
-
-ASLEEP_SECONDS, STOPPED_SECONDS, UNKNOWN_SECONDS = 5.0, 30.0, 120.0
+ASLEEP_SECONDS, STOPPED_SECONDS, UNKNOWN_SECONDS, LAST_SECONDS = 5.0, 30.0, 120.0, 600.0
 _ASK_SECONDS = 1.0  # without progress, until the launcher wakes all processes
 _POLL_SECONDS, _POLL_SECONDS_A_PEER = 0.002, 1e-6  # between two looks at the table; many peers need long for a step
 _CHECK_SECONDS = 0.1  # between searches for dead and hung processes; a longer gap between two polls counts as this long
@@ -47,6 +44,33 @@ _READ_BYTES = 1 << 16
 _log = logging.getLogger(__name__)
 
 
+class Signals:
+    """Wakes and kills the processes of a table. SIGURG wakes them, because any other process would ignore it."""
+
+    def __init__(self, table: ProcessTable) -> None:
+        self._table = table
+
+    def wake(self, rows: Sequence[int]) -> None:
+        """Makes the processes in these rows run their timers."""
+        for row in rows:
+            with suppress(OSError):  # it has just ended
+                if sys.platform != "win32":
+                    os.kill(self._pid(row), signal.SIGURG)
+
+    def kill(self, row: int) -> bool:
+        """Kills the process in a row. Returns whether it was still there."""
+        pid = self._pid(row)
+        with suppress(OSError):  # it has just ended
+            # If its session is ours, its id was not given to another program.
+            if sys.platform != "win32" and os.getsid(pid) in (self._pid(LEARNER), self._pid(ZYGOTE)):
+                os.kill(pid, signal.SIGKILL)
+                return True
+        return False
+
+    def _pid(self, row: int) -> int:
+        return int(self._table.body[row * COLUMNS + PID])
+
+
 class Timekeeper:
     """Moves the clock in ``table``, runs the launcher's timers, and kills hung processes.
 
@@ -54,9 +78,11 @@ class Timekeeper:
         table: The processes. If its clock is the real one, only the launcher's timers run.
         period: Shortest period or phase of the protocol, in seconds. Timers are rounded up to a part of it, so that
             many processes work at once.
+        signals: Wakes and kills the processes. Default: with signals.
     """
 
-    def __init__(self, table: ProcessTable, *, period: float) -> None:
+    def __init__(self, table: ProcessTable, *, period: float, signals: Signals | None = None) -> None:
+        self._signals = signals or Signals(table)
         self.hung: set[int] = set()  # rows of the processes that were killed
         self._table = table
         self._rows = np.asarray(table.body).reshape(-1, COLUMNS)
@@ -74,22 +100,23 @@ class Timekeeper:
         self._timers.append(shared_clock.Timer(self._now() + seconds, call))
         return self._timers[-1]
 
-    def lines(self, fd: int, *, check: Callable[[], None]) -> Iterator[bytes]:
-        """Yields the lines of the pipe ``fd`` until it ends, and keeps the time. Calls ``check`` ten times a second."""
-        begun, before, checked = b"", time.monotonic(), 0.0
+    def lines(self, fd: int, *more: int, check: Callable[[], None]) -> Iterator[bytes]:
+        """Yields the lines of all pipes until they end, and keeps the time. Calls ``check`` ten times a second."""
+        begun, before, checked = dict.fromkeys((fd, *more), b""), time.monotonic(), 0.0
         pause = max(_POLL_SECONDS, _POLL_SECONDS_A_PEER * self._table.head[PEERS])
-        with selectors.DefaultSelector() as pipe:
-            pipe.register(fd, selectors.EVENT_READ)
+        with closing(pipes.Incoming(begun)) as incoming:
             while True:
-                time.sleep(pause)  # if the launcher waited for the pipe instead, each event would have to wake it
-                if pipe.select(0 if self._table.simulated else _CHECK_SECONDS):
-                    if not (data := os.read(fd, _READ_BYTES)):
-                        return
-                    *whole, begun = (begun + data).split(b"\n")
+                time.sleep(pause)  # if the launcher waited for the pipes instead, each event would have to wake it
+                for pipe in incoming.ready(0 if self._table.simulated else _CHECK_SECONDS):
+                    if not (data := os.read(pipe, _READ_BYTES)):
+                        incoming.forget(pipe)
+                        if not incoming.open:
+                            return
+                    *whole, begun[pipe] = (begun[pipe] + data).split(b"\n")
                     yield from (line + b"\n" for line in whole)
                     self._changed_at, self._wakings = self._awake, None
                 if self._table.simulated:
-                    self._advance(unread=lambda: bool(pipe.select(0)))
+                    self._advance(unread=lambda: bool(incoming.ready()))
                 now = time.monotonic()
                 self._awake, before = self._awake + min(now - before, _CHECK_SECONDS), now
                 if self._awake >= checked + _CHECK_SECONDS:
@@ -122,9 +149,7 @@ class Timekeeper:
             self._wake(due <= self._now())
 
     def _wake(self, chosen: np.ndarray) -> None:
-        for pid in self._rows[chosen & (self._rows[:, PID] > 0), PID].tolist():
-            with suppress(OSError):  # it has just ended
-                os.kill(int(pid), signal.SIGURG)
+        self._signals.wake(np.flatnonzero(chosen & (self._rows[:, PID] > 0)).tolist())
 
     def _watch(self) -> None:
         """Looks for the reason if no process has made progress since the last call."""
@@ -155,7 +180,7 @@ class Timekeeper:
             _log.warning("the round waits: its processes are stopped, or get no CPU time")
         limits = {"S": ASLEEP_SECONDS, "T": STOPPED_SECONDS, "t": STOPPED_SECONDS, "": UNKNOWN_SECONDS}
         if paused:
-            limits = {"S": UNKNOWN_SECONDS}
+            limits = {"S": UNKNOWN_SECONDS, "": LAST_SECONDS}
         found = [(row, _state(int(rows[row, PID])), paused) for row in np.flatnonzero(silent).tolist()]
         self._silent = {key: self._silent.get(key, now) for key in found}
         hung = [row for (row, state, _), since in self._silent.items() if now - since >= limits.get(state, math.inf)]
@@ -167,17 +192,14 @@ class Timekeeper:
             self._kill(row)
 
     def _kill(self, row: int) -> None:
-        pid = int(self._rows[row, PID])
-        with suppress(OSError):  # it has just ended
-            if os.getsid(pid) in self._rows[[LEARNER, ZYGOTE], PID]:  # its id was not given to another program
-                os.kill(pid, signal.SIGKILL)
-                self.hung.add(row)
+        if self._signals.kill(row):
+            self.hung.add(row)
         self._changed_at, self._wakings = self._awake, None
 
 
 def _state(pid: int) -> str:
     """Returns the state of a process: R runs, D waits for the disk, S sleeps, T is stopped. Empty if unknown."""
-    try:
-        return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2][1:2].decode()
-    except OSError:
-        return ""
+    with suppress(OSError):
+        if sys.platform == "linux":
+            return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2][1:2].decode()
+    return ""

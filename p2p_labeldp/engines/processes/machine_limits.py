@@ -1,8 +1,8 @@
 """Reads the resources of this computer or container: memory, processes, open files, cores and the quality of its clock.
 
 They come from files of the Linux kernel. The limits of a container are in its control group (version 1 or 2) or in a
-parent group; the part that is in use is subtracted. ``root`` replaces ``/`` in tests. On macOS and Windows most of them
-are unknown.
+parent group; the part that is in use is subtracted. ``root`` replaces ``/`` in tests. Windows tells only its free
+memory, and on macOS most of them are unknown.
 """
 
 import ctypes
@@ -17,6 +17,7 @@ from pathlib import Path
 from p2p_labeldp.engines.processes import loopback_addresses as addresses
 from p2p_labeldp.errors import ConfigurationError
 
+_ROOT = Path("/")
 _TIME_ERROR, _TIMEX_BYTES, _MAXERROR_AT = 5, 256, 24
 _MEMORY_FILES = (
     ("memory.max", "memory.current"),
@@ -54,7 +55,7 @@ class MachineLimits:
     clock_error_seconds: float | None
 
 
-def read(root: Path = Path("/")) -> MachineLimits:
+def read(root: Path = _ROOT) -> MachineLimits:
     """Reads the current limits."""
     memory = [(_available(root), "machine"), *_memory_of_groups(root)]
     processes = [(_processes(root), "machine"), *_processes_of_groups(root)]
@@ -71,6 +72,11 @@ def read(root: Path = Path("/")) -> MachineLimits:
         clock_step_seconds=time.get_clock_info("monotonic").resolution,
         clock_error_seconds=_clock_error(),
     )
+
+
+def free_memory() -> int | None:
+    """Returns the bytes of memory that are free on this computer, if that is known."""
+    return _available(_ROOT)
 
 
 def _descriptors() -> int | None:
@@ -97,6 +103,9 @@ def _number(file: Path, pattern: str = r"^(\d+)") -> int | None:
 
 
 def _available(root: Path) -> int | None:
+    if sys.platform == "win32" and root == _ROOT:
+        status = (ctypes.c_uint64 * 8)(64)  # MEMORYSTATUSEX: its size, then total and free physical memory, and more
+        return int(status[2]) if ctypes.windll.kernel32.GlobalMemoryStatusEx(status) else None
     kilobytes = _number(root / "proc/meminfo", r"^MemAvailable:\s+(\d+) kB")
     return None if kilobytes is None else 1024 * kilobytes
 

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import atexit
 import ctypes
 import os
 import signal
+import struct
 import sys
 from functools import cache
 
-from p2p_labeldp.engines.processes import check_system
+from p2p_labeldp.engines.processes import orders
 from p2p_labeldp.network.open_files import raise_descriptor_limit as raise_descriptor_limit
 
 _PR_SET_PDEATHSIG = 1
-_LOOK_SECONDS = 1.0  # between two looks at the parent, where the kernel does not watch it
 _DESCRIPTORS_A_PEER = 12  # both ends of a few connections, and a listener
 
 
@@ -27,25 +26,41 @@ def tie(parent: int) -> None:
     """Makes this process end when ``parent`` ends. If it has ended already, this process exits at once.
 
     Each child must call this itself, in its main thread, because a fork clears the setting. Linux kills the process.
-    On other systems a timer looks at the parent. A thread could wait instead, but the zygote must fork without threads.
-
-    Raises:
-        ConfigurationError: The system is Windows.
+    A spawned process ends with the pipe of its ``orders`` instead, which works on every system.
     """
-
-    def exit_without_parent(*_signal: object) -> None:
+    if not orders.is_spawned() and sys.platform == "linux":
+        if _libc().prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0) != 0:
+            raise OSError(ctypes.get_errno(), "prctl(PR_SET_PDEATHSIG) failed")
         if os.getppid() != parent:
             os._exit(1)
 
-    check_system()
-    if sys.platform == "linux":
-        if _libc().prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0) != 0:
-            raise OSError(ctypes.get_errno(), "prctl(PR_SET_PDEATHSIG) failed")
-    elif sys.platform != "win32":
-        signal.signal(signal.SIGALRM, exit_without_parent)
-        signal.setitimer(signal.ITIMER_REAL, _LOOK_SECONDS, _LOOK_SECONDS)
-        atexit.register(signal.setitimer, signal.ITIMER_REAL, 0)  # an exiting interpreter has no handler
-    exit_without_parent()
+
+def adopt(pid: int) -> None:
+    """Makes Windows kill a child when this process ends, even a child that hangs too badly to notice that by itself.
+
+    If Windows refuses, which a job of another program can cause, the child still ends as ``tie`` describes.
+    """
+    if sys.platform == "win32":
+        import _winapi
+
+        child = _winapi.OpenProcess(_winapi.PROCESS_ALL_ACCESS, False, pid)
+        ctypes.windll.kernel32.AssignProcessToJobObject(_job(), ctypes.c_void_p(child))
+        _winapi.CloseHandle(child)
+
+
+if sys.platform == "win32":
+    _EXTENDED_LIMITS, _KILL_ON_JOB_CLOSE = 9, 0x2000
+
+    @cache
+    def _job() -> ctypes.c_void_p:
+        """Returns a job, whose members Windows kills when its handle is closed. That happens when this process ends."""
+        kernel = ctypes.WinDLL("kernel32")
+        kernel.CreateJobObjectW.restype = ctypes.c_void_p
+        job = ctypes.c_void_p(kernel.CreateJobObjectW(None, None))
+        # JOBOBJECT_EXTENDED_LIMIT_INFORMATION, in which only the flags are set.
+        limits = struct.pack("qqI", 0, 0, _KILL_ON_JOB_CLOSE).ljust(struct.calcsize("qqINNINII6Q4N"), b"\0")
+        kernel.SetInformationJobObject(job, _EXTENDED_LIMITS, limits, len(limits))
+        return job
 
 
 def can_keep_connections(peers: int) -> bool:

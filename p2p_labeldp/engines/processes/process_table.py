@@ -1,8 +1,8 @@
 """Table in shared memory with one row for each process of a local run: its id, how it ended, and its part of the clock.
 
 The table reaches a process only as an inherited descriptor, whose number is the last argument: ``--table=FD``. In the
-file, the table is followed by room for the traceback of each process. Processes can start before the table is written:
-they wait for a lock on the file.
+file, the table is followed by room for the traceback of each process. A forked round starts before the table is
+written: its processes wait for a lock on the file.
 """
 
 from __future__ import annotations
@@ -14,16 +14,15 @@ import os
 import signal
 import sys
 import tempfile
+import threading
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from functools import cache, partial
 from ipaddress import IPv4Address
 
-from p2p_labeldp.engines.processes import loopback_addresses
+from p2p_labeldp.engines.processes import loopback_addresses, orders, pipes
 from p2p_labeldp.network.shared_clock import BUSY, DUE, EPOCH, PEERS, Numbers, SharedClock
-
-if sys.platform == "win32":
-    raise ImportError("the engine 'processes' needs Linux or macOS")
 
 COLUMNS = 8  # of 8 bytes, so that each row has its own cache line
 _ROWS, _SIMULATED, _LOOP_SECONDS, _PACKED, _LEARNER_PLACE = range(3, 8)  # columns of the head, after those of the clock
@@ -31,6 +30,8 @@ PID, ENDED, STATUS = range(3, 6)  # columns of a row, after those of the clock
 LEARNER, ZYGOTE, FIRST_PEER = range(3)  # rows
 OPTION = "--table="
 LOOP_SECONDS, LOOP_SECONDS_A_PEER = 30.0, 0.05  # CPU time without progress, after which a process ends itself
+LOOPED = 119  # exit status of a spawned process that does so; a forked one gets SIGPROF
+_LOOK_SECONDS = 0.5  # between two looks at the CPU time
 _GATEWAYS = 16  # most processes that keep connections to each other; each pair can have 32
 _ROW_BYTES = 8 * COLUMNS
 _TRACEBACK_BYTES = 1 << 13
@@ -42,14 +43,17 @@ def unnamed_file() -> int:
         if sys.platform == "linux":
             return os.memfd_create("p2p-labeldp")
     in_memory = "/dev/shm"  # noqa: S108  the file has no name
-    with tempfile.TemporaryFile(dir=in_memory if os.access(in_memory, os.W_OK) else None) as file:
+    with tempfile.TemporaryFile(
+        dir=in_memory if sys.platform == "linux" and os.access(in_memory, os.W_OK) else None
+    ) as file:
         return os.dup(file.fileno())
 
 
 def unwritten() -> int:
     """Returns the descriptor of a file for a table. ``inherited`` waits until ``ProcessTable.create`` has filled it."""
     fd = unnamed_file()
-    os.lockf(fd, os.F_LOCK, 0)
+    if sys.platform != "win32":
+        os.lockf(fd, os.F_LOCK, 0)
     return fd
 
 
@@ -60,7 +64,8 @@ class ProcessTable:
         self.fd, self.own = fd, LEARNER
         with mmap.mmap(fd, _ROW_BYTES) as head:
             self._rows = int(memoryview(head[:]).cast("d")[_ROWS])
-        numbers = memoryview(mmap.mmap(fd, _ROW_BYTES * (1 + self._rows))).cast("d")
+        whole, end = memoryview(mmap.mmap(fd, 0)), _ROW_BYTES * (1 + self._rows)
+        numbers, self._tracebacks = whole[:end].cast("d"), whole[end:]
         self.head, self.body = numbers[:COLUMNS], numbers[COLUMNS:]
         self.simulated = bool(self.head[_SIMULATED])
 
@@ -74,8 +79,12 @@ class ProcessTable:
         for row in range(rows):
             numbers[(1 + row) * COLUMNS + DUE] = BUSY
         numbers[_LEARNER_PLACE] = int(IPv4Address(learner[0])) << 16 | learner[1]  # a double has room for 48 bits
-        os.pwrite(fd, numbers, 0)
-        os.lockf(fd, os.F_ULOCK, 0)
+        with open(fd, "wb", closefd=False) as file:
+            file.write(numbers)
+            file.truncate(numbers.nbytes + _TRACEBACK_BYTES * rows)
+            file.seek(0)  # the lock begins here
+        if sys.platform != "win32":
+            os.lockf(fd, os.F_ULOCK, 0)
         return cls(fd)
 
     @property
@@ -95,14 +104,13 @@ class ProcessTable:
 
     def leave_traceback(self, text: str) -> None:
         """Saves the end of this process's traceback for the launcher."""
-        os.pwrite(self.fd, text.encode(errors="replace")[-_TRACEBACK_BYTES:], self._traceback_at(self.own))
+        end, start = text.encode(errors="replace")[-_TRACEBACK_BYTES:], _TRACEBACK_BYTES * self.own
+        self._tracebacks[start : start + len(end)] = end
 
     def traceback(self, number: int) -> str:
         """Returns the traceback that a process left; empty if it left none."""
-        return os.pread(self.fd, _TRACEBACK_BYTES, self._traceback_at(number)).rstrip(b"\0\n").decode(errors="replace")
-
-    def _traceback_at(self, number: int) -> int:
-        return _ROW_BYTES * (1 + self._rows) + _TRACEBACK_BYTES * number
+        room = self._tracebacks[_TRACEBACK_BYTES * number : _TRACEBACK_BYTES * (number + 1)]
+        return bytes(room).rstrip(b"\0\n").decode(errors="replace")
 
 
 @cache
@@ -110,10 +118,11 @@ def inherited() -> ProcessTable | None:
     """Returns the table that the launcher gave this process, and removes its argument. None without a launcher."""
     if not sys.argv[-1].startswith(OPTION):
         return None
-    fd = int(sys.argv.pop().removeprefix(OPTION))
-    import fcntl  # unlike os.lockf, it goes on waiting after a signal
+    fd = pipes.descriptor(int(sys.argv.pop().removeprefix(OPTION)))
+    if sys.platform != "win32":
+        import fcntl  # unlike os.lockf, it goes on waiting after a signal
 
-    fcntl.lockf(fd, fcntl.LOCK_SH)
+        fcntl.lockf(fd, fcntl.LOCK_SH)
     if not os.fstat(fd).st_size:  # the launcher was killed
         sys.exit(1)
     return ProcessTable(fd)
@@ -137,15 +146,34 @@ def inherited_gateways() -> dict[tuple[str, int], tuple[str, int]]:
 def inherited_clock(parties: int) -> SharedClock | None:
     """Returns the simulated clock for the ``parties`` of this process, if its launcher keeps one.
 
-    Call it once, in the running event loop. From then on SIGPROF ends the process if it uses much CPU time without
-    progress. A process that is stopped or waits for a core uses none.
+    Call it once, in the running event loop. From then on the process ends if it uses much CPU time without progress.
+    A process that is stopped or waits for a core uses none.
     """
     table = inherited()
     if table is None or not table.simulated:
         return None
-    progressed = partial(signal.setitimer, signal.ITIMER_PROF, table.head[_LOOP_SECONDS])
+    progressed = _limit_cpu_time(table.head[_LOOP_SECONDS])
     progressed()
     clock = SharedClock(table.head, table.row(table.own), parties=parties, progressed=progressed)
-    asyncio.get_running_loop().add_signal_handler(signal.SIGURG, clock.wake)
+    orders.on(orders.Order.WAKE, clock.wake)
     asyncio.get_running_loop().call_soon(clock.wake)  # until now the signal was ignored
     return clock
+
+
+def _limit_cpu_time(seconds: float) -> Callable[[], object]:
+    """Returns a function that allows this process ``seconds`` of CPU time from its call on. Then the process ends."""
+    if sys.platform != "win32" and not orders.is_spawned():  # a thread would cost each of a thousand forks memory
+        return partial(signal.setitimer, signal.ITIMER_PROF, seconds)
+    progress = threading.Event()
+
+    def watch() -> None:
+        since = time.process_time()
+        while time.process_time() - since < seconds or progress.is_set():
+            if progress.is_set():
+                progress.clear()
+                since = time.process_time()
+            time.sleep(_LOOK_SECONDS)
+        os._exit(LOOPED)
+
+    threading.Thread(target=watch, name="CPU time", daemon=True).start()
+    return progress.set

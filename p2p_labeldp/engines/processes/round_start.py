@@ -4,7 +4,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import IO
+from typing import IO, Protocol
 
 from p2p_labeldp.events import Event, Listening, Opened
 from p2p_labeldp.network import shared_clock
@@ -16,13 +16,19 @@ Order = Callable[[float], tuple[bytes, float | None]]
 """Takes the seconds that the start took. Returns the learner's input, and the seconds to wait for silent peers."""
 
 
+class Closable(Protocol):
+    """A pipe, or something that stands for one."""
+
+    def close(self) -> None: ...
+
+
 class Opening:
     """Opens the round when every peer listens, or after a timeout.
 
     Args:
         learner: Pipe to the learner.
         give_up: Called if peers are still silent after the seconds that ``order`` returns.
-        opened: Pipe that is closed when the round is open.
+        opened: Closed when the round is open, which tells the peers so.
         later: Calls a function after some seconds. Default: a thread, in real time.
     """
 
@@ -33,7 +39,7 @@ class Opening:
         learner: IO[bytes],
         order: Order,
         give_up: Callable[[], None],
-        opened: IO[bytes] | None = None,
+        opened: Closable | None = None,
         later: Callable[[float, Callable[[], None]], shared_clock.Timer] | None = None,
     ) -> None:
         self._later = later or _later

@@ -29,7 +29,7 @@ from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 if sys.platform == "win32":
-    raise ImportError("the engine 'processes' needs Linux or macOS")
+    raise ImportError("a single party needs signals, which Windows lacks")
 
 EVERYWHERE = "0.0.0.0"  # noqa: S104  nothing else runs on this host
 

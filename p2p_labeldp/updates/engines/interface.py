@@ -18,6 +18,7 @@ import numpy as np
 import numpy.typing as npt
 from msgspec import Meta
 
+from p2p_labeldp.config.fields import Default
 from p2p_labeldp.crypto.keys import KeyRing, Keys
 from p2p_labeldp.engines.interface import coins_of
 from p2p_labeldp.errors import ConfigurationError
@@ -146,7 +147,7 @@ class UpdateStudy:
         labels: One label for each peer, shape (n,).
         seed: Seed of all random choices; None if each party has a secret instead.
         budget: Largest total epsilon of each peer; None: no limit.
-        peers_per_process: Number of peers in each process, for the engine ``processes``.
+        peers_per_process: Number of peers in each process, as ``network.peers_per_process`` describes it.
         simulated_clock: Whether that engine stops the clock while any party works. Default: real time.
     """
 
@@ -155,7 +156,7 @@ class UpdateStudy:
     labels: npt.NDArray[np.integer]
     seed: int | None
     budget: float | None = None
-    peers_per_process: int = 1
+    peers_per_process: int = Default.ONE
     simulated_clock: bool = False
 
     def __len__(self) -> int:

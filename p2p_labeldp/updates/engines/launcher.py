@@ -1,6 +1,6 @@
-"""Engine that runs all rounds with real processes: a learner, a zygote, and one process per peer, forked by the zygote.
+"""Engine that runs all rounds with real processes: a learner, and the processes of the peers.
 
-As in the engine for labels, peers get only their own example and the learner's address. Events return through one pipe.
+As in the engine for labels, peers get only their own example and the learner's address. Events return through pipes.
 When the launcher ends, all its processes end.
 """
 
@@ -9,7 +9,7 @@ import time
 import msgspec
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.processes import loopback_addresses
+from p2p_labeldp.engines.processes import loopback_addresses, sharing
 from p2p_labeldp.engines.processes.supervisor import OnFact, conduct, handed_over
 from p2p_labeldp.updates.engines.interface import Trained, TrainedModel, UpdateStudy, specs_of
 from p2p_labeldp.updates.engines.learner import HandedOver, Order
@@ -29,7 +29,7 @@ def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Traine
         peers=len(study),
         order=lambda _waited: (order, None),  # the learner decides how long rounds take
         specs=lambda where: specs_of(study, learner=where),
-        packed=study.peers_per_process,
+        packed=sharing.peers_per_process(len(study), study.peers_per_process),
         on_fact=on_fact,
         simulated_period=min(study.terms.poll_seconds, study.terms.round_seconds) if study.simulated_clock else None,
     )

@@ -5,9 +5,10 @@ import re
 from pathlib import Path
 
 import pytest
+from support.features import needs
 from support.rounds.launched_round import EARLY, SIZES, held_still, processes_of, simulated
 
-from p2p_labeldp.engines.processes import capacity, launcher
+from p2p_labeldp.engines.processes import capacity, launcher, sharing
 from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.events import Held
 
@@ -38,9 +39,17 @@ def fits(**limits):
     ],
     ids=["memory", "processes", "descriptors", "addresses"],
 )
+@needs("forked peers")
 def test_the_scarcest_resource_limits_the_number_of_peers_and_is_named(limits, peers, request):
     found = fits(**limits)
     assert (found.peers, found.bound_by) == (peers, request.node.callspec.id)
+
+
+def test_peers_that_share_spawned_processes_are_limited_by_the_cost_of_those(spawning, monkeypatch):
+    monkeypatch.setattr(sharing, "default_processes", lambda: 4)
+    found = fits(memory=capacity.SHARED_BYTES + 4 * sharing.SPAWNED_BYTES + 900 * capacity.SHARING_PEER_BYTES)
+    assert (found.peers, found.bound_by, found.shared_processes) == (900, "memory", 4)
+    assert "processes" not in fits(processes=100).by
 
 
 def test_an_unlimited_resource_does_not_limit_the_number_of_peers():
@@ -61,6 +70,7 @@ def test_fewer_cores_give_longer_rounds_but_not_fewer_peers():
 
 @pytest.mark.slow
 @pytest.mark.processes
+@needs("forked peers")
 def test_a_real_round_needs_the_resources_that_were_estimated(round_of):
     """Memory of every process late in a round, its descriptors and threads. The number of peers that fit is too low by
     less than half, and never too high."""

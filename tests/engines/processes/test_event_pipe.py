@@ -2,14 +2,17 @@
 
 import os
 import select
+from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
 
 from p2p_labeldp import events
-from p2p_labeldp.engines.processes import event_pipe
+from p2p_labeldp.engines.processes import event_pipe, pipes
 from p2p_labeldp.engines.processes.event_pipe import EventPipe, told, write_output
 from p2p_labeldp.events import Answered, Exchanged, Rejected, Tallied
+
+PIPE_BUF = getattr(select, "PIPE_BUF", 4096)
 
 
 def exchanged(number):
@@ -49,7 +52,7 @@ async def test_no_write_exceeds_pipe_buf(writes):
     for event in told:
         pipe(event)
     pipe(Rejected(peer=1, about="x" * events.MAX_ABOUT))
-    assert all(len(data) <= select.PIPE_BUF for _, data in found)
+    assert all(len(data) <= PIPE_BUF for _, data in found)
     assert 2 < len(found) < 20
     assert b"".join(data for _, data in found) == lines(*told, Rejected(peer=1, about="x" * events.MAX_ABOUT))
 
@@ -58,11 +61,10 @@ async def test_events_about_requests_are_written_after_a_moment():
     read_fd, write_fd = os.pipe()
     pipe = EventPipe(write_fd)
     pipe(exchanged(1))
-    ready = []
-    while not ready:
-        await event_pipe.asyncio.sleep(0)
-        ready, _, _ = select.select([read_fd], [], [], 0)
-    assert os.read(read_fd, select.PIPE_BUF) == lines(exchanged(1))
+    with closing(pipes.Incoming([read_fd])) as incoming:
+        while not incoming.ready():
+            await event_pipe.asyncio.sleep(0)
+    assert os.read(read_fd, PIPE_BUF) == lines(exchanged(1))
     os.close(read_fd)
     os.close(write_fd)
 
@@ -88,7 +90,7 @@ async def test_a_long_event_arrives_in_order(writes, members):
     for event in events_told:
         pipe(event)
     written = [data for _, data in found]
-    assert all(len(data) <= select.PIPE_BUF for data in written)
+    assert all(len(data) <= PIPE_BUF for data in written)
     assert any(data[:1].isdigit() for data in written) == (members > 12_000)  # 12,000 just fit into one
     assert list(told(b"".join(written).splitlines(keepends=True))) == events_told
 

@@ -19,6 +19,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from scipy.stats import chi2
+from support.features import needs
 from support.rounds.every_engine import accuracy, on_arrays
 from support.rounds.launched_round import (
     EARLY,
@@ -40,7 +41,7 @@ from p2p_labeldp.events import Asked, Ended, Gathered, Joined, Outcome
 from p2p_labeldp.experiment import preparation
 from p2p_labeldp.protocol.manifest import Deadlines
 
-pytestmark = pytest.mark.processes
+pytestmark = [pytest.mark.processes, needs("forked peers")]
 
 ROUNDS = [(2, 1), (2, 1), (3, 1), (3, 6), (10, 6), (10, 5)]  # classes, and clusters of each size; 520 peers in all
 MALICIOUS = 1, 2, 5  # seeds of the rounds against a malicious learner; the others are against a curious one
@@ -132,10 +133,10 @@ def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGINT, signal.SIGTERM])
+@pytest.mark.parametrize("number", ["SIGKILL", "SIGINT", "SIGTERM"])
 @pytest.mark.parametrize("moment", MOMENTS)
 def test_no_process_is_left_two_seconds_after_the_launcher_is_ended(number, moment, tmp_path):
-    assert_that_a_signal_leaves_no_process(number, moment, tmp_path / "logs")
+    assert_that_a_signal_leaves_no_process(signal.Signals[number], moment, tmp_path / "logs")
 
 
 MARK = b"\x3f\xe0MARK"  # the first six bytes of a number near 1/2; the last two number the peer

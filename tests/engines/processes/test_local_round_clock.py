@@ -16,29 +16,20 @@ import time
 from pathlib import Path
 
 import pytest
+from support.features import needs
 from support.rounds.every_engine import on_arrays
+from support.rounds.injected_faults import write_faults
 from support.rounds.launched_round import processes_of, wait_for
 
 from p2p_labeldp import events
-from p2p_labeldp.engines.processes import batches, launcher, local_round_clock, process_table, supervisor
+from p2p_labeldp.engines.processes import launcher, local_round_clock, process_table, round_processes, supervisor
 from p2p_labeldp.errors import TransportError
 from p2p_labeldp.events import Asked, Ended, Joined, Outcome, Reported
 from p2p_labeldp.protocol.manifest import Deadlines
 
-pytestmark = [pytest.mark.processes, pytest.mark.slow]
+pytestmark = [pytest.mark.processes, pytest.mark.slow, needs("forked peers")]
 
 PEERS = 12
-FAULT = """
-import os, signal, sys, time
-if "p2p_labeldp.engines.processes.zygote" in sys.orig_argv:
-    from p2p_labeldp.engines.processes.event_pipe import EventPipe
-    write = EventPipe.__call__
-    def faulty(pipe, event):
-        if type(event).__name__ == {event!r}:
-            exec({faults!r}.get(event.peer, ""))
-        write(pipe, event)
-    EventPipe.__call__ = faulty
-"""
 
 
 @pytest.fixture
@@ -52,7 +43,7 @@ def inject(monkeypatch, tmp_path):
     """Returns a function that makes peers run a statement at an event. It takes the statement of each peer."""
 
     def write(faults, *, event="Asked"):
-        (tmp_path / "sitecustomize.py").write_text(FAULT.format(faults=faults, event=event))
+        write_faults(tmp_path, faults, event=event)
         monkeypatch.syspath_prepend(tmp_path)
 
     return write
@@ -175,7 +166,7 @@ def test_an_error_while_the_peers_get_their_data_ends_the_run(local, monkeypatch
     def full(*_, **__):
         raise OSError(errno.ENOSPC, "No space left on device")
 
-    monkeypatch.setattr(batches, "send_batch", full)
+    monkeypatch.setattr("p2p_labeldp.engines.processes.batches.send_batch", full)
     with pytest.raises(TransportError, match=r"could not be handed over: .*No space left"):
         launcher.play(local)
 
@@ -210,7 +201,7 @@ def test_children_import_the_launchers_package_even_if_another_is_installed(tmp_
     (tmp_path / "p2p_labeldp").mkdir()
     (tmp_path / "p2p_labeldp" / "__init__.py").touch()
     code = "import p2p_labeldp; print(p2p_labeldp.__file__)"
-    path = os.pathsep.join([supervisor._search_path(), str(tmp_path)])
+    path = os.pathsep.join([round_processes._search_path(), str(tmp_path)])
     found = subprocess.run(
         [sys.executable, "-P", "-S", "-c", code], env={"PYTHONPATH": path}, capture_output=True, text=True, check=True
     )

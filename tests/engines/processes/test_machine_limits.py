@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
+from support.features import needs
 
 from p2p_labeldp.engines.processes import machine_limits
 
@@ -27,6 +28,7 @@ def machine(tmp_path):
     return SimpleNamespace(put=put, read=lambda: machine_limits.read(tmp_path))
 
 
+@needs("limits of processes")
 def test_without_control_groups_the_computer_sets_the_limits(machine, monkeypatch):
     monkeypatch.setattr(machine_limits.os, "geteuid", lambda: 0)
     found = machine.read()
@@ -34,6 +36,7 @@ def test_without_control_groups_the_computer_sets_the_limits(machine, monkeypatc
     assert (found.processes, found.processes_of) == (32768 - 768, "machine")
 
 
+@needs("limits of processes")
 def test_the_process_limit_of_a_user_does_not_apply_to_root(machine, monkeypatch):
     monkeypatch.setattr("resource.getrlimit", lambda _: (1000, 5000))
     monkeypatch.setattr(machine_limits.os, "geteuid", lambda: 1000)
@@ -81,6 +84,7 @@ def test_limits_of_a_control_group_of_version_1_are_read(machine):
 
 
 @pytest.mark.parametrize("unlimited", ["max", str(2**63 - 4096), "-1"])
+@needs("limits of processes")
 def test_a_missing_limit_is_none_in_both_versions(machine, unlimited):
     machine.put("proc/self/cgroup", "8:pids:/\n4:memory:/\n0::/\n")
     for file in ("memory/memory.limit_in_bytes", "memory.max", "pids/pids.max", "pids.max"):
@@ -113,7 +117,7 @@ def test_unreadable_limits_are_none(tmp_path):
 def test_the_limits_of_this_computer_can_be_read():
     found = machine_limits.read()
     assert found.memory is None or found.memory > 0
-    assert found.descriptors > 0
+    assert found.descriptors is None or found.descriptors > 0
     assert found.addresses > 1000
     assert found.cores > 0
     assert 0 < found.clock_step_seconds < 1

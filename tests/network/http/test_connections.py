@@ -3,13 +3,16 @@
 import asyncio
 import os
 import re
-import resource
 
 import pytest
+from support.features import WINDOWS, needs
 from support.network.raw_http import ADA, BEN, EVE, Place, answer_of, client, clock, faking, listening, until, usual
 
 from p2p_labeldp.errors import ConfigurationError, DeadlineExceeded, PeerUnreachable
 from p2p_labeldp.network.http import HttpClient, HttpServer
+
+if not WINDOWS:
+    import resource
 
 
 async def test_a_peer_that_never_answers_is_late():
@@ -79,6 +82,7 @@ async def test_no_more_connections_are_open_than_allowed():
 
 
 @pytest.mark.slow
+@needs("a limit of open files")
 async def test_hundreds_of_hosts_need_no_more_descriptors_than_connections():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     server = HttpServer(BEN, lambda sender, body: body, wall_clock=clock, sender_rate=usual(burst=300))

@@ -6,6 +6,7 @@ import stat
 from pathlib import Path
 
 import pytest
+from support.features import needs
 from support.inputs.stored_events import ME, OTHER, A, contributed, joined, release
 
 from p2p_labeldp.errors import ConfigurationError
@@ -21,6 +22,7 @@ def test_every_commit_reaches_the_disk(open_store):
     assert db.execute("PRAGMA synchronous").fetchone() == (2,)  # FULL
 
 
+@needs("file modes")
 def test_only_the_owner_can_read_a_state_file(open_store, tmp_path):
     before = os.umask(0)
     try:

@@ -6,7 +6,6 @@ Latency and loss come from ``tc netem`` if the kernel has it, otherwise from ``l
 
 import contextlib
 import ctypes
-import fcntl
 import os
 import shutil
 import socket
@@ -152,6 +151,8 @@ class Hosts:
 
 
 def _without_offload(device):
+    import fcntl  # Windows has none, and must be able to ask ``why_not``
+
     with socket.socket() as any_socket:
         for feature in (_STXCSUM, _STSO, _SGSO):
             buffer = ctypes.create_string_buffer(struct.pack("II", feature, 0))

@@ -1,0 +1,47 @@
+"""What Windows or Wine lacks. A test is skipped there only by ``needs``, so that each skip names its reason."""
+
+import ctypes
+import os
+import stat
+import sys
+from pathlib import Path
+
+import pytest
+
+WINDOWS = sys.platform == "win32"
+WINE = WINDOWS and hasattr(ctypes.cdll.ntdll, "wine_get_version")
+FORKS = sys.platform == "linux"
+
+_LACKING = {
+    "Windows": (
+        WINDOWS,
+        {
+            "fork",
+            "signals",
+            "file modes",
+            "flock",
+            "named pipes in folders",
+            "a limit of open files",
+            "limits of processes",
+            "uvloop",
+        },
+    ),
+    "this system": (not FORKS, {"/proc", "forked peers"}),
+    "Wine": (WINE, set()),
+}
+
+
+def needs(feature):
+    """Returns a mark that skips a test on a system without this feature."""
+    [(system, lacks)] = [(system, here) for system, (here, features) in _LACKING.items() if feature in features]
+    return pytest.mark.skipif(lacks, reason=f"needs {feature}, which {system} lacks")
+
+
+def has_mode(path, mode):
+    """Whether a file has these permissions. Windows has no file modes, so there the file only has to exist."""
+    return stat.S_IMODE(os.stat(path).st_mode) == mode or WINDOWS
+
+
+def in_quotes(path):
+    """Returns a path as a message names it: in quotes, and on Windows with doubled backslashes."""
+    return repr(str(Path(path)))
