@@ -2,31 +2,24 @@ PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
 OLDEST ?= .venv-oldest
+WINE_SECONDS ?= $(if $(TESTS),3600,900)
 BASE ?= p2p-labeldp-base
-# One thread per process, because idle threads spin. Bytecode is saved, because the tests start Python hundreds of times.
-TESTING := OPENBLAS_NUM_THREADS=1 OMP_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
+# make.py has the steps that Windows needs too, because it has no make.
+STEP := env VENV=$(VENV) $(PYTHON) make.py
+TESTING := $(STEP) testing
 # Many slow tests wait for deadlines, so they get more workers than there are cores. Each worker collects all tests.
-QUICK_WORKERS := -n 3 --dist loadfile --no-loadscope-reorder
 WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
-# The package alone, unless the environment already has the tools too.
-PACKAGE := $(or $(wildcard $(BIN)/.installed),$(BIN)/.package)
 
-.PHONY: help install versions demo docs generated check collect test test-all coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
+.PHONY: help install package versions demo docs generated check test test-all test-windows coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
 
-install: $(BIN)/.installed  ## a virtual environment in .venv with the package and its test tools
+install:  ## a virtual environment in .venv with the package and its test tools
+	@$(STEP) install
 
-$(BIN)/.installed: pyproject.toml tests/versions.txt
-	$(PYTHON) -m venv $(VENV)
-	$(BIN)/pip install --quiet --constraint tests/versions.txt --editable '.[all]'
-	touch $@
-
-$(BIN)/.package: pyproject.toml tests/versions.txt
-	$(PYTHON) -m venv $(VENV)
-	$(BIN)/pip install --quiet --constraint tests/versions.txt --editable .
-	touch $@
+package:
+	@$(STEP) package
 
 versions:  ## installs the newest releases and writes tests/versions.txt; run `make test-all` before you commit it
 	$(PYTHON) -m venv --clear $(VENV)
@@ -44,22 +37,20 @@ test-oldest:  ## the tests with the oldest releases that pyproject.toml allows, 
 	$(OLDEST)/bin/uv pip install --quiet --python $(OLDEST) --resolution lowest-direct --editable '.[test]'
 	$(TESTING) $(OLDEST)/bin/pytest $(or $(TESTS),$(WORKERS)) -W default
 
-demo: $(PACKAGE)  ## installs only the package, and runs one round with 455 peer processes
-	$(BIN)/p2p-labeldp run
+demo:  ## installs only the package, and runs one round with 455 peers
+	@$(STEP) demo
 
 docs: install  ## builds the manual and the API reference as one site, build/site/index.html; a broken link is an error
 	$(BIN)/sphinx-build --quiet --fail-on-warning --fresh-env --conf-dir docs --doctree-dir build/doctrees . build/site
 
-generated: $(PACKAGE)  ## writes the pages of docs/reference that list commands, keys and names
+generated: package  ## writes the pages of docs/reference that list commands, keys and names
 	PYTHONPATH=docs $(BIN)/python -m generators
 
 lint: install  ## style, and who may import whom
-	$(BIN)/ruff check .
-	$(BIN)/ruff format --check .
-	$(BIN)/lint-imports
+	@$(STEP) lint
 
 types: install  ## mypy, strict
-	$(BIN)/mypy
+	@$(STEP) types
 
 types-elsewhere: install  ## mypy as on macOS and on Windows; a minute the first time
 	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
@@ -68,17 +59,17 @@ types-elsewhere: install  ## mypy as on macOS and on Windows; a minute the first
 check: lint types  ## for contributors: style, types, and the quick tests of what changed since main; under two minutes
 	$(TESTING) $(BIN)/pytest -q -n 2 -m 'not slow' tests/compatibility/test_names.py $$($(BIN)/python tests/changed.py)
 
-# Compiles the tests once. Otherwise all workers would compile each file at the same time.
-collect: install
-	$(TESTING) $(BIN)/pytest --collect-only -qq > $(VENV)/collected.txt || { cat $(VENV)/collected.txt; false; }
-
 test: install  ## style, types, and the quick tests of every folder; under five minutes
-	$(MAKE) --no-print-directory -j 2 types lint collect
-	sync  # peers with deadlines must not wait until a new environment is on disk
-	$(TESTING) $(BIN)/pytest $(QUICK_WORKERS) -m 'not slow' --durations 5
+	@$(STEP) test
 
 test-all: test  ## make test, and then the slow tests; up to forty minutes
 	$(TESTING) $(BIN)/pytest $(WORKERS) -m slow
+
+# A test that hangs ends only its worker, and a run that hangs is ended as a whole. No process of Wine is left.
+test-windows:  ## sockets, state files and rounds on a Windows Python under Wine; .ci/wine says what it needs; TESTS=... selects tests
+	.ci/wine install
+	timeout --kill-after 10 $(WINE_SECONDS) $(TESTING) .ci/wine python -m pytest -q -p no:cacheprovider --timeout 300 \
+		-n 2 --dist loadfile $(or $(TESTS),@.ci/windows-tests) < /dev/null; status=$$?; .ci/wine stop; exit $$status
 
 coverage: install  ## lines and branches that the tests miss: build/coverage/index.html; TESTS=... selects tests
 	$(BIN)/coverage erase

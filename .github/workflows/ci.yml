@@ -25,23 +25,19 @@ jobs:
           python-version: "3.11"
           cache: pip
           cache-dependency-path: tests/versions.txt
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
-  # Many tests need Linux. These systems run those of the lower layers, and every command once.
-  portable:
+  # The two commands of the README, and then every command of the package once.
+  other-systems:
     strategy:
       fail-fast: false
       matrix:
-        os: [macos-latest, windows-latest]
+        include:
+          - { os: macos-latest, make: make, python: .venv/bin/python }
+          - { os: windows-latest, make: python make.py, python: .venv\Scripts\python }
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 45
-    defaults:
-      run:
-        shell: bash
-    env:
-      PYTHONUTF8: "1"  # the default encoding of Windows has no Greek letters
-      OPENBLAS_NUM_THREADS: "1"
-      OMP_NUM_THREADS: "1"
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
@@ -51,8 +47,6 @@ jobs:
           python-version: "3.11"
           cache: pip
           cache-dependency-path: tests/versions.txt
-      - run: python -m pip install --constraint tests/versions.txt --editable '.[test]'
-      - run: python -m pytest -n auto @.ci/portable-tests
-      - run: python -m pytest tests/systems/tour.py
-        env:
-          PYTHONUTF8: "0"  # as users have it
+      - run: ${{ matrix.make }} demo
+      - run: ${{ matrix.make }} test
+      - run: ${{ matrix.python }} -m pytest tests/systems/tour.py tests/engines/processes/test_spawned_processes.py

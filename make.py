@@ -1,0 +1,129 @@
+"""Sets up the project in .venv, and runs its demo or its tests. It needs only Python, so it works without make.
+
+    py make.py demo    installs the package, and runs one round with 455 peers
+    py make.py test    installs the test tools too, checks style and types, and runs the quick tests
+
+The Makefile calls this file for these and for its other steps that every system needs: install, package, lint and
+types. `testing COMMAND...` runs a command with the settings of the tests. The variable VENV names another environment.
+"""
+
+# An old Python must be able to run this file, so that it can say what to do.
+
+import os
+import shutil
+import signal
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+OLDEST = (3, 11)
+NEWER_PYTHONS = ("python3.14", "python3.13", "python3.12", "python3.11")
+VENV = Path(os.environ.get("VENV") or ".venv")
+BIN = VENV / ("Scripts" if sys.platform == "win32" else "bin")
+REQUIREMENTS = (Path("pyproject.toml"), Path("tests/versions.txt"))
+TEST_SETTINGS = {
+    "OPENBLAS_NUM_THREADS": "1",  # because idle threads spin
+    "OMP_NUM_THREADS": "1",
+    "PYTHONDONTWRITEBYTECODE": "",  # bytecode is saved, because the tests start Python hundreds of times
+    "PYTHONUTF8": "1",  # the tests read and write text without naming its encoding, which Windows would choose
+}
+QUICK_TESTS = ("-m", "not slow", "-n", "3", "--dist", "loadfile", "--no-loadscope-reorder", "--durations", "5")
+
+
+def run(*command, settings=None, quiet=False):
+    """Runs a command, and exits with its status if it fails. A ``quiet`` one shows its output only then."""
+    words = [str(word) for word in command]
+    print(subprocess.list2cmdline(words), flush=True)
+    output = subprocess.PIPE if quiet else None
+    done = subprocess.run(words, env={**os.environ, **(settings or {})}, stdout=output, check=False)  # noqa: S603
+    if done.returncode:
+        sys.stdout.buffer.write(done.stdout or b"")
+        sys.exit(done.returncode if done.returncode > 0 else 128 - done.returncode)
+
+
+def suitable_python():
+    """Returns this Python or, if it is too old, a newer one of the search path. Apple's is too old, for example."""
+    if sys.version_info >= OLDEST:
+        return sys.executable
+    for name in NEWER_PYTHONS:
+        if shutil.which(name):
+            return shutil.which(name)
+    remedy = "Install a newer one from https://www.python.org/downloads/"
+    if sys.platform == "darwin":
+        remedy += " or with `brew install python@3.13`"
+    versions = (".".join(map(str, version[:2])) for version in (OLDEST, sys.version_info))
+    problem = "p2p_labeldp needs Python {} or newer, but this is Python {}.".format(*versions)
+    return sys.exit(f"{problem} {remedy}, and run this command again in a new terminal.")
+
+
+def is_current(stamp):
+    """Whether the file ``stamp`` shows that an installation was made after the last change of the requirements."""
+    return stamp.exists() and all(stamp.stat().st_mtime >= file.stat().st_mtime for file in REQUIREMENTS)
+
+
+def set_up(what, stamp):
+    if not is_current(stamp):
+        run(suitable_python(), "-m", "venv", VENV)
+        run(BIN / "python", "-m", "pip", "install", "--quiet", "--constraint", REQUIREMENTS[1], "--editable", what)
+        stamp.touch()
+
+
+def install():
+    set_up(".[all]", BIN / ".installed")
+
+
+def package():
+    """Installs the package alone, unless the environment already has the tools too."""
+    if (BIN / ".installed").exists():
+        install()
+    else:
+        set_up(".", BIN / ".package")
+
+
+def demo():
+    package()
+    run(BIN / "p2p-labeldp", "run")
+
+
+def lint():
+    install()
+    run(BIN / "ruff", "check", ".")
+    run(BIN / "ruff", "format", "--check", ".")
+    run(BIN / "lint-imports", settings=TEST_SETTINGS)  # it prints characters that only UTF-8 has
+
+
+def types():
+    install()
+    run(BIN / "mypy")
+
+
+def testing(*command):
+    run(*command, settings=TEST_SETTINGS)
+
+
+def test():
+    def collect():
+        """Compiles the tests once. Otherwise all workers would compile each file at the same time."""
+        run(BIN / "pytest", "--collect-only", "-qq", settings=TEST_SETTINGS, quiet=True)
+
+    install()
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(lambda step: step(), (types, lint, collect)))
+    if hasattr(os, "sync"):
+        os.sync()  # peers with deadlines must not wait until a new environment is on disk
+    testing(BIN / "pytest", *QUICK_TESTS)
+
+
+def main(name="", *arguments):
+    steps = {step.__name__: step for step in (demo, test, install, package, lint, types, testing)}
+    if name not in steps or bool(arguments) != (name == "testing"):
+        print(__doc__, file=sys.stderr)
+        sys.exit(2)
+    os.chdir(Path(__file__).resolve().parent)
+    signal.signal(signal.SIGINT, lambda *_: None)  # the running command gets Ctrl-C too, and its status ends this one
+    steps[name](*arguments)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
