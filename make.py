@@ -31,6 +31,11 @@ TEST_SETTINGS = {
 QUICK_TESTS = ("-m", "not slow", "-n", "3", "--dist", "loadfile", "--no-loadscope-reorder", "--durations", "5")
 
 
+def program(name):
+    """Returns the path of a program in the environment."""
+    return BIN / (f"{name}.exe" if sys.platform == "win32" else name)
+
+
 def run(*command, settings=None, quiet=False):
     """Runs a command, and exits with its status if it fails. A ``quiet`` one shows its output only then."""
     words = [str(word) for word in command]
@@ -65,7 +70,7 @@ def is_current(stamp):
 def set_up(what, stamp):
     if not is_current(stamp):
         run(suitable_python(), "-m", "venv", VENV)
-        run(BIN / "python", "-m", "pip", "install", "--quiet", "--constraint", REQUIREMENTS[1], "--editable", what)
+        run(program("python"), "-m", "pip", "install", "--quiet", "--constraint", REQUIREMENTS[1], "--editable", what)
         stamp.touch()
 
 
@@ -83,19 +88,19 @@ def package():
 
 def demo():
     package()
-    run(BIN / "p2p-labeldp", "run")
+    run(program("p2p-labeldp"), "run")
 
 
 def lint():
     install()
-    run(BIN / "ruff", "check", ".")
-    run(BIN / "ruff", "format", "--check", ".")
-    run(BIN / "lint-imports", settings=TEST_SETTINGS)  # it prints characters that only UTF-8 has
+    run(program("ruff"), "check", ".")
+    run(program("ruff"), "format", "--check", ".")
+    run(program("lint-imports"), settings=TEST_SETTINGS)  # it prints characters that only UTF-8 has
 
 
 def types():
     install()
-    run(BIN / "mypy")
+    run(program("mypy"))
 
 
 def testing(*command):
@@ -105,14 +110,14 @@ def testing(*command):
 def test():
     def collect():
         """Compiles the tests once. Otherwise all workers would compile each file at the same time."""
-        run(BIN / "pytest", "--collect-only", "-qq", settings=TEST_SETTINGS, quiet=True)
+        run(program("pytest"), "--collect-only", "-qq", settings=TEST_SETTINGS, quiet=True)
 
     install()
     with ThreadPoolExecutor(2) as pool:
         list(pool.map(lambda step: step(), (types, lint, collect)))
     if hasattr(os, "sync"):
         os.sync()  # peers with deadlines must not wait until a new environment is on disk
-    testing(BIN / "pytest", *QUICK_TESTS)
+    testing(program("pytest"), *QUICK_TESTS)
 
 
 def main(name="", *arguments):

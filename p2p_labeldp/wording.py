@@ -2,6 +2,7 @@
 
 import math
 import time
+from datetime import UTC, datetime, timedelta
 from decimal import ROUND_CEILING, Context
 
 SECONDS_BETWEEN_LOOKS = 2.0
@@ -33,9 +34,14 @@ def duration(seconds: float) -> str:
     return f"{hours} h {minutes:02} min"
 
 
+def in_utc(unix_seconds: float) -> datetime:
+    """Returns a moment in UTC. ``datetime.fromtimestamp`` fails on Windows before 1970 and after the year 3000."""
+    return datetime(1970, 1, 1, tzinfo=UTC) + timedelta(seconds=unix_seconds)
+
+
 def clock_time(seconds: float) -> str:
     """Returns the moment in so many ``seconds`` from now. It is in UTC, because the parties can be anywhere."""
-    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(time.time() + seconds))
+    return f"{in_utc(time.time() + seconds):%Y-%m-%d %H:%M} UTC"
 
 
 class StatusLine:

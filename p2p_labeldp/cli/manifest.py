@@ -7,7 +7,6 @@ import os
 import time
 from contextlib import suppress
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -24,7 +23,7 @@ from p2p_labeldp.cli.peer import label_space_of
 from p2p_labeldp.errors import ConfigurationError, cause, check_integer, refusing_path
 from p2p_labeldp.network.options import bytes_of, peer_id
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES
-from p2p_labeldp.wording import printable
+from p2p_labeldp.wording import in_utc, printable
 
 if TYPE_CHECKING:
     from p2p_labeldp.events import Adversary
@@ -143,7 +142,7 @@ def show(
         return
     width = max(len(name) for name in described)
     opened = described["opened"]
-    described["opened"] = f"{opened} ({datetime.fromtimestamp(opened, UTC):%Y-%m-%d %H:%M:%S} UTC)"
+    described["opened"] = f"{opened} ({in_utc(opened):%Y-%m-%d %H:%M:%S} UTC)"
     for name, value in described.items():
         text = ", ".join(f"{k} {v:g} s" for k, v in value.items()) if isinstance(value, dict) else value
         text = json.dumps(text) if isinstance(text, list) else text

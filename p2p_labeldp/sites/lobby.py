@@ -8,7 +8,6 @@ import os
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
@@ -19,6 +18,7 @@ from p2p_labeldp.sites.roll_call import LineUp
 from p2p_labeldp.sites.services import ANSWER_SECONDS
 from p2p_labeldp.sites.site_list import SiteList
 from p2p_labeldp.sites.study import Study
+from p2p_labeldp.wording import in_utc
 
 CALL_PULSES = 4  # time between two roll calls, in units of ``Study.pulse``
 
@@ -43,7 +43,7 @@ def wrong_clock(ahead: float) -> str:
 
 def moment(at: float) -> str:
     """Formats Unix seconds in UTC, because sites can be in different time zones."""
-    return f"{datetime.fromtimestamp(at, UTC):%Y-%m-%d %H:%M} UTC"
+    return f"{in_utc(at):%Y-%m-%d %H:%M} UTC"
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,16 +1,16 @@
 """A command handles SIGTERM and SIGINT at any time while it runs."""
 
 import asyncio
-import os
 import signal
 
 import pytest
+from support.features import needs
 
 from p2p_labeldp.network.stop_signals import Stopping
 
 
 def tell(number=signal.SIGTERM):
-    os.kill(os.getpid(), number)
+    signal.raise_signal(number)
 
 
 def test_after_a_signal_before_the_event_loop_a_command_ends_at_once():
@@ -58,10 +58,11 @@ def test_after_the_command_the_former_signal_handlers_are_restored():
     assert (signal.getsignal(signal.SIGTERM), signal.getsignal(signal.SIGINT)) == before
 
 
-@pytest.mark.parametrize(("number", "result"), [(signal.SIGTERM, None), (signal.SIGUSR1, "ended")])
+@pytest.mark.parametrize(("number", "result"), [("SIGTERM", None), ("SIGUSR1", "ended")])
+@needs("signals")
 def test_only_sigusr1_ends_a_round_that_other_signals_would_interrupt(number, result):
     async def work(stopped):
-        tell(number)
+        tell(signal.Signals[number])
         await stopped.wait()
         return "ended"
 
@@ -73,7 +74,7 @@ def test_only_sigusr1_ends_a_round_that_other_signals_would_interrupt(number, re
 def test_ctrl_c_can_end_a_round_that_sigterm_interrupts(number, result):
     async def work(stopped):
         tell(number)
-        tell(signal.SIGUSR1)  # only the first signal counts
+        tell(getattr(signal, "SIGUSR1", signal.SIGTERM))  # only the first signal counts
         await stopped.wait()
         return "ended"
 

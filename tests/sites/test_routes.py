@@ -10,6 +10,7 @@ from types import SimpleNamespace
 import pytest
 from support.network.certificates import certified
 from support.network.free_ports import free_ports
+from support.network.raw_http import other_tasks
 from support.rounds.five_sites import HOST, KEYS, NAMES, Small, application, invited, listed, on_own_clock
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PeerUnreachable, ReplayedMessage
@@ -99,7 +100,7 @@ async def test_a_private_address_is_called_only_if_the_invitation_lists_its_netw
         lyon = routes("Lyon", listed(invited() if allowed else invited(networks="[]"), place=place), client)
         with pytest.raises(PeerUnreachable):
             await lyon.ask(GRAZ, Data(), Data, timeout=60)
-    await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
+    await asyncio.gather(*other_tasks())
     assert (len(calls), lyon.direct[GRAZ]) == ((1, Direct.UNSIGNED) if allowed else (0, Direct.FORBIDDEN))
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 import ssl
+import sys
 from contextlib import suppress
 from typing import Any, Protocol, cast
 
@@ -195,6 +196,9 @@ class Connection(web.RequestHandler):
         self.address = _network_of(plain.get_extra_info("peername"))
         if (accepted := plain.get_extra_info("socket")) is not None:
             open_files.warn_near_limit(accepted.fileno())
+            if sys.platform == "win32":  # its socket exists before the connection, with a buffer of the usual size
+                with suppress(OSError):
+                    accepted.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)
         if not self._owner.admit(self):
             self.force_close()
             plain.abort()

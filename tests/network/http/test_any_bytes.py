@@ -10,7 +10,7 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from support.inputs.damaged_bytes import altered, damaged
-from support.network.raw_http import ADA, BEN, Place, clock, parsed, request, until
+from support.network.raw_http import ADA, BEN, Place, clock, other_tasks, parsed, request, until
 
 from p2p_labeldp.crypto.http_signatures import VerifiedRequest
 from p2p_labeldp.network.http import HttpServer, server
@@ -66,7 +66,7 @@ def served(data, cuts=()):
             for _ in range(8):  # aiohttp handles a request in tasks
                 await asyncio.sleep(0)
         one.connection_lost(None)
-        await until(lambda: len(asyncio.all_tasks()) == 1)
+        await until(lambda: not other_tasks())
         assert ben._buffered == 0
         assert not ben._connections
         return line.out, heard

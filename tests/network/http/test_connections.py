@@ -6,7 +6,20 @@ import re
 
 import pytest
 from support.features import WINDOWS, needs
-from support.network.raw_http import ADA, BEN, EVE, Place, answer_of, client, clock, faking, listening, until, usual
+from support.network.raw_http import (
+    ADA,
+    BEN,
+    EVE,
+    Place,
+    answer_of,
+    client,
+    clock,
+    faking,
+    listening,
+    other_tasks,
+    until,
+    usual,
+)
 
 from p2p_labeldp.errors import ConfigurationError, DeadlineExceeded, PeerUnreachable
 from p2p_labeldp.network.http import HttpClient, HttpServer
@@ -33,7 +46,7 @@ async def test_a_peer_that_never_answers_is_late():
         with pytest.raises(asyncio.CancelledError):
             await waiting
         over.set()
-        await until(lambda: len(asyncio.all_tasks()) == 1)
+        await until(lambda: not other_tasks())
 
 
 @pytest.mark.parametrize(

@@ -63,6 +63,13 @@ async def faking(respond):
         await server.wait_closed()
 
 
+def other_tasks():
+    """Returns the tasks besides the caller's, without those in which the loop of Windows waits for connections."""
+    return {task for task in asyncio.all_tasks() if "accept" not in task.get_coro().__qualname__} - {
+        asyncio.current_task()
+    }
+
+
 async def until(condition):
     while not condition():  # noqa: ASYNC110  # the condition has no event
         await asyncio.sleep(0)
