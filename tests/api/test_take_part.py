@@ -13,6 +13,7 @@ import pandas as pd
 import pytest
 from sklearn.exceptions import ConvergenceWarning
 from support.commands import unhurried
+from support.features import WINDOWS
 from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
@@ -41,7 +42,8 @@ def peer(i, learner, **more):
 
 
 def open_files():
-    return sorted(os.listdir("/dev/fd"))
+    """Returns the open descriptors. Windows has no list of them."""
+    return [] if WINDOWS else sorted(os.listdir("/dev/fd"))
 
 
 @pytest.mark.slow

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from support import public_names as names
+from support.features import needs
 
 import p2p_labeldp
 from p2p_labeldp import config
@@ -127,6 +128,7 @@ for module in sys.argv[1:]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("package", ["protocol.peer", "protocol.gossip"])
+@needs("fork")
 def test_every_module_of_a_package_that_replaced_a_module_can_be_imported_first(package):
     found = importlib.import_module(f"p2p_labeldp.{package}")
     modules = [f"{found.__name__}.{one.name}" for one in pkgutil.iter_modules(found.__path__)]

@@ -8,6 +8,7 @@ from cryptography.hazmat.bindings._rust import openssl
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from hypothesis import given
 from hypothesis import strategies as st
+from support.features import needs
 
 from p2p_labeldp.crypto import sealing
 from p2p_labeldp.crypto.sealing import OVERHEAD_BYTES, SealingKey, box_info, check_public, seal
@@ -109,6 +110,7 @@ for _ in range(2):
 """
 
 
+@needs("fork")
 def test_equal_contents_give_different_results_even_in_forked_processes():
     """This uses another process, because the one that runs the tests may have threads, and forking it could cause a
     deadlock."""

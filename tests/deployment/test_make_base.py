@@ -5,11 +5,13 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from support.features import needs
 
 SCRIPT = Path(__file__).parents[2] / "configs/deploy/make-base"
 
 
 @pytest.mark.parametrize("mounts", [True, False])
+@needs("a Unix shell")
 def test_an_interrupted_run_removes_its_files_but_nothing_that_is_mounted(tmp_path, mounts):
     able = f"grep -q VERSION_CODENAME=. /etc/os-release && unshare --mount mount --bind {tmp_path} {tmp_path}"
     if subprocess.run(able, shell=True, capture_output=True).returncode:

@@ -20,6 +20,7 @@ _LACKING = {
             "signals",
             "file modes",
             "flock",
+            "a Unix shell",
             "named pipes in folders",
             "a limit of open files",
             "limits of processes",

@@ -1,12 +1,12 @@
 """A release is on disk before the call returns, and a second release of the same label is refused."""
 
 import os
-import signal
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from support.features import WINDOWS
 from support.inputs.stored_events import ME, A, B, contributed, release
 
 import p2p_labeldp
@@ -66,7 +66,7 @@ def test_a_release_for_another_roster_needs_the_option_and_the_same_flip(open_st
 
 
 KILLED = """
-import os, signal, sys
+import os, sys
 from pathlib import Path
 from p2p_labeldp.events import Flipped
 from p2p_labeldp.network.store import Store
@@ -74,7 +74,7 @@ store = Store(Path(sys.argv[1]), peer_id="11" * 32)
 zero = bytes(32).hex()
 store(Flipped(peer="11" * 32, label_id="label", flip_probability=0.1, flipped_label=1, round_id=zero, roster=zero))
 print("stored", flush=True)
-os.kill(os.getpid(), signal.SIGKILL)
+os.kill(os.getpid(), 9)
 """
 
 
@@ -83,7 +83,7 @@ def test_a_killed_peer_leaves_its_release_on_disk_and_no_lock(open_store, tmp_pa
     killed = subprocess.run(
         [sys.executable, "-c", KILLED, str(tmp_path / "state")], env=environment, capture_output=True, text=True
     )
-    assert (killed.stdout, killed.returncode) == ("stored\n", -signal.SIGKILL)
+    assert (killed.stdout, killed.returncode) == ("stored\n", 9 if WINDOWS else -9)
     (tmp_path / "state").rename(tmp_path / "moved")  # without SQLite's write-ahead log
     assert open_store("moved").ledger().flipped("label") == 1
 

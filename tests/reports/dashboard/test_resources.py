@@ -2,6 +2,8 @@
 
 import os
 
+from support.features import needs
+
 from p2p_labeldp.reports.dashboard.resources import look
 
 TICK = 1 / os.sysconf("SC_CLK_TCK")
@@ -15,6 +17,7 @@ def process(proc, pid, parent, *, ticks=(0, 0, 0, 0), pss=None, name="python"):
         (directory / "smaps_rollup").write_text(f"00-ff ---p 0 00:00 0 [rollup]\nRss: 9999 kB\nPss:  {pss} kB\n")
 
 
+@needs("/proc")
 def test_only_descendants_of_the_process_are_counted(tmp_path):
     (tmp_path / "meminfo").write_text("not a process")
     process(tmp_path, 1, 0, ticks=(1000, 0, 0, 0), pss=5000)
@@ -25,6 +28,7 @@ def test_only_descendants_of_the_process_are_counted(tmp_path):
     assert look(10, proc=tmp_path) == {"processes": 3, "cpu_seconds": 40 * TICK, "memory_bytes": 60 * 1024}
 
 
+@needs("/proc")
 def test_ended_processes_and_missing_values_are_left_out(tmp_path):
     process(tmp_path, 10, 1, ticks=(7, 0, 0, 0))
     process(tmp_path, 11, 10, ticks=(5, 0, 0, 0))
@@ -34,6 +38,7 @@ def test_ended_processes_and_missing_values_are_left_out(tmp_path):
     assert look(10, proc=tmp_path) == {"processes": 1, "cpu_seconds": 7 * TICK}
 
 
+@needs("/proc")
 def test_the_current_process_has_values():
     usage = look(os.getpid())
     assert usage["processes"] >= 1

@@ -7,6 +7,7 @@ from hashlib import sha256
 
 import msgspec
 import pytest
+from support.features import needs
 from support.results.signed_runs import CONFIG, play, receipt_of, sign, write
 from support.results.verdicts import FILES
 
@@ -41,6 +42,7 @@ def texts(verdict, status=Status.FAILED):
 
 
 @pytest.mark.parametrize("name", FILES)
+@needs("named pipes in folders")
 def test_only_regular_files_are_read(one, name):
     """Reading a pipe without a writer would block, and reading a device might never end."""
     _, directory = one

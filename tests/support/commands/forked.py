@@ -1,6 +1,6 @@
 """Commands in processes of their own: forks of a server that has done the slow imports.
 
-The process that runs the tests cannot be that server, because it has threads.
+The process that runs the tests cannot be that server, because it has threads. Windows starts new interpreters instead.
 """
 
 import gc
@@ -12,6 +12,7 @@ import sys
 import time
 
 from support.commands import unhurried
+from support.features import WINDOWS
 
 PATIENCE = 900  # seconds until a command that should end counts as failed
 PRELOADED = ("cli.learner", "cli.peer", "cli.run", "engines.processes.launcher", "experiment.deployed_learner",
@@ -30,8 +31,9 @@ class Command:
         logs.mkdir()
         self._out.touch()
         self._err.touch()
-        forks = multiprocessing.get_context("forkserver")
-        forks.set_forkserver_preload([*(f"p2p_labeldp.{name}" for name in PRELOADED), *LIBRARIES])
+        forks = multiprocessing.get_context("spawn" if WINDOWS else "forkserver")
+        if not WINDOWS:
+            forks.set_forkserver_preload([*(f"p2p_labeldp.{name}" for name in PRELOADED), *LIBRARIES])
         self.process = forks.Process(target=_run, args=(arguments, dict(os.environ), self._out, self._err, fresh))
         self.process.start()
 
@@ -71,7 +73,7 @@ def _run(arguments, environment, out, err, fresh):
     os.environ.clear()
     os.environ.update(environment)
     for number, file in ((1, out), (2, err)):
-        os.dup2(os.open(file, os.O_WRONLY), number)
-    if fresh:
+        os.dup2(os.open(file, os.O_WRONLY | getattr(os, "O_BINARY", 0)), number)
+    if fresh and not WINDOWS:  # there every process is a new interpreter
         os.execv(sys.executable, [*unhurried.COMMAND, *arguments])
     sys.exit(unhurried.run(arguments))
