@@ -39,6 +39,9 @@ _NAMED_PEERS = 5  # in a line about dead processes
 
 _log = logging.getLogger(__name__)
 
+Argument = str | int | tuple[str, int]
+"""A word for a new process, or a descriptor that it inherits, either alone or after the name of an option."""
+
 
 class Processes(Signals, ABC):
     """The processes of one round. ``stack`` ends and closes all, and ``table_fd`` is the file for their table."""
@@ -93,7 +96,7 @@ class Processes(Signals, ABC):
     def _start(
         self,
         module: str,
-        arguments: Sequence[str | int | tuple[str, int]],
+        arguments: Sequence[Argument],
         *,
         reads: bool = False,
         writes: bool = False,
@@ -101,7 +104,7 @@ class Processes(Signals, ABC):
         """Starts a module of the package as a process.
 
         Args:
-            arguments: Words, and descriptors that the process inherits, either alone or after the name of an option.
+            arguments: What follows the launcher's id on the command line.
             reads: Whether its standard input is a pipe.
             writes: Whether its standard output is a pipe.
         """

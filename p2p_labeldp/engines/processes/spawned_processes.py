@@ -17,7 +17,7 @@ import msgspec
 from p2p_labeldp.engines.processes import machine_limits, orders, parent_death, pipes, sharing
 from p2p_labeldp.engines.processes.orders import Order
 from p2p_labeldp.engines.processes.process_table import COLUMNS, ENDED, FIRST_PEER, LEARNER, PID, ZYGOTE
-from p2p_labeldp.engines.processes.round_processes import Processes
+from p2p_labeldp.engines.processes.round_processes import Argument, Processes
 
 _log = logging.getLogger(__name__)
 
@@ -45,7 +45,7 @@ class SpawnedProcesses(Processes):
             heard, self._orders[row] = pipes.create(theirs, self.stack)
             if sys.platform != "win32":  # a stopped process must not block us; on Windows, the pipe has room for days
                 os.set_blocking(self._orders[row].fileno(), False)
-            words = (events.fileno(), *arguments, (orders.OPTION, heard.fileno()))
+            words: list[Argument] = [events.fileno(), *arguments, (orders.OPTION, heard.fileno())]
             process = self._start(module, words, reads=True, writes=row == LEARNER)
         parent_death.adopt(process.pid)
         self._event_fds.append(incoming.fileno())
