@@ -12,6 +12,7 @@ import fcntl
 import os
 import resource
 import sys
+import time
 import types
 
 F_FULLFSYNC, MOST_FILES = 51, 10_240
@@ -63,6 +64,7 @@ CHANGED = {
     "fcntl": {"F_FULLFSYNC": F_FULLFSYNC, "fcntl": _mac_fcntl},
     "resource": {"getrlimit": _mac_getrlimit, "setrlimit": _mac_setrlimit},
     "select": {"PIPE_BUF": 512},
+    "time": {"CLOCK_MONOTONIC_RAW": time.CLOCK_BOOTTIME, "CLOCK_UPTIME_RAW": time.CLOCK_MONOTONIC},
 }
 
 
