@@ -36,7 +36,7 @@ class KeyRing(Protocol):
     def verify(kind: str, data: bytes, *, max_bytes: int = MAX_ENVELOPE_BYTES) -> Signed:
         """Verifies an envelope and returns its content (``envelope.open``). Any peer's keys give the same result."""
 
-    def seal(self, public: bytes, plaintext: bytes, *, info: bytes) -> bytes:
+    def seal(self, public: bytes, plaintext: bytes | bytearray, *, info: bytes) -> bytes:
         """Encrypts data for the owner of ``public`` (``sealing.seal``)."""
 
     def open(self, box: bytes, *, info: bytes) -> bytes:
@@ -86,7 +86,7 @@ class Keys:
     def verify(kind: str, data: bytes, *, max_bytes: int = MAX_ENVELOPE_BYTES) -> Signed:
         return envelope.open(data, kind, max_bytes=max_bytes)
 
-    def seal(self, public: bytes, plaintext: bytes, *, info: bytes) -> bytes:
+    def seal(self, public: bytes, plaintext: bytes | bytearray, *, info: bytes) -> bytes:
         return sealing.seal(public, plaintext, info=info)
 
     def open(self, box: bytes, *, info: bytes) -> bytes:

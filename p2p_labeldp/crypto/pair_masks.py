@@ -53,7 +53,7 @@ def tag(secret: bytes, *, info: bytes) -> bytes:
     return _derive(secret, info, TAG_BYTES)
 
 
-def encrypt(secret: bytes, content: bytes, *, info: bytes) -> bytes:
+def encrypt(secret: bytes, content: bytes | bytearray, *, info: bytes) -> bytes:
     """Encrypts ``content``, which adds ``TAG_BYTES``. Never use the same secret and ``info`` for another content."""
     return ChaCha20Poly1305(_derive(secret, info, KEY_BYTES)).encrypt(_NONCE, content, None)
 

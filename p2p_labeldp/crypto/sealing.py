@@ -66,7 +66,7 @@ class SealingKey:
             raise MalformedMessage(f"not a usable key: {public[:PUBLIC_BYTES].hex()}") from error
 
 
-def seal(public: bytes, plaintext: bytes, *, info: bytes) -> bytes:
+def seal(public: bytes, plaintext: bytes | bytearray, *, info: bytes) -> bytes:
     """Encrypts ``plaintext`` for the owner of ``public``. Only the same ``info`` opens it.
 
     The library draws a new ephemeral key for each call, also in a forked process, so equal contents give different

@@ -7,11 +7,9 @@ from typing import Self
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Name
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol.address import NOWHERE as NOWHERE  # programs import it from here
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine
-
-NOWHERE = "not-listening", 1
-"""Placeholder address of a peer that accepts no connections."""
 
 
 @dataclass(frozen=True, kw_only=True)

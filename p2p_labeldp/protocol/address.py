@@ -24,6 +24,15 @@ _NAME = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 _DIGITS = re.compile(r"[0-9.]+")
 _ADDRESS = re.compile(r"([0-9a-f]{64})@(?:\[([^\[\]@]+)\]|([^\[\]@:]+)):([0-9]{1,5})")
 
+NOWHERE = "not-listening.invalid", 1
+"""Placeholder address of a peer that accepts no connections. This version never looks it up. A learner of an earlier
+version does, so the name is one that can never exist (RFC 6761)."""
+
+
+def has_port(host: str) -> bool:
+    """Whether a party with this host in its address accepts connections."""
+    return host != NOWHERE[0]
+
 
 class Address(msgspec.Struct, frozen=True, array_like=True):
     """Id, host and port of a peer or learner. Its text is ``id@host:port``."""

@@ -25,6 +25,7 @@ from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.protocol.admission import Admission
+from p2p_labeldp.protocol.letters import VISITS
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 
@@ -74,6 +75,10 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     ``nonce`` distinguish rounds with the same settings. With an allowlist, ``enrolment_key`` is the id of the key with
     which the operator enrols peers. Once ``quorum`` peers in total have joined, the phases can end before their
     deadlines; a quorum of 0 disables this. With ``masking``, peers add up masked counts instead of exchanging labels.
+
+    With ``mail``, peers without an open port can take part (``letters``), and the learner waits so many seconds for a
+    member that is away. The encoding leaves this field out if it is 0. Peers of earlier versions therefore refuse only
+    a round with mail, in which they could not have called all members, and they keep their labels.
     """
 
     classes: Annotated[tuple[str, ...], Meta(min_length=2, max_length=MAX_CLASSES)]
@@ -92,8 +97,12 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     enrolment_key: Hash | None = None
     quorum: Annotated[int, Meta(ge=0)] = 0
     masking: Masking | None = None
+    mail: Annotated[int, Meta(ge=0)] = 0
 
     def __post_init__(self) -> None:
+        if self.mail and (self.masking is not None or self.patience < VISITS * self.mail):
+            needed = f"it needs resampling, and a patience of at least {VISITS} times as many seconds"
+            raise ConfigurationError(f"{self.mail} given; {needed}", field="exchange.mail")
         if (self.target_epsilon is None) == (self.flip_probability is None):
             raise ConfigurationError("give exactly one of target_epsilon and flip_probability", field="mechanism")
         if self.target_epsilon is not None and not 0 < self.target_epsilon < math.inf:
@@ -151,7 +160,8 @@ class OpenedManifest:
 
 def sign(manifest: Manifest, keys: KeyRing) -> bytes:
     """Returns the signed envelope of a manifest."""
-    return keys.sign(KIND, msgspec.msgpack.encode(manifest))
+    fields = {name: value for name, value in msgspec.structs.asdict(manifest).items() if value or name != "mail"}
+    return keys.sign(KIND, msgspec.msgpack.encode(fields))
 
 
 def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedManifest:

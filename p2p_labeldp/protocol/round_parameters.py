@@ -7,6 +7,7 @@ from typing import Any
 
 import msgspec
 
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking, nonce_for
@@ -47,6 +48,7 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     patience: int = 0
     ends_joining: bool = False
     flawless_network: bool = False
+    mail: int = 0
 
     def __post_init__(self) -> None:
         if self.masking is not None:
@@ -64,13 +66,19 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         """Returns these parameters with a patience of so many seconds.
 
         A round with a quorum then waits longer for its peers too, unless the user has set the length of joining
-        (``keep_join``). That costs no time if all peers come.
+        (``keep_join``). That costs no time if all peers come. With ``mail``, joining lasts at least so long that a peer
+        which only visits now and then comes by.
         """
-        if not seconds or keep_join or not self.quorum:
+        if not seconds or keep_join or not (self.quorum or self.mail):
             return msgspec.structs.replace(self, patience=seconds)
-        later = self.slowed(1.0, joining=max(min(seconds, LONGEST_JOIN_SECONDS) / self.deadlines.join, 1.0))
+        join = (
+            max(min(seconds, LONGEST_JOIN_SECONDS), 2 * self.mail) if self.quorum else self.deadlines.join + self.mail
+        )
+        later = self.slowed(1.0, joining=max(join / self.deadlines.join, 1.0))
         ends = {phase: round(end, 6) for phase, end in msgspec.structs.asdict(later.deadlines).items()}
-        return msgspec.structs.replace(self, deadlines=Deadlines(**ends), patience=seconds, ends_joining=True)
+        return msgspec.structs.replace(
+            self, deadlines=Deadlines(**ends), patience=seconds, ends_joining=bool(self.quorum)
+        )
 
     def slowed(self, factor: float, *, joining: float = 1.0) -> RoundParameters:
         """Returns these parameters with every phase ``factor`` times as long, for a busy computer.
@@ -84,6 +92,8 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
 
     def manifest(self, *, round_key: bytes, opened: float) -> Manifest:
         """Creates the manifest of a round that opens at ``opened``, Unix seconds."""
+        if self.mail and self.adversary != "malicious":
+            raise ConfigurationError(f"{self.mail} given; it needs the adversary malicious", field="exchange.mail")
         fields = self.published()
         nonce = nonce_for(fields.pop("patience"), os.urandom(16))
         return Manifest(

@@ -102,7 +102,7 @@ class Capture:
             is_wanted, sealed_label = True, as_sent(reply)
             if isinstance(call, Call):
                 roster = SimpleNamespace(digest=call.roster, roster=SimpleNamespace(round_id=round_id))
-                is_wanted = self._channel(member, asker, roster).open_call(call)
+                is_wanted = self._channel(member, asker, roster).open_call(call) == b"\1"
                 sealed_label = self._channel(asker, member, roster).open_reply(reply)
             if is_wanted == wanted:
                 yield asker, member, answer_info(round_id, call.roster, self.rings[asker].peer_id), sealed_label

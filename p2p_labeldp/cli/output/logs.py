@@ -32,6 +32,7 @@ LOGGED: dict[str, tuple[str, ...]] = {
     "Listening": (),
     "Joined": ("cluster",),
     "Patient": ("seconds",),
+    "Away": ("seconds", "cause"),
     "Gathered": ("cluster", "records"),
     "Committed": ("cluster", "size"),
     "Asked": (),

@@ -20,6 +20,9 @@ so that all its calls fail. It could then report only if it had selected itself,
 flipped label. So a peer that selected itself calls a few random members, its *stand-ins*. It needs their answers just
 as another peer needs the answer of its selected member.
 
+If one of two members has no open port, their calls and answers travel through the learner (``correspondence``). They
+are made and checked here all the same. Only a roster against a malicious learner allows that.
+
 In both cases the result is the sealed label and the peer's *reach*: all members except those that it has called and
 that have not answered. ``protocol.pool`` explains how the reach decides whether the peer reports.
 """
@@ -27,16 +30,14 @@ that have not answered. ``protocol.pool`` explains how the reach decides whether
 import math
 from collections.abc import Callable
 from functools import partial
-from typing import cast
 
-from p2p_labeldp.crypto.keys import MemberKeys
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Answered, Held
 from p2p_labeldp.protocol import pool, waiting
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import AnyMessage, Call, CallReply, Message, Refusal
 from p2p_labeldp.protocol.outbox import Outbox
-from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.peer.channel import Channel, ChannelKeys
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
@@ -59,7 +60,8 @@ class Calls:
     it reads the selection and gets sealed labels, but changes neither choice. It stores nothing, and cannot change the
     peer's state or end its round.
 
-    ``on_answer`` is called with ``now`` when a called member has answered for the first time.
+    ``keys`` are those whose public key is in the peer's record. ``on_answer`` is called with ``now`` when a member has
+    answered a direct call for the first time. The attribute ``by_letter`` has the members that are not called directly.
     """
 
     def __init__(
@@ -69,12 +71,16 @@ class Calls:
         schedule: Timeouts,
         *,
         exchange: Exchange,
+        keys: ChannelKeys,
         randomness: Randomness,
         on_answer: Callable[[float], None],
     ) -> None:
         self._out, self._context, self._schedule = out, context, schedule
         self._exchange, self._roster, self._randomness = exchange, exchange.roster, randomness
         self._me = context.keys.peer_id
+        self._keys: ChannelKeys | None = keys
+        self.by_letter = frozenset(filter(context.writes_to, self._roster.members))
+        self._places_by_letter = sum(1 << self._roster.places[member] for member in self.by_letter)
         self._on_answer = on_answer
         self._channels: dict[bytes, Channel] = {}
         # Those of all members that have answered are kept, so that handling the wanted one is no slower.
@@ -100,10 +106,15 @@ class Calls:
         return self.begun and not self._unanswered
 
     @property
+    def awaits_direct_replies(self) -> bool:
+        """Whether a member that is called directly has not answered, so that the peer repeats its call."""
+        return not self.begun or bool(self._unanswered & ~self._places_by_letter)
+
+    @property
     def sealed_label(self) -> bytes:
         """The sealed label of the selected member, or as many zeros if it has not answered."""
-        assert self._exchange.selected is not None
-        return self._sealed_labels.get(self._exchange.selected, bytes(self._sealed_label_length))
+        zeros = bytes(self._sealed_label_length)
+        return self._exchange.of_selected([self._sealed_labels.get(member, zeros) for member in self._roster.members])
 
     @property
     def holding(self) -> bool:
@@ -135,7 +146,8 @@ class Calls:
             kinds=2 * schedule.is_patient,  # it polls too
         )
         for member in called:
-            self._hurry[member] = self._retries.add(partial(self._try, member), now)
+            if member not in self.by_letter:
+                self._hurry[member] = self._retries.add(partial(self._try, member), now)
 
     def note_progress(self, now: float) -> None:
         """Ends the long pauses between the tries of all open calls."""
@@ -150,7 +162,7 @@ class Calls:
         assert self._retries is not None
         self._retries.note_progress(now)
         for member in self._whom_to_call():
-            if member in self._sealed_labels and member not in self._callers:
+            if member in self._sealed_labels and member not in self._callers and member not in self.by_letter:
                 self._retries.add(partial(self._try, member), now)
 
     def _whom_to_call(self) -> list[bytes]:
@@ -174,6 +186,7 @@ class Calls:
         self.stop()
         self._sealed_labels.clear()
         self._channels.clear()
+        self._keys = None
         self._callers.clear()
         self._unanswered = 0
 
@@ -182,33 +195,45 @@ class Calls:
         if (channel := self._channels.get(member)) is None:
             if (entry := self._context.record_of(member)) is None:
                 raise MalformedMessage("the member was excluded for contradictory records")
-            keys, public = cast(MemberKeys, self._context.keys), entry.content.sealing_key
+            assert self._keys is not None  # they are erased only with the peer's outcome
+            keys, public = self._keys, entry.content.sealing_key
             channel = self._channels[member] = Channel(keys=keys, roster=self._roster, other=member, public=public)
         return channel
 
-    def _try(self, member: bytes) -> Try | None:
-        entry = self._context.record_of(member)
+    def call_to(self, member: bytes) -> Call | None:
+        """Returns a new call to a member, or None if the member has no usable key."""
         try:
-            call = self._channel(member).call(wanted=member == self._exchange.selected)
+            return self._channel(member).call(wanted=self._exchange.wants(member))
         except ProtocolError:
             return None
-        return None if entry is None else (address_of(entry), call, partial(self._take, member))
+
+    def _try(self, member: bytes) -> Try | None:
+        entry, call = self._context.record_of(member), self.call_to(member)
+        return None if entry is None or call is None else (address_of(entry), call, partial(self._take, member))
 
     def _take(self, member: bytes, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if reply is None or (isinstance(reply, Refusal) and (reply.retry or reply.reason == "too_late")):
             return
+        is_new = member not in self._sealed_labels
+        if self.take_answer(member, reply, now) and is_new:
+            self._on_answer(now)
+
+    def take_answer(self, member: bytes, reply: AnyMessage, now: float) -> bool:
+        """Keeps the sealed label of a member's first valid answer, and adds the member to the reach.
+
+        Returns whether the reply is a valid answer.
+        """
         try:
             sealed_label = self._sealed_label_in(reply, member)
         except ProtocolError as exc:
             if self._roster.roster.adversary == "malicious":  # otherwise the call itself shows the selection
                 self._out.reject(f"the reply of member {member.hex()[:SHORT_ID]} to a call: {cause(exc)}", now)
-            return
-        if member in self._sealed_labels:
-            return
-        self._sealed_labels[member] = sealed_label
-        self._unanswered &= ~(1 << self._roster.places[member])
-        self._note_answer(member, now)
-        self._on_answer(now)
+            return False
+        if member not in self._sealed_labels:
+            self._sealed_labels[member] = sealed_label
+            self._unanswered &= ~(1 << self._roster.places[member])
+            self._note_answer(member, now)
+        return True
 
     def _sealed_label_in(self, reply: AnyMessage, member: bytes) -> bytes:
         """Returns the sealed label in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""

@@ -14,16 +14,41 @@ No handshake is needed. Each member's signed peer record has an X25519 key, so a
 only they know. Each message is encrypted with a key of its own. That key derives from the secret, the purpose (call or
 answer), the round, the roster, the ids of sender and recipient, and 16 random bytes. A message that is replayed in
 another round, to another member or in the other direction therefore cannot be decrypted.
+
+In a round with mail, the learner stores these ciphertexts. If they depended on a member's lasting key, someone who
+stole that key years later could read whom the member had selected, and would know whose label its report holds. So the
+key in the record is then a ``RoundKey``, which the member erases with the round.
 """
 
 import os
+from typing import Protocol
 
 from p2p_labeldp.crypto import pair_masks
-from p2p_labeldp.crypto.keys import MemberKeys
-from p2p_labeldp.crypto.sealing import box_info
-from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.crypto.identity import derive_seed
+from p2p_labeldp.crypto.sealing import SealingKey, box_info
 from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, CallReply
 from p2p_labeldp.protocol.roster import OpenedRoster
+
+
+class ChannelKeys(Protocol):
+    """What a channel needs of its owner's keys. ``MemberKeys`` explains the names."""
+
+    @property
+    def peer_id(self) -> bytes: ...
+    @property
+    def sealing_public(self) -> bytes: ...
+    def shared(self, public: bytes) -> bytes: ...
+
+
+class RoundKey:
+    """The key of a member's channels in one round. It derives only from the 32 random bytes ``round_secret``."""
+
+    def __init__(self, peer_id: bytes, round_secret: bytes) -> None:
+        self._key = SealingKey(derive_seed(round_secret, "channel"))
+        self.peer_id, self.sealing_public = peer_id, self._key.public
+
+    def shared(self, public: bytes) -> bytes:
+        return self._key.shared(public)
 
 
 class PrivateChannel:
@@ -35,11 +60,11 @@ class PrivateChannel:
 
     __slots__ = ("_digest", "_me", "_other", "_round_id", "_secret")
 
-    def __init__(self, keys: MemberKeys, other: bytes, public: bytes, *, round_id: bytes, roster: bytes) -> None:
+    def __init__(self, keys: ChannelKeys, other: bytes, public: bytes, *, round_id: bytes, roster: bytes) -> None:
         self._secret = keys.shared(public)
         self._round_id, self._digest, self._me, self._other = round_id, roster, keys.peer_id, other
 
-    def encrypt(self, purpose: str, content: bytes) -> tuple[bytes, bytes]:
+    def encrypt(self, purpose: str, content: bytes | bytearray) -> tuple[bytes, bytes]:
         """Returns a new nonce, and the content encrypted for the other party."""
         nonce = os.urandom(NONCE_BYTES)  # also in a seeded run: after a restart, a seed would repeat a key
         return nonce, pair_masks.encrypt(self._secret, content, info=self._info(purpose, self._me, self._other, nonce))
@@ -57,19 +82,19 @@ class Channel(PrivateChannel):
 
     __slots__ = ()
 
-    def __init__(self, *, keys: MemberKeys, roster: OpenedRoster, other: bytes, public: bytes) -> None:
+    def __init__(self, *, keys: ChannelKeys, roster: OpenedRoster, other: bytes, public: bytes) -> None:
         super().__init__(keys, other, public, round_id=roster.roster.round_id, roster=roster.digest)
 
-    def call(self, *, wanted: bool) -> Call:
-        """Returns a call, which says only to the other member whether its label is ``wanted``."""
-        return Call(self._digest, *self.encrypt("call", bytes([wanted])))
+    def call(self, *, wanted: bool | bytearray) -> Call:
+        """Returns a call, which says only to the other member whether its label is ``wanted``.
 
-    def open_call(self, call: Call) -> bool:
-        """Returns whether the other member wants this peer's label."""
-        [wanted] = self.decrypt("call", call.nonce, call.wanted)
-        if wanted > 1:
-            raise MalformedMessage("a call must say 0 or 1")
-        return bool(wanted)
+        A peer gives the byte of ``Exchange.wants``, so that the time of this method cannot depend on it.
+        """
+        return Call(self._digest, *self.encrypt("call", bytes([wanted]) if isinstance(wanted, bool) else wanted))
+
+    def open_call(self, call: Call) -> bytes:
+        """Returns the byte that says whether the other member wants this peer's label, without looking at it."""
+        return self.decrypt("call", call.nonce, call.wanted)
 
     def reply(self, sealed_label: bytes) -> CallReply:
         """Returns the reply with a label that is sealed for the learner."""

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Name
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.gossip.directory import PeerEntry
 from p2p_labeldp.protocol.manifest import OpenedManifest
 
@@ -21,6 +21,19 @@ class PeerContext:
     is_local: bool  # whether the peer belongs to a local run, and not to a deployment
     seeded: bool  # whether a seed shows all selections, so that events may show them too
     record_of: Callable[[bytes], PeerEntry | None]  # the latest record of a member, unless it was excluded
+
+    @property
+    def has_port(self) -> bool:
+        """Whether others can call this peer."""
+        return self._has_port(self.keys.peer_id)
+
+    def writes_to(self, member: bytes) -> bool:
+        """Whether the calls between this peer and a member are letters, because one of the two has no port."""
+        me = self.keys.peer_id
+        return bool(self.opened.manifest.mail) and member != me and not (self._has_port(me) and self._has_port(member))
+
+    def _has_port(self, member: bytes) -> bool:
+        return (entry := self.record_of(member)) is None or has_port(entry.content.host)
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""

@@ -31,6 +31,7 @@ class Polls:
     """Sends the poll that ``request`` returns, again and again, and passes pools and final refusals to ``on_reply``.
 
     It owns the pauses and the timer ``ALARM``. ``reply_seconds`` returns the time that the learner's last reply took.
+    The attribute ``confirmed`` is the latest poll if the learner has replied to it, and otherwise None.
 
     In a patient round, ``kinds`` returns the number of kinds of requests that the peer repeats. ``on_return`` is called
     with ``now`` when the learner replies after a long gap, in which the peer may have been frozen or cut off.
@@ -58,6 +59,7 @@ class Polls:
         self._asked_pause = 0.0  # by the learner
         self._silence = 0.0  # until the last poll is repeated, if it has no reply
         self._latest: GetPool | None = None
+        self.confirmed: GetPool | None = None
         self._stopped = False
         self._progress_at = 0.0
         self._reply_due = math.inf  # when the next reply would come if the learner answered at once
@@ -72,6 +74,11 @@ class Polls:
         self._pause, self._progress_at = FIRST_PAUSE_SECONDS, now
         self._reply_due = min(self._reply_due, now)
         self._send(now)
+
+    def soon(self, now: float) -> None:
+        """Polls after the shortest pause that the learner allows, because other members wait for this peer's news."""
+        self._pause, self._progress_at = FIRST_PAUSE_SECONDS, now
+        self._out.hasten_alarm(ALARM, now + max(FIRST_PAUSE_SECONDS, self._asked_pause))
 
     def note_progress(self, now: float) -> None:
         """Ends a grown pause, because the peer has news that can wait for the next usual poll."""
@@ -92,6 +99,7 @@ class Polls:
         self._silence = max(LEAST_SILENCE_SECONDS, grown, min(OVERDUE * self._reply_seconds(), WAIT_SECONDS))
         self._out.set_alarm(ALARM, now + max(self._silence, self._rest(now)), self._send)
         self._latest = poll = self._request()
+        self.confirmed = None
         self._out.send(self._learner, poll, partial(self._take, poll), now, now + WAIT_SECONDS, WAIT_SECONDS)
 
     def _take(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
@@ -105,7 +113,7 @@ class Polls:
             self._out.hasten_alarm(ALARM, now + max(LEAST_SILENCE_SECONDS, self._silence))
             self._on_reply(reply, now)
         elif isinstance(reply, PoolReply):
-            self._asked_pause, self._silence = reply.pause, 0.0
+            self._asked_pause, self._silence, self.confirmed = reply.pause, 0.0, poll
             self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), self._rest(now))
             self._out.set_alarm(ALARM, self._reply_due)
             self._pause = min(2 * self._pause, self._longest)

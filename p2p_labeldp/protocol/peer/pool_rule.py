@@ -19,6 +19,10 @@ Against a curious learner the round needs fewer messages, but the peer has to wa
 Such a peer calls too few members to know who answers, and naming them would give away its selection. So its poll says
 only whether it is *ready*: whether it had its roster in time and was not suspended, so that it could answer every call.
 
+In a round with mail, the polls also carry the calls and answers of members without a port (``correspondence``). Such a
+peer need not stay online. It can end a *visit* as soon as the learner has replied to a poll with all that the peer has
+to say, and continue from its stored events when it comes back.
+
 One rule matters for every change to this module: until it is cleared, a peer must not exit, abstain or log anything
 because of its selection. Suppose that a peer gave up as soon as it got a pool without the member that it selected. The
 learner could then send it a pool without some member, and see from its reaction whether that member was selected. So
@@ -27,7 +31,11 @@ the selection is first compared with the pool in ``_on_cleared``, when the learn
 
 import random
 from collections.abc import Callable
+from typing import cast
 
+from msgspec.structs import replace
+
+from p2p_labeldp.crypto.keys import MemberKeys
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Ready, Reason, Tallied
 from p2p_labeldp.protocol import pool
@@ -37,8 +45,10 @@ from p2p_labeldp.protocol.messages import (
     Call,
     Contradiction,
     GetPool,
+    Mail,
     Message,
     PoolReply,
+    Post,
     Probe,
     Refusal,
     Report,
@@ -46,7 +56,9 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer import report_delivery
 from p2p_labeldp.protocol.peer.calls import Calls
+from p2p_labeldp.protocol.peer.channel import ChannelKeys
 from p2p_labeldp.protocol.peer.context import PeerContext
+from p2p_labeldp.protocol.peer.correspondence import Correspondence
 from p2p_labeldp.protocol.peer.phase import EndRound, PeerPhase, PeerState, Timer, Transition
 from p2p_labeldp.protocol.peer.polls import Polls
 from p2p_labeldp.protocol.peer.report_delivery import ReportDelivery
@@ -65,8 +77,8 @@ CALL_SHARES, TIMED_CALL_SHARES = (0.5, 0.75), (0.0, 0.25)
 class PoolRule:
     """Calls members, agrees with them on a pool, and reports. ``rule.Rule`` explains the public methods.
 
-    It owns the pool, the endorsement, and its three parts for calls, polls and the report. It also takes over the
-    peer's timers ``FIRST_ASK``, ``LAST_QUARTER``, ``EXCHANGE`` and ``END``, and repeats the notice that the peer
+    It owns the pool, the endorsement, and its parts for calls, letters, polls and the report. It also takes over
+    the peer's timers ``FIRST_ASK``, ``LAST_QUARTER``, ``EXCHANGE`` and ``END``, and repeats the notice that the peer
     abstains on the timer of the report. It stores ``AskedFor`` and ``TookPool``. It changes nothing in ``context`` and
     ``schedule``.
 
@@ -78,6 +90,8 @@ class PoolRule:
         reply_seconds: Returns the time that the learner's last reply took.
         spend: Flips the label and stores its release, unless that was done before.
         end: Ends the round for the peer, which then calls ``erase``.
+        channel_keys: The keys whose public key is in the peer's record. By default these are its lasting keys.
+        end_visit: Given if the peer only visits. It is called with ``now`` when nothing is left to do for the moment.
     """
 
     needed_until = 0.0  # when any member is cleared, the pool is fixed and later calls are of no use
@@ -97,12 +111,18 @@ class PoolRule:
         reply_seconds: Callable[[], float],
         spend: Callable[[float], None],
         end: EndRound,
+        channel_keys: ChannelKeys | None = None,
+        end_visit: Callable[[float], None] | None = None,
     ) -> None:
         self._out, self._context, self._schedule, self._phase = out, context, schedule, phase
-        self._rng, self._spend, self._end = rng, spend, end
+        self._rng, self._spend, self._end, self._end_visit = rng, spend, end, end_visit
         self.exchange, self.roster = exchange, exchange.roster
         self._size, self._malicious = len(self.roster.members), self.roster.roster.adversary == "malicious"
-        self.calls = Calls(out, context, schedule, exchange=exchange, randomness=randomness, on_answer=self._on_answer)
+        keys = channel_keys or cast(MemberKeys, context.keys)
+        self.calls = Calls(
+            out, context, schedule, exchange=exchange, keys=keys, randomness=randomness, on_answer=self._on_answer
+        )
+        self._letters = Correspondence(out, self.calls, self.roster)
         self._delivery = ReportDelivery(out, context, schedule, features=features, end=end)
         self._polls = Polls(
             out,
@@ -150,7 +170,11 @@ class PoolRule:
         ends = self._schedule.deadlines
         if self._malicious:
             self.calls.begin(now)
-            self._polls.begin(now)
+            self._letters.begin()
+            if self._end_visit is None:
+                self._polls.begin(now)
+            else:
+                self._polls.at_once(now)
             return
         span, (first, last) = ends.exchange - ends.join, TIMED_CALL_SHARES if self._schedule.timetable else CALL_SHARES
         call_at = ends.join + span * (first + (last - first) * self._rng.random())
@@ -187,7 +211,7 @@ class PoolRule:
 
         Against a curious learner, the calls always count, because the polls must not show whether they were answered.
         """
-        calling = self._took is None and not (self._malicious and self.calls.complete)
+        calling = self._took is None and (self.calls.awaits_direct_replies or not self._malicious)
         return (1 + calling) * self._schedule.is_patient
 
     def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
@@ -220,13 +244,40 @@ class PoolRule:
             reach = pool.bitmap(pool.everyone(self._size) if self._ready else 0, self._size)
         else:
             reach = pool.bitmap(self.calls.reach, self._size) if self._took is None else self._took.reach
-        return GetPool(self.roster.digest, reach, self._endorsement)
+        return self._letters.added_to(GetPool(self.roster.digest, reach, self._endorsement))
 
     def _on_pool_reply(self, reply: PoolReply | Refusal, now: float) -> None:
-        is_new = self._took is None
         if isinstance(reply, Refusal):
             self._end(Outcome.ABSTAINED, Reason.NO_POOL, now)
             return
+        if isinstance(reply, Mail) and self.calls.by_letter:  # before the pool, after which no answer counts
+            self._letters.take(reply, now, calling=self._took is None)
+        self._take_agreement(reply, now)
+        if self.calls.by_letter and self._phase.state is not PeerState.REPORTING:
+            self._follow_up(now)
+
+    def _follow_up(self, now: float) -> None:
+        """Sends the next poll early if letters have given the peer something to say, or else ends its visit.
+
+        This depends only on the peer's polls, which the learner sees anyway.
+        """
+        confirmed, poll = self._polls.confirmed, self._poll()
+        if not isinstance(confirmed, Post):  # a later poll is on its way
+            return
+        if poll in (confirmed, replace(confirmed, calls=b""), replace(confirmed, calls=b"", answers=b"")):
+            if self._end_visit is not None:
+                self._polls.stop()
+                self._end_visit(now)
+        elif self._end_visit is not None or (self.calls.complete and poll.reach != confirmed.reach):
+            self._polls.at_once(now)
+        elif self._letters.has_answers_to_post:
+            self._polls.soon(now)
+        else:
+            self._polls.note_progress(now)
+
+    def _take_agreement(self, reply: PoolReply, now: float) -> None:
+        """Takes the pool and its certificate, as far as the reply has them."""
+        is_new = self._took is None
         if is_new and reply.pool:
             self._take(reply.pool, now)
         if self._took is None:
@@ -300,5 +351,6 @@ class PoolRule:
     def erase(self) -> None:
         self._polls.stop()
         self.calls.erase()
+        self._letters.erase()
         self._delivery.erase()
         self._took = None

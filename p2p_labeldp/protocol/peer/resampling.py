@@ -17,12 +17,22 @@ the learner would get several independent copies of its label, and the flips wou
 member when C does not answer, its selection would no longer be uniform. The guarantee assumes neither, so A then
 sends no report.
 
+Both choices are secrets, and a learner can time the handling of a call as often as it likes. So the code that runs for
+each call never looks at them. The selection is an array with a 1 at the selected place, and the flipped label is an
+array of one byte. They are only multiplied and passed to a cipher, so no branch and no address depends on them. Neither
+may become a Python number or a ``bytes`` of length one, because Python takes those from a table, by their value.
+
 Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering", arXiv 2110.02159,
 Algorithm 2.
 """
 
-from collections.abc import Mapping
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
+
+import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example
@@ -66,10 +76,12 @@ class Exchange:
         self._randomness = randomness
         self._round_key = round_key
         self._flipped = flipped
+        self._flipped_byte: npt.NDArray[np.uint8] | None = None
+        self._selection = np.zeros(len(roster.members), np.uint8)
         self._requests: LabelRequests | None = None
 
     @property
-    def requests(self) -> "LabelRequests":
+    def requests(self) -> LabelRequests:
         """The label requests and answers of the rule of 0.2.0, which take the place of calls."""
         if self._requests is None:
             from p2p_labeldp.legacy.label_requests import LabelRequests  # legacy: only that rule uses them
@@ -111,11 +123,17 @@ class Exchange:
             return Refusal("roster_mismatch")
         return None
 
-    def seal(self, asker: bytes, *, wanted: bool) -> bytes:
-        """Seals a label anew for a member: the flipped one if it is ``wanted``, otherwise 0. Both take the same work.
-        The caller must persist the flip before it sends the result."""
+    def seal(self, asker: bytes, *, wanted: bool | bytes) -> bytes:
+        """Seals a label anew for a member: the flipped one if it is ``wanted``, otherwise 0.
+
+        ``wanted`` can be the decrypted byte of a call, of which only the lowest bit counts. Refusing other values would
+        need a look at it. The caller must persist the flip before it sends the result.
+        """
+        if self._flipped_byte is None:
+            self._flipped_byte = np.array([self.flip()], np.uint8)
+        byte = np.frombuffer(bytes([wanted]) if isinstance(wanted, bool) else wanted, np.uint8)
         info = answer_info(self.roster.roster.round_id, self.roster.digest, asker)
-        return self._keys.seal(self._round_key, bytes([self.flip() * wanted]), info=info)
+        return self._keys.seal(self._round_key, bytearray(((byte & 1) * self._flipped_byte).data), info=info)
 
     def draw(self) -> bytes:
         """Selects a member uniformly from the roster, possibly the peer itself.
@@ -136,6 +154,17 @@ class Exchange:
         if not self.may_select:
             raise LocalProtocolError("a peer selects only one member in a round")
         self.may_select, self.selected = False, member
+        differences = _rows(self.roster.members) ^ np.frombuffer(member, np.uint8)
+        self._selection = (np.bitwise_or.reduce(differences, axis=1) == 0).view(np.uint8)
+
+    def wants(self, member: bytes) -> bytearray:
+        """Returns the content of the call to a member: one byte, which is 1 if it is selected and otherwise 0."""
+        place = self.roster.places[member]
+        return bytearray(self._selection[place : place + 1].data)
+
+    def of_selected(self, sealed_labels: Sequence[bytes]) -> bytes:
+        """Returns the selected member's entry of a list that has one of equal length for each member. It reads all."""
+        return bytes(np.bitwise_or.reduce(_rows(sealed_labels) * self._selection[:, None], axis=0).data)
 
     def resume(
         self, *, mate: bytes | None, box: bytes | None = None, given: Mapping[bytes, tuple[bytes, bytes]] | None = None
@@ -148,6 +177,11 @@ class Exchange:
 
     def erase(self) -> None:
         """Erases the selected member's id, the flipped label and all sealed labels at the end of the round."""
-        self.selected = self._flipped = None
+        self.selected = self._flipped = self._flipped_byte = None
+        self._selection[:] = 0
         if self._requests is not None:
             self._requests.erase()
+
+
+def _rows(items: Sequence[bytes]) -> npt.NDArray[np.uint8]:
+    return np.frombuffer(b"".join(items), np.uint8).reshape(len(items), -1)

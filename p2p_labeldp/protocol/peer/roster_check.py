@@ -5,6 +5,7 @@ A peer accepts a roster under these conditions:
 * The roster lists the peer itself, and all members that it knew half a gossip period before the join deadline.
 * The peer has a valid record of every member.
 * A roster against a malicious learner lists the id of the peer's present state file.
+* In a round with mail, the roster is one against a malicious learner, and is small enough for its letters.
 * The guarantee, computed again by the peer, is the one of the manifest.
 * The peer's own limits and its ledger allow it.
 """
@@ -14,7 +15,7 @@ from typing import NamedTuple
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError
 from p2p_labeldp.events import Guaranteed, Name, Reason
 from p2p_labeldp.mechanisms import randomized_response
-from p2p_labeldp.protocol import admission, roster
+from p2p_labeldp.protocol import admission, letters, roster
 from p2p_labeldp.protocol.gossip.directory import PeerRecord
 from p2p_labeldp.protocol.gossip.record_set import GossipSet
 from p2p_labeldp.protocol.peer.context import PeerContext
@@ -42,7 +43,7 @@ class RosterCheck:
     """The conditions of one peer. It changes nothing, and knows only the id of the label."""
 
     def __init__(self, context: PeerContext, *, policy: Policy, ledger: Ledger, label_id: str, state_id: bytes) -> None:
-        self._opened, self._me = context.opened, context.keys.peer_id
+        self._context, self._opened, self._me = context, context.opened, context.keys.peer_id
         self._policy, self._ledger, self._label_id, self._state_id = policy, ledger, label_id, state_id
 
     def verdict(
@@ -51,6 +52,9 @@ class RosterCheck:
         """Checks a signed roster against the ``known`` records. Returns None while that of a member is missing."""
         if self._me not in pending.member_set:
             return Objection(Reason.ROSTER_MISMATCH, "roster: this peer is not in it")
+        if self._opened.manifest.mail and pending.roster.adversary != "malicious":
+            # Under any other rule a peer calls only its selected member, and the learner could carry that one call.
+            return Objection(Reason.ROSTER_MISMATCH, "roster: a round with mail needs the adversary malicious")
         if pending.roster.states and pending.state_of(self._me) != self._state_id:
             # With its old state file, this peer may have endorsed a pool. It must not endorse a second one.
             return Objection(Reason.ROSTER_MISMATCH, "roster: it was signed for another state file of this peer")
@@ -59,6 +63,9 @@ class RosterCheck:
         entries = [entry for member in pending.members if (entry := known.get(member)) is not None]
         if len(entries) < len(pending.members):
             return None
+        if len(entries) > letters.MAX_MEMBERS and any(map(self._context.writes_to, pending.members)):
+            about = f"roster: it has members without a port, and more than {letters.MAX_MEMBERS} members"
+            return Objection(Reason.ROSTER_MISMATCH, about)
         order = [entry.content.sort_key(entry.signer) for entry in entries]
         if order != sorted(order):
             return Objection(Reason.ROSTER_MISMATCH, "roster: its members are out of order")
@@ -106,6 +113,12 @@ class RosterCheck:
             return Objection(Reason.POLICY, about)
         return approval
 
+    def approval_of(self, accepted: OpenedRoster) -> Approval:
+        """Returns what a roster of resampling has cost, whose release is in the ledger already."""
+        classes = len(self._opened.label_space)
+        local = randomized_response.local_epsilon(accepted.roster.flip_probability, classes)
+        return Approval(self._ledger.spent(self._label_id, num_classes=classes), local)
+
     def guarantee(self, accepted: OpenedRoster, approval: Approval, *, peer: Name, now: float) -> Guaranteed:
         """Returns the event that tells the peer's user which guarantee the accepted roster gives."""
         opened, signed, epsilon = self._opened, accepted.roster, self._opened.manifest.target_epsilon
@@ -129,4 +142,6 @@ class RosterCheck:
             total_epsilon=approval.spent.epsilon,
             total_local_epsilon=approval.spent.local_epsilon,
             adversary=signed.adversary,
+            by_letter=sum(map(self._context.writes_to, accepted.members)),
+            has_port=self._context.has_port,
         )

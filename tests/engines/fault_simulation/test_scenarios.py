@@ -115,7 +115,7 @@ def test_a_malicious_member_that_events_name_by_its_id_still_counts_as_malicious
 def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
     """Otherwise some invariants would not be tested."""
     ends = {text.split()[0] for text in hostile.outcomes}
-    assert ends >= {str(outcome) for outcome in Outcome if outcome is not Outcome.INVALID}  # see the next test
+    assert ends >= set(map(str, set(Outcome) - {Outcome.WAITING, Outcome.INVALID}))  # see the next test
     assert hostile.outcomes.keys() <= scenario.with_all_outcomes({}).keys()
     assert 0.1 < hostile.outcomes["reported"] / sum(hostile.outcomes.values()) < 0.9
 

@@ -70,7 +70,7 @@ def calls_the_selected_member_first(patch):
 
 def seals_nothing_for_the_others(patch):
     usual = Exchange.seal
-    patch.setattr(Exchange, "seal", lambda self, asker, *, wanted: usual(self, asker, wanted=True) * wanted)
+    patch.setattr(Exchange, "seal", lambda self, asker, *, wanted: usual(self, asker, wanted=True) * (wanted != b"\0"))
 
 
 def gives_up_on_a_pool_without_its_member(patch):
@@ -127,7 +127,7 @@ def test_the_key_of_the_round_opens_nothing_in_recorded_calls(adversary):
 
 
 def test_without_the_channel_the_same_search_finds_labels_and_selections(monkeypatch):
-    monkeypatch.setattr(pair_masks, "encrypt", lambda _secret, content, *, info: content + bytes(16))
+    monkeypatch.setattr(pair_masks, "encrypt", lambda _secret, content, *, info: bytes(content) + bytes(16))
     monkeypatch.setattr(pair_masks, "decrypt", lambda _secret, box, *, info: box[:-16])
     opened, wanted = labels_in_recorded_calls("malicious")
     assert opened.count(b"\1") == SIZE

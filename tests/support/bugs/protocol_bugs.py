@@ -59,14 +59,19 @@ def bug(seed):
 @bug
 def no_memo(patch):
     """The peer flips its label again for each request."""
-    flip, randomness = Exchange.flip, random.Random(1)
+    flip, seal, randomness = Exchange.flip, Exchange.seal, random.Random(1)
 
     def fresh(self):
         self._flipped = None
         self._randomness = Replay(randomness.getrandbits(60), 0)
         return flip(self)
 
+    def seal_anew(self, asker, *, wanted):
+        self._flipped_byte = None
+        return seal(self, asker, wanted=wanted)
+
     patch.setattr(Exchange, "flip", fresh)
+    patch.setattr(Exchange, "seal", seal_anew)
 
 
 @bug

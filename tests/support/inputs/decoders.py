@@ -17,7 +17,7 @@ from p2p_labeldp.engines.processes import supervisor
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, TransportError
 from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.legacy.sites.votes import Vote
-from p2p_labeldp.protocol import admission, manifest, pool, report, roster, timetable, wire
+from p2p_labeldp.protocol import admission, letters, manifest, pool, report, roster, timetable, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.peer.channel import Channel
@@ -53,6 +53,7 @@ CALLER, CALLED = (
     for own, other in ((1, 2), (2, 1))
 )
 CALL, CALL_REPLY = CALLER.call(wanted=True), CALLED.reply(bytes(60))
+LETTERS = letters.pack({1: CALL.nonce + CALL.wanted, 3: CALL_REPLY.nonce + CALL_REPLY.sealed_label})
 
 MESSAGES = [
     m.GetManifest("127.0.0.1", 7400),
@@ -74,6 +75,8 @@ MESSAGES = [
     CALL_REPLY,
     m.GetPool(ROSTER.digest, POOL, ENDORSEMENT),
     m.PoolReply(0.5, POOL, (ENDORSEMENT,)),
+    m.Post(ROSTER.digest, POOL, ENDORSEMENT, LETTERS, LETTERS),
+    m.Mail(0.5, POOL, (ENDORSEMENT,), LETTERS, LETTERS, True),
     m.SiteCall(ROSTER.digest, bytes(16), bytes(19)),
     m.SiteCallReply(bytes(16), bytes(163)),
     m.SiteReports(ROSTER.digest, (b"sealed", b"")),
@@ -367,6 +370,7 @@ DECODERS = {
         signed_by_somebody(roster.KIND), valid=signed_roster(signer=ME, adversary="malicious", states=bytes(40))[97:]
     ),
     "bitmap": Case(partial(pool.members_of, size=5), POOL, form="bytes"),
+    "letters": Case(partial(letters.unpack, size=5), LETTERS, form="bytes"),
     "encrypted byte of a call": Case(
         lambda wanted: CALLED.open_call(msgspec.structs.replace(CALL, wanted=wanted)), CALL.wanted, form="bytes"
     ),

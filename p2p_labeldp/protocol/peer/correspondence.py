@@ -1,0 +1,86 @@
+"""The letters of one peer: its calls and answers that travel with its polls (``protocol.letters``).
+
+A letter is handled by the same code as a call or a reply that came directly (``calls``). It has no signature, but it
+opens only if the member that the learner names has written it for this peer, this purpose and this roster. A letter
+that does not open is ignored like a lost one.
+
+The learner sees every letter, and decides when each arrives. So nothing here may depend on the selection: which letters
+a poll carries depends only on which ones have arrived, and which of those were valid.
+
+Nothing is stored. In particular, a peer that starts again has an empty reach, and the learner then delivers its answers
+again. Storing the reach instead would be a leak. The peer would count members whose sealed labels it no longer has, so
+a learner could deliver the victim's answer last, and would know that any readable report holds the victim's label.
+"""
+
+from p2p_labeldp.errors import ProtocolError, cause
+from p2p_labeldp.protocol import letters
+from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, CallReply, GetPool, Mail, Post
+from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.protocol.peer.calls import Calls
+from p2p_labeldp.protocol.roster import OpenedRoster
+
+
+class Correspondence:
+    """Adds a peer's letters to its polls, and passes those of the replies to ``calls``. It has no timer."""
+
+    def __init__(self, out: Outbox, calls: Calls, roster: OpenedRoster) -> None:
+        self._out, self._calls, self._roster = out, calls, roster
+        self._unposted_calls = b""
+        self._unposted_answers = b""  # to the calls of the last reply; the learner repeats a call until it has one
+        self._answers: dict[int, bytes] = {}  # by the caller's place, so that a repeated call causes no work
+        self._unusable: set[int] = set()  # places whose answer was rejected
+        self._saw_malformed = False
+
+    def begin(self) -> None:
+        """Writes the calls. The selection must be stored by now, so that no later call can differ from these."""
+        made = {self._roster.places[member]: self._calls.call_to(member) for member in self._calls.by_letter}
+        self._unposted_calls = letters.pack({place: one.nonce + one.wanted for place, one in made.items() if one})
+
+    @property
+    def has_answers_to_post(self) -> bool:
+        return bool(self._unposted_answers)
+
+    def added_to(self, poll: GetPool) -> GetPool:
+        """Returns the poll with this peer's letters, unless it exchanges letters with nobody."""
+        if not self._calls.by_letter:
+            return poll
+        return Post(poll.roster, poll.reach, poll.endorsement, self._unposted_calls, self._unposted_answers)
+
+    def take(self, mail: Mail, now: float, *, calling: bool) -> None:
+        """Answers the calls of a reply. It takes the answers only while the peer is ``calling``: until its pool."""
+        size = len(self._roster.members)
+        try:
+            calls = letters.unpack(mail.calls, size, longest=letters.CALL_BYTES)
+            answers = letters.unpack(mail.answers, size)
+        except ProtocolError as exc:
+            if not self._saw_malformed:  # said once, because every later poll can get the same reply
+                self._out.reject(f"Mail: {cause(exc)}", now)
+            self._saw_malformed = True
+            return
+        if mail.has_calls:
+            self._unposted_calls = b""
+        made = {place: self._answer(place, letter, now) for place, letter in calls.items()}
+        self._unposted_answers = letters.pack({place: answer for place, answer in made.items() if answer})
+        if calling:
+            for place, letter in answers.items():
+                self._take_answer(place, letter, now)
+
+    def _answer(self, place: int, letter: bytes, now: float) -> bytes | None:
+        member = self._roster.members[place]
+        if place not in self._answers and member in self._calls.by_letter:
+            call = Call(self._roster.digest, letter[:NONCE_BYTES], letter[NONCE_BYTES:])
+            if isinstance(reply := self._calls.reply(call, member, now), CallReply):
+                self._answers[place] = reply.nonce + reply.sealed_label
+        return self._answers.get(place)
+
+    def _take_answer(self, place: int, letter: bytes, now: float) -> None:
+        member = self._roster.members[place]
+        if member not in self._calls.by_letter or place in self._unusable:
+            return
+        if not self._calls.take_answer(member, CallReply(letter[:NONCE_BYTES], letter[NONCE_BYTES:]), now):
+            self._unusable.add(place)  # its slot keeps this letter, so every later reply has it too
+
+    def erase(self) -> None:
+        """Forgets the letters, because the peer has its outcome."""
+        self._unposted_calls = self._unposted_answers = b""
+        self._answers.clear()
