@@ -4,6 +4,8 @@ TLS hides the messages from observers of the network, for example which cluster 
 addresses, which show who sends requests to whom. Peers are still identified by their own keys: a certificate only shows
 that a connection leads to the right host. It is signed by an authority of the round, not by one that the system trusts.
 Either all parties of a round use TLS or none.
+
+A peer without an open port calls only the learner, so it needs no certificate. It can trust the system's authorities.
 """
 
 import ssl
@@ -50,11 +52,41 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
             f"{certificate!r} and {key!r} are not a PEM certificate and its private key without a password",
             field="--tls-certificate",
         ) from exc
+    _trust(authority, client)
+    return Tls(server=server, client=client)
+
+
+def for_requests(authority: str | None) -> Tls:
+    """Returns the settings of a peer without a port. It trusts the PEM file ``authority``, or else the system.
+
+    Its ``server`` has no certificate, and so could accept no connection.
+
+    Raises:
+        ConfigurationError: The file can't be read or contains no certificate.
+    """
+    client = trusting_the_system() if authority is None else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if authority is not None:
+        with refusing_path(authority, "read", field="--tls-authority"):
+            _trust(authority, client)
+    return Tls(server=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), client=client)
+
+
+def trusting_the_system() -> ssl.SSLContext:
+    """Returns settings that check the host, and trust the system's authorities or those in ``SSL_CERT_FILE``.
+
+    Python 3.13 also demands extensions that an authority made by plain ``openssl req -x509`` lacks. They are not
+    demanded here, so that all parties accept the same certificates.
+    """
+    context = ssl.create_default_context()
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
+
+
+def _trust(authority: str, client: ssl.SSLContext) -> None:
     try:
         client.load_verify_locations(cafile=authority)
     except ssl.SSLError as exc:
         raise ConfigurationError(f"{authority!r} contains no PEM certificate", field="--tls-authority") from exc
-    return Tls(server=server, client=client)
 
 
 def _no_password() -> str:

@@ -1,8 +1,6 @@
 """Calls the learner or a relay, at the invitation's address, through the proxy that the environment names."""
 
-import ssl
 import time
-import urllib.request
 
 import aiohttp
 from yarl import URL
@@ -11,13 +9,14 @@ from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import (
     AuthenticationFailed,
-    ConfigurationError,
     DeadlineExceeded,
     PeerUnreachable,
     RemoteProtocolError,
     TransportError,
 )
+from p2p_labeldp.network.http import proxy as proxies
 from p2p_labeldp.network.http.client import HttpClient, Refused
+from p2p_labeldp.network.tls import trusting_the_system
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.messages import R, Record
@@ -45,7 +44,7 @@ class ServiceClient(HttpClient):
             wall_clock=lambda: time.time() - self.ahead,
             max_connections=CONNECTIONS,
             to_one=CONNECTIONS,
-            tls=_trusting_the_system() if service.secure else None,
+            tls=trusting_the_system() if service.secure else None,
             proxy=None if proxy is None else str(proxy),
         )
         self.ahead = 0.0  # seconds by which this computer's clock is known to be ahead of the service's
@@ -67,31 +66,9 @@ class ServiceClient(HttpClient):
         return messages.expect(reply, kind)
 
 
-def _trusting_the_system() -> ssl.SSLContext:
-    """Returns TLS settings that check the host, and trust the system's authorities or those in ``SSL_CERT_FILE``.
-
-    Python 3.13 also demands extensions that an authority made by plain ``openssl req -x509`` lacks. As in
-    ``network/tls.py``, they are not demanded here, so that all sites accept the same certificates.
-    """
-    context = ssl.create_default_context()
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    return context
-
-
 def proxy_for(service: Service) -> URL | None:
-    """Returns the proxy in ``HTTPS_PROXY``, or in ``HTTP_PROXY`` for a service without TLS. Returns None if no proxy is
-    set or ``NO_PROXY`` lists the service's host."""
-    scheme = "https" if service.secure else "http"
-    text = urllib.request.getproxies().get(scheme)
-    if text is None or urllib.request.proxy_bypass(service.place()[0]):
-        return None
-    try:
-        url = URL(text if "://" in text else f"http://{text}")
-    except ValueError:
-        url = URL()
-    if url.scheme != "http" or not url.host:  # the value is not shown, because it can have a password
-        raise ConfigurationError("http://[USER:PASSWORD@]HOST:PORT is needed", field=f"{scheme.upper()}_PROXY")
-    return url
+    """Returns the proxy through which to call a service, or None."""
+    return proxies.proxy_for(service.place()[0], secure=service.secure)
 
 
 def _why(error: Exception) -> str:
