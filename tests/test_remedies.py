@@ -43,6 +43,7 @@ UNMARKED = {
     "updates/deployed_learner.py": ["--max-epsilon", "--max-local-epsilon", "--updates"],
     # Texts of events. `take_part` names the arguments.
     "network/peers.py": ["--updates"],
+    "protocol/peer/peer.py": ["--listen"],
     "protocol/peer/policy.py": ["--trust-learner"],
 }
 

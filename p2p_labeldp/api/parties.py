@@ -28,6 +28,7 @@ from p2p_labeldp.remedies import for_python
 _T = TypeVar("_T")
 _ARGUMENTS = {
     "X": "features",
+    "contact": "contacts",
     "label space": "classes",
     "mechanism.target_epsilon": "epsilon",
     "exchange.quorum": "peers",

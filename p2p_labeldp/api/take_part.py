@@ -7,8 +7,10 @@ does to the command, or with ``resumable`` what SIGTERM does.
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -27,7 +29,7 @@ from p2p_labeldp.api.parties import (
 )
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError, check_number
-from p2p_labeldp.events import Adversary, Ended, Event, Guaranteed, Outcome, Reason, Rejected
+from p2p_labeldp.events import Adversary, Away, Ended, Event, Guaranteed, Outcome, Reason, Rejected
 from p2p_labeldp.network import deployed_peers, options
 from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -65,7 +67,8 @@ class PeerOutcome:
     all runs. Both hold against the learner and everyone else.
 
     Args:
-        outcome: Equals a text such as ``reported``, ``abstained`` or ``refused``.
+        outcome: Equals a text such as ``reported``, ``abstained`` or ``refused``. It is ``waiting`` after a visit
+            with ``once``, if the round goes on.
         reason: Why there is no report, such as ``policy`` or ``label_spent``.
         spent: Whether the label has been released, in this round or an earlier one.
         epsilon: Epsilon against the learner alone. If labels were exchanged under another rule than ``malicious``, a
@@ -77,6 +80,10 @@ class PeerOutcome:
             no labels are exchanged.
         open_to_all: Whether the learner could let anyone join the round of labels.
         mechanism: ``resampling`` or ``masked_counts``, as the learner has chosen; None for private updates.
+        return_by: If the outcome is ``waiting``, the time by which to call ``take_part`` again; otherwise None. After a
+            failed visit it is the present time, and ``cause`` says what failed.
+        by_letter: Number of members whose encrypted calls with this peer the learner carries, because one of the two
+            has no open port. The learner can time these calls, and the guarantee assumes that this shows nothing.
 
     Example:
         >>> import asyncio
@@ -101,6 +108,8 @@ class PeerOutcome:
     adversary: Adversary | None = None
     open_to_all: bool | None = None
     mechanism: str | None = None
+    return_by: datetime | None = None
+    by_letter: int = 0
 
 
 @plain_arguments
@@ -136,6 +145,7 @@ async def take_part(
     max_delta: float | None = None,
     mechanism: str | None = None,
     resumable: bool = False,
+    once: bool = False,
 ) -> PeerOutcome:
     """Runs one peer, which holds one example, in a round of a real learner.
 
@@ -148,9 +158,11 @@ async def take_part(
             If the row and the round both have names for them, they are matched, and other names are refused.
         label: The private label, one of ``classes``.
         classes: The classes that the round must have, in order.
-        learner: ``ID@HOST:PORT`` of the learner.
+        learner: ``ID@HOST:PORT`` of the learner, or ``ID@https://HOST`` for TLS with the system's authorities.
         key: Key file, created if it is missing.
-        listen: ``HOST:PORT`` at which others reach this peer. Port 0 takes a free port. Needed without ``updates``.
+        listen: ``HOST:PORT`` at which others reach this peer. Port 0 takes a free port. Without it the peer
+            needs no open port, if the learner has set ``exchange.mail``. It then sends requests only to the learner,
+            through ``HTTPS_PROXY`` if that is set, and cannot check its roster by gossip.
         contacts: Addresses of peers to contact first.
         max_epsilon: Largest epsilon of the round against the learner alone; None for no limit.
         max_local_epsilon: Largest epsilon against the learner and all members, for all releases of the label.
@@ -170,7 +182,7 @@ async def take_part(
         bind: Address to listen on, if it differs from the host in ``listen``.
         tls_certificate: Use TLS with this certificate file, together with the next two files.
         tls_key: The certificate's private key.
-        tls_authority: Certificate authority of the other parties.
+        tls_authority: Certificate authority of the other parties. Without ``listen``, it needs no other file.
         on_event: Gets the peer's events, which do not show the member that it selected. It can be a coroutine function.
         updates: Take part in a run of private updates, and never in a round of labels. The peer then listens on no
             port. ``max_epsilon`` then limits one report and is 6 by default; ``max_local_epsilon`` limits all reports.
@@ -178,7 +190,9 @@ async def take_part(
         mechanism: Take part only in ``resampling``, or only in ``masked_counts``. By default the learner chooses, and
             a masked sum causes a warning, because its protocol is only partly proved.
         resumable: Keep the round if the call is cancelled, so that the same call continues it. Set this in a service,
-            whose tasks are cancelled before a reboot. By default a cancelled peer leaves its round.
+            whose tasks are cancelled before a reboot. By default a cancelled peer with a port leaves its round.
+        once: Do only what can be done now, and return within seconds. If the outcome is ``waiting``, make the same
+            call again by its ``return_by``. It cannot be combined with ``listen``.
 
     Raises:
         ConfigurationError: An argument is wrong, or the key is in use. Nothing was sent.
@@ -202,11 +216,14 @@ async def take_part(
     ends: list[Ended] = []
     accepted: list[Guaranteed] = []
     refusals: list[str] = []
+    pauses: list[Away] = []
 
     async def run(peer: PeerSetup | PollingPeer) -> None:
         def tell(event: Event) -> None:
             if isinstance(event, Guaranteed):
                 accepted.append(event)
+            elif isinstance(event, Away):
+                pauses.append(event)
             elif isinstance(event, Rejected) and event.about.startswith(_POLICY):
                 refusals.append(event.about.removeprefix(_POLICY))
             pass_on(event)
@@ -229,7 +246,10 @@ async def take_part(
             check_number(label_budget, "label_budget", above=0)
         if isinstance(max_epsilon, _Default):
             max_epsilon = _USUAL_REPORT_EPSILON if updates else float(max_epsilon)
-        tls = options.tls_of(tls_certificate, tls_key, tls_authority)
+        its_learner, is_secure = options.learner_of(learner, "learner")
+        tls = options.peer_tls_of(
+            tls_certificate, tls_key, tls_authority, has_port=listen is not None, is_secure=is_secure
+        )
         monitor = None if operator is None else parse_place(operator, field="operator")
         policy = options.policy_of(
             max_epsilon=max_epsilon,
@@ -246,6 +266,7 @@ async def take_part(
         if updates:
             from p2p_labeldp.updates import peer as update_peer  # needs SciPy, which a small peer lacks
 
+            update_peer.refuse_visits(once)
             unused = {"listen": listen, "bind": bind, "contacts": contacts, "label_budget": label_budget}
             limits = update_peer.policy_of(policy, **unused, another_roster=another_roster)
             if limits.budget is None:
@@ -254,7 +275,7 @@ async def take_part(
             with update_peer.opened(
                 example,
                 label_space,
-                learner=options.address_of(learner, "learner"),
+                learner=its_learner,
                 policy=limits,
                 secret=secret_in(Path(key)),
                 key=Path(key),
@@ -266,8 +287,6 @@ async def take_part(
             ) as polling:
                 await run(polling)
                 return _outcome_of_updates(ends[0], refusals, runs, spent=polling.spent)
-        if listen is None:
-            raise ConfigurationError("missing; give HOST:PORT, or updates=True for private updates", field="listen")
         if policy.trusts_in_vain:
             array_warnings.warn(
                 ["trust_learner has no effect without max_epsilon or max_colluder_epsilon"], UserWarning
@@ -275,8 +294,8 @@ async def take_part(
         with deployed_peers.opened(
             example,
             label_space,
-            place=place_of(listen),
-            learner=options.address_of(learner, "learner"),
+            place=None if listen is None else place_of(listen),
+            learner=its_learner,
             contacts=[options.address_of(text, "contacts") for text in contacts],
             policy=policy,
             bind=options.bind_of(bind),
@@ -288,18 +307,24 @@ async def take_part(
             another_roster=another_roster,
             label_budget=label_budget,
             columns=names_of(features),
+            once=once,
         ) as peer:
-            if peer.spent and peer.last_outcome() is not None and not another_roster and label_budget is None:
-                # Every round would refuse it, and its learner may never answer.
-                return _outcome(
-                    Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT), [], spent=True
-                )
+            if peer.spent and (last := peer.last_outcome()) and not another_roster and label_budget is None:
+                # Every round would refuse it, and its learner may never answer. One visit too many is no mistake.
+                refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
+                return _outcome(last if once else refused, [], spent=True)
             await run(peer)
             spent = peer.spent
-    if not accepted:
-        return _outcome(ends[0], refusals, spent=spent)
-    held = peer_guarantee.of_event(accepted[-1], await asyncio.to_thread(deployed_peers.epsilon_of, accepted[-1]))
-    return _outcome_of_labels(ends[0], refusals, held, policy, spent=spent)
+    ended_at, found = datetime.fromtimestamp(time.time(), UTC), _outcome(ends[0], refusals, spent=spent)
+    if accepted:
+        held = peer_guarantee.of_event(accepted[-1], await asyncio.to_thread(deployed_peers.epsilon_of, accepted[-1]))
+        found = replace(
+            _outcome_of_labels(ends[0], refusals, held, policy, spent=spent), by_letter=accepted[-1].by_letter
+        )
+    if pauses:
+        return_by = ended_at + timedelta(seconds=pauses[0].seconds)
+        return replace(found, return_by=return_by, cause=_with_arguments(pauses[0].cause))
+    return found
 
 
 def _outcome_of_labels(
@@ -331,10 +356,15 @@ def _outcome_of_updates(
     return _outcome(ended, refusals, spent=spent > 0, **stated)
 
 
+def _with_arguments(text: str) -> str:
+    """Replaces the options in the text of an event, which has only the words for a command."""
+    for option in ("--trust-learner", "--updates", "--listen", "--learner"):
+        text = text.replace(option, with_options("{}", option).python)
+    return text
+
+
 def _outcome(ended: Ended, refusals: list[str], *, spent: bool, **guarantee: Any) -> PeerOutcome:
     cause = "" if ended.outcome is Outcome.REPORTED else cause_of(ended)
     if ended.reason is Reason.POLICY and refusals:
-        cause = f"the round does not fit this peer: {refusals[-1]}"
-        for option in ("--trust-learner", "--updates"):  # an event has only the words for a command
-            cause = cause.replace(option, with_options("{}", option).python)
+        cause = _with_arguments(f"the round does not fit this peer: {refusals[-1]}")
     return PeerOutcome(outcome=ended.outcome, reason=ended.reason, spent=spent, cause=for_python(cause), **guarantee)

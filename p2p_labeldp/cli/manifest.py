@@ -280,6 +280,7 @@ def _described(opened: OpenedManifest) -> dict[str, Any]:
         "enrolment_key": None if parameters.enrolment_key is None else parameters.enrolment_key.hex(),
         "deadlines": {"join": ends.join, "exchange": ends.exchange, "closing": ends.closing, "report": ends.report},
         "patience": parameters.patience,
+        **({"mail": parameters.mail} if parameters.mail else {}),
         "gossip_period": parameters.gossip_period,
         "quorum": parameters.quorum,
         "round_key": parameters.round_key.hex(),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -12,13 +12,14 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp import events
+from p2p_labeldp.cli.options.exit_status import Once
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
-from p2p_labeldp.network.options import address_of, bind_of, keys_of
+from p2p_labeldp.network.options import address_of, bind_of, keys_of, learner_of
 from p2p_labeldp.wording import clock_time
 
 if TYPE_CHECKING:
@@ -50,6 +51,12 @@ file belongs to the key, and this command does not start with a key whose state 
 peer's round: after a crash, a reboot or SIGTERM, start the same command again, and the peer continues. Ctrl-C and
 SIGUSR1 make it leave the round. If it has accepted a roster by then, it leaves for good, and its label is spent.
 
+Without --listen the peer needs no open port, if the learner allows that with exchange.mail. It then sends requests only
+to the learner, through HTTPS_PROXY if that is set. Give the learner as ID@https://HOST if the system's authorities know
+its certificate. Stopping such a peer never ends its round. With --once it need not stay online either: it does what can
+be done now, and says by when it must come back. The exit status is then 6 while the label is free, and 7 once it is
+spent. A round takes up to six such visits, or eight if members leave.
+
 With --updates the peer takes part in private updates instead, and in nothing else: its features stay private too. It
 only calls the learner, so it needs no --listen and no open port. --max-epsilon then limits one report, and
 --max-local-epsilon the total of all its reports, in all runs.
@@ -63,6 +70,8 @@ Example:
     p2p-labeldp peer bob.json --key bob.key --classes malignant,benign \\
         --listen 127.0.0.1:7802 --learner ID@127.0.0.1:7800 --max-epsilon 1 \\
         --contact ALICES_ID@127.0.0.1:7801
+    p2p-labeldp peer dora.json --key dora.key --classes malignant,benign \\
+        --learner ID@https://learner.example --max-epsilon 1 --once
     p2p-labeldp peer carol.json --key carol.key --classes malignant,benign \\
         --updates --learner ID@127.0.0.1:7800 --max-epsilon 6 --max-local-epsilon 18
 """
@@ -76,9 +85,14 @@ def command(
     classes: Annotated[str, typer.Option(metavar="A,B", help="Classes this peer expects, in order.")],
     listen: Annotated[
         str | None,
-        typer.Option(metavar="HOST:PORT", help="Address at which others reach this peer. Needed without --updates."),
+        typer.Option(
+            metavar="HOST:PORT",
+            help="Address at which others reach this peer. Without it, the peer needs no open port.",
+        ),
     ] = None,
-    learner: Annotated[str, typer.Option(metavar="ID@HOST:PORT", help="The learner this peer expects.")] = ...,  # type: ignore[assignment]  # required
+    learner: Annotated[
+        str, typer.Option(metavar="ID@HOST:PORT", help="The learner this peer expects. ID@https://HOST uses TLS.")
+    ] = ...,  # type: ignore[assignment]  # required
     contact: Annotated[
         list[str] | None, typer.Option(metavar="ID@HOST:PORT", help="Peer to contact first; may be repeated.")
     ] = None,
@@ -133,12 +147,14 @@ def command(
     updates: Annotated[
         bool, typer.Option("--updates", help="Take part in private updates, and never in a round of labels.")
     ] = False,
+    once: Once = False,
     *,
     limits: Limits,
     serving: Serving,
 ) -> int:
     from p2p_labeldp.cli.output import peer_ending
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
+    from p2p_labeldp.cli.output.visits import Returns
     from p2p_labeldp.network import deployed_peers
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
@@ -147,11 +163,14 @@ def command(
         check_number(label_budget, "--label-budget", above=0)
     label_space = label_space_of(classes)
     own_example = read_example(example, label_space, label_id=label_id)
-    policy, place, tls = limits.policy(enrolment_key), serving.operator_place(), serving.tls()
+    policy, place = limits.policy(enrolment_key), serving.operator_place()
+    its_learner, is_secure = learner_of(learner, "--learner")
+    tls = serving.peer_tls(has_port=listen is not None, is_secure=is_secure)
     secret, peer_id = keys_of(key)
     if updates:
         from p2p_labeldp.updates import peer as update_peer
 
+        update_peer.refuse_visits(once)
         unused = {"listen": listen, "bind": serving.bind, "contact": contact, "label_budget": label_budget}
         open_peer = partial(
             update_peer.opened,
@@ -159,26 +178,21 @@ def command(
             label_space,
             secret=secret,
             key=Path(key),
-            learner=address_of(learner, "--learner"),
+            learner=its_learner,
             enrolment=enrolment,
             state=state,
             new_state=new_state,
         )
         own_limits = update_peer.policy_of(policy, **unused, another_roster=another_roster)
-        status = _send_updates(open_peer, own_limits, serving, as_json=as_json)
+        status = _send_updates(open_peer, own_limits, serving, tls=tls, as_json=as_json)
         return int(status) if exit_status else 0
-    if listen is None:
-        raise ConfigurationError(
-            "missing; give the HOST:PORT at which others reach this peer, or --updates for private updates",
-            field="--listen",
-        )
     opened = deployed_peers.opened(
         own_example,
         label_space,
         secret=secret,
         key=Path(key),
-        place=parse_place(listen, field="--listen"),
-        learner=address_of(learner, "--learner"),
+        place=None if listen is None else parse_place(listen, field="--listen"),
+        learner=its_learner,
         contacts=[address_of(text, "--contact") for text in contact or []],
         policy=policy,
         bind=bind_of(serving.bind),
@@ -187,6 +201,7 @@ def command(
         new_state=new_state,
         another_roster=another_roster,
         label_budget=label_budget,
+        once=once,
     )
     on_event, as_text = None, not (serving.quiet or serving.log_json)
     if log := serving.open_log():
@@ -194,24 +209,27 @@ def command(
     elif as_text:
         on_event = Announcer(lambda line: typer.echo(f"{'':10}{line}", err=True), _say)
     ends: list[events.Ended] = []
+    returns = Returns(on_event)
 
     def outcome(ended: events.Ended) -> None:
         ends.append(ended)
-        tell_outcome(ended, as_json=as_json)
+        tell_outcome(ended, as_json=as_json, further=returns.fields(ended.peer, spent=bool(returns) and party.spent))
 
     with opened as party, Stopping() as stopping:
         if as_text:
-            typer.echo(f"this peer is {peer_id}@{listen}", err=True)
+            typer.echo(f"this peer is {peer_id}" + (f"@{listen}" if listen else ", without an open port"), err=True)
         warn_without_limit(policy, budget=label_budget, log_json=serving.log_json)
-        take_part([party], tell=on_event, ended=outcome, stopping=stopping, operator=place, tls=tls)
+        take_part([party], tell=returns, ended=outcome, stopping=stopping, operator=place, tls=tls)
         spent = party.spent
     ended = ends[0] if ends else None
     status, line = peer_ending.of(ended, spent=spent, stopped=stopping.asked, interrupted=stopping.interrupted)
+    if returns:
+        status, line = returns.ending(spent=spent, stopped=stopping.asked)
     if status and as_text:
         typer.echo(line, err=True)
-    elif status and stopping.asked:  # the outcome alone does not say whether the round can be continued
+    elif status and (stopping.asked or returns):  # the outcome alone does not say whether the round can be continued
         serving.say(line)
-    return int(status) if exit_status else 0
+    return int(status) if exit_status or once else 0
 
 
 def _send_updates(
@@ -219,6 +237,7 @@ def _send_updates(
     policy: UpdatePolicy,
     serving: Serving,
     *,
+    tls: Tls | None,
     as_json: bool,
 ) -> Exit:
     """Runs a peer of private updates to its outcome."""
@@ -229,7 +248,7 @@ def _send_updates(
     log, as_text = serving.open_log(), not (serving.quiet or serving.log_json)
     tell = log.hear if log else _say if as_text else None
     ends: list[events.Ended] = []
-    place, tls, announce = serving.operator_place(), serving.tls(), output.announcer(serving.say, budget=policy.budget)
+    place, announce = serving.operator_place(), output.announcer(serving.say, budget=policy.budget)
     with open_peer(policy=policy, on_run=announce) as party, Stopping() as stopping:
         serving.say(f"this peer is {party.name}")
         if policy.budget is None:
@@ -277,9 +296,9 @@ def take_part(
             ended(deployed_peers.outcome_so_far(party))
 
 
-def tell_outcome(outcome: events.Ended, *, as_json: bool) -> None:
-    """Prints how the round ended for a peer, as JSON or as a sentence."""
-    fields = {"peer": outcome.peer, "outcome": outcome.outcome.value, "reason": outcome.reason}
+def tell_outcome(outcome: events.Ended, *, as_json: bool, further: Mapping[str, object] | None = None) -> None:
+    """Prints how the round ended for a peer, as a sentence or as JSON with any ``further`` keys."""
+    fields = {"peer": outcome.peer, "outcome": outcome.outcome.value, "reason": outcome.reason, **(further or {})}
     sentence = str(outcome.outcome) + (f" ({outcome.reason})" if outcome.reason else "")
     print(json.dumps(fields) if as_json else sentence, flush=True)
 

@@ -17,7 +17,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.deployment.shard import Member, Shard, read
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.network.options import address_of, bind_of, bytes_of, policy_of
+from p2p_labeldp.network.options import address_of, bind_of, bytes_of, learner_of, policy_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -40,6 +40,10 @@ With "updates": true in FILE, the peers take part in private updates and in noth
 After a crash, a reboot or SIGTERM, the same command continues the round. SIGUSR1 makes the peers leave it, and so does
 Ctrl-C without --exit-status. With that option, the status is 0 only when every peer has an outcome.
 
+A peer with the port 0 and no contacts needs no open port, as with `peer` without --listen. If all are such peers,
+--once makes one visit for each. The status is then 6 or 7 if any must come back, and 7 if one of those has spent its
+label.
+
 All peers share one process. Anyone who can read its memory can read all their labels.
 
 Example:
@@ -58,36 +62,48 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print each outcome as one JSON object.")] = False,
     exit_status: statuses.ExitStatus = False,
     trust_learner: TrustLearner = False,
+    once: statuses.Once = False,
     *,
     serving: Serving,
 ) -> None:
     from msgspec.structs import asdict, replace
 
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
+    from p2p_labeldp.cli.output.visits import Returns
     from p2p_labeldp.cli.peer import take_part, tell_outcome
     from p2p_labeldp.engines.processes.parent_death import raise_descriptor_limit
     from p2p_labeldp.network.stop_signals import Stopping
 
     shard = read(file)
     limits = asdict(replace(shard.limits, trust_learner=True) if trust_learner else shard.limits)
-    policy, place, tls = policy_of(**limits), serving.operator_place(), serving.tls()
+    policy, place, has_port = policy_of(**limits), serving.operator_place(), any(one.port for one in shard.peers)
+    tls = serving.peer_tls(has_port=has_port, is_secure=learner_of(shard.learner, "FILE")[1])
+    if once and has_port:
+        raise ConfigurationError("it needs peers without a port; give each the port 0 in FILE", field="--once")
     bind = bind_of(serving.bind)
     raise_descriptor_limit()
     log = serving.open_log()
     on_event = None if serving.quiet and log is None else Announcer(serving.say, None if log is None else log.hear)
+    returns, spent = Returns(on_event), set()
     with statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
-        open_peer = _for_updates(shard, policy, serving) if shard.updates else _for_labels(shard, policy, bind)
+        open_peer = (
+            _for_updates(shard, policy, serving, once) if shard.updates else _for_labels(shard, policy, bind, once)
+        )
         setups = [_party(shard, member, Path(state), open_peer) for member in shard.peers]
         waiting = {party.name: party for party in map(stack.enter_context, setups)}
         if log is None:
-            serving.say(f"{len(waiting)} peers at {shard.host}")
+            serving.say(
+                f"{len(waiting)} peers " + (f"at {shard.host}" if has_port or shard.updates else "without an open port")
+            )
         if not shard.updates:
             option = "limits.max_epsilon in FILE (--max-epsilon of `peer`)"
             warn_without_limit(policy, option=option, log_json=bool(log))
 
         def ended(outcome: Ended) -> None:
-            del waiting[outcome.peer]
-            tell_outcome(outcome, as_json=as_json)
+            party = waiting.pop(outcome.peer)
+            if outcome.outcome is Outcome.WAITING and party.spent:
+                spent.add(outcome.peer)
+            tell_outcome(outcome, as_json=as_json, further=returns.fields(outcome.peer, spent=outcome.peer in spent))
 
         for party in list(waiting.values()) if exit_status else ():
             last = party.last_outcome()
@@ -95,8 +111,12 @@ def command(
                 ended(last)
         if parties := list(waiting.values()):
             take_part(
-                parties, tell=on_event, ended=ended, stopping=stopping, operator=place, tls=tls, resumable=exit_status
+                parties, tell=returns, ended=ended, stopping=stopping, operator=place, tls=tls, resumable=exit_status
             )
+    if returns:
+        status, line = returns.ending(spent=bool(spent), stopped=stopping.asked)
+        serving.say(line)
+        raise typer.Exit(status.value if exit_status or once else 0)
     if exit_status and waiting:
         statuses.end_stopped(serving.say)
     if stopping.interrupted:
@@ -105,22 +125,34 @@ def command(
         serving.say("stopped by a signal: the peers that had accepted a roster have left their round for good")
 
 
-def _for_labels(shard: Shard, policy: Policy, bind: str | None) -> _OpenPeer:
+def _for_labels(shard: Shard, policy: Policy, bind: str | None, once: bool) -> _OpenPeer:
     from p2p_labeldp.network import deployed_peers
     from p2p_labeldp.protocol.address import parse_place
 
+    has_port = any(member.port for member in shard.peers)
+
     def open_peer(member: Member, **common: Any) -> AbstractContextManager[PeerSetup]:
-        place = parse_place(f"{shard.host}:{member.port}", field="FILE")
+        place = parse_place(f"{shard.host}:{member.port}", field="FILE") if member.port else None
         contacts = [address_of(text, "FILE") for text in member.contacts]
-        return deployed_peers.opened(**common, place=place, contacts=contacts, policy=policy, bind=bind)
+        if contacts and not member.port:
+            raise ConfigurationError(
+                "a peer with the port 0 talks only to the learner; remove its contacts", field="FILE"
+            )
+        own: dict[str, Any] = {
+            "place": place,
+            "contacts": contacts,
+            "bind": bind if member.port or not has_port else None,
+        }
+        return deployed_peers.opened(**common | own, policy=policy, once=once)
 
     return open_peer
 
 
-def _for_updates(shard: Shard, policy: Policy, serving: Serving) -> _OpenPeer:
+def _for_updates(shard: Shard, policy: Policy, serving: Serving, once: bool) -> _OpenPeer:
     from p2p_labeldp.cli.output.update_peer import announcer
     from p2p_labeldp.updates import peer
 
+    peer.refuse_visits(once)
     contacts = any(member.contacts or member.port for member in shard.peers)
     with renaming_field({"--listen": "FILE: port or contacts"}):
         limits = peer.policy_of(policy, bind=serving.bind, listen=contacts)
@@ -159,5 +191,5 @@ def _party(
         secret=secret,
         enrolment=enrolment,
         key=state / Keys(Secret(secret).identity()).peer_id.hex(),
-        learner=address_of(shard.learner, "FILE"),
+        learner=learner_of(shard.learner, "FILE")[0],
     )

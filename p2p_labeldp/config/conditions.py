@@ -11,7 +11,7 @@ from p2p_labeldp.remedies import with_options
 
 class Conditions(Section, frozen=True, kw_only=True):
     """Faults of the simulated network on the engine ``virtual``. By default there are none. Where they would have no
-    effect, these keys are an error."""
+    effect, these keys are an error. Only ``without_port`` applies to the engine ``processes`` too."""
 
     message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a message is lost. The probability applies to each request and to each reply."""
@@ -39,6 +39,10 @@ class Conditions(Section, frozen=True, kw_only=True):
     region_delay: Annotated[float, Real(at_least=0, at_most=10, unit="seconds")] = 0.0
     """Seconds that are added to each message between two regions. This needs at least two ``regions``."""
 
+    without_port: Annotated[float, Real(at_least=0, at_most=1, unit="share of the peers")] = 0.0
+    """Share of the peers that have no open port, so that the learner carries their calls. It needs ``exchange.mail``.
+    These peers are spread evenly over the rows, regardless of their clusters."""
+
     def __post_init__(self) -> None:
         super().__post_init__()
         if self.region_delay and self.regions == 1:
@@ -56,6 +60,10 @@ class Conditions(Section, frozen=True, kw_only=True):
     def affect_round(self) -> bool:
         """Whether anything goes wrong: messages are lost or delayed, or peers leave."""
         return self.affect_messages or bool(self.leaving)
+
+    def has_port(self, peer: int) -> bool:
+        """Whether the peer with this index has an open port."""
+        return int((peer + 1) * self.without_port + 1e-9) == int(peer * self.without_port + 1e-9)
 
     def refuse(self) -> None:
         """Raises an error that names the first key which is set. It remains for programs of earlier releases."""

@@ -166,6 +166,7 @@ SCOPES: dict[str, Scope] = {
     "mechanism.delta": Scope(_RUN & _POPULATION, (_kinds("masked_feature_sums"),), instead=("updates.delta",)),
     "exchange.kind": Scope(_LABELS - _COMPARE, refused=_COMPARE, advice=_ALL_MECHANISMS),
     "exchange.patience": Scope(_NETWORK | _UPDATE_LEARNER | _UPDATE_DEPLOY),
+    "exchange.mail": Scope(_NETWORK, (_RESAMPLES,), refused=_EVERYWHERE),
     "exchange.quorum": Scope(_NETWORK, instead=("data.peers",)),
     "exchange.adversary": Scope(
         _LABELS | (_AUDIT - _POPULATION),
@@ -197,6 +198,11 @@ SCOPES: dict[str, Scope] = {
         _FAULTS,
         (_above_zero("region_delay"),),
         refused=_EVERYWHERE - _FAULTS,
+    ),
+    "conditions.without_port": Scope(
+        _RUN - _POPULATION,
+        (Need("`exchange.mail`", lambda config, _: config.exchange.mail is not None),),
+        refused=_EVERYWHERE,
     ),
     "policy.epsilon": Scope(
         _PEERS | _UPDATE_DEPLOY, refused=_RUN | _COMPARE, advice={**_OWN_LIMITS, "federate": _ONE_REPORT}

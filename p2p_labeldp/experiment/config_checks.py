@@ -17,6 +17,7 @@ from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
+from p2p_labeldp.protocol import letters
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.results import central_mechanisms
@@ -66,6 +67,18 @@ def check_discovery(config: Config, *, quorum: bool) -> None:
         raise ConfigurationError(
             "'learner' given, but it has no effect without a quorum; set exchange.quorum, or leave it out",
             field="network.discovery",
+        )
+
+
+def check_mail(config: Config, sizes: list[int]) -> None:
+    """Refuses ``exchange.mail`` if a cluster will be too large for it, to judge by its rows or by the quorum."""
+    quorum = config.exchange.quorum
+    largest = max(sizes) if not quorum else math.ceil(quorum * max(sizes) / max(sum(sizes), 1))
+    if config.exchange.mail and largest > letters.MAX_MEMBERS:
+        raise ConfigurationError(
+            f"{config.exchange.mail} given, which allows clusters of at most {letters.MAX_MEMBERS} members, but one"
+            f" will have {largest}; raise clusters.count",
+            field="exchange.mail",
         )
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
 from p2p_labeldp.protocol import waiting
-from p2p_labeldp.protocol.address import Address, authority
+from p2p_labeldp.protocol.address import NOWHERE, Address, authority
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.wording import MOST_SILENT_SECONDS, SECONDS_BETWEEN_LOOKS, StatusLine, clock_time, counted, duration
@@ -125,11 +125,16 @@ class LearnerStatus:
 
 
 def _places(collector: Collector, members: list[bytes]) -> str:
-    """Names members by their hosts, which an operator can look after. A host's only member gets its id and port too."""
+    """Names members by their hosts, which an operator can look after. A host's only member gets its id and port too.
+
+    Members without a port have only their ids.
+    """
     by_host: dict[str, list[Address]] = {}
     for member in members:
         by_host.setdefault(collector.addresses[member].host, []).append(collector.addresses[member])
-    named = [
+    ids = [place.peer_id.hex()[:SHORT_ID] for place in by_host.pop(NOWHERE[0], [])]
+    named = [f"{len(ids)} without a port ({', '.join(ids[:_NAMED])}{', ...' * (len(ids) > _NAMED)})"] if ids else []
+    named += [
         f"{len(there)} at {host}"
         if there[1:]
         else f"{there[0].peer_id.hex()[:SHORT_ID]}@{authority(host, there[0].port)}"

@@ -21,7 +21,7 @@ from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.network.tls import Tls
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.address import NOWHERE, Address
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
@@ -35,7 +35,7 @@ def opened(
     *,
     secret: bytes,
     key: Path,
-    place: tuple[str, int],
+    place: tuple[str, int] | None,
     learner: Address,
     contacts: Sequence[Address],
     policy: Policy,
@@ -46,16 +46,20 @@ def opened(
     another_roster: bool = False,
     label_budget: float | None = None,
     columns: tuple[str, ...] = (),
+    once: bool = False,
 ) -> Iterator[PeerSetup]:
     """Gives the setup of a peer, and keeps its state file open meanwhile.
 
-    ``secret`` is the content of the file ``key``, and ``place`` has host and port. ``columns`` are the names of the
-    features, if they have any. ``enrolment`` is the name of its file, or its content in the file of a shard. The other
-    arguments are the options of the command ``peer``.
+    ``secret`` is the content of the file ``key``, and ``place`` has host and port, or is None for a peer without a
+    port. ``columns`` are the names of the features, if they have any. ``enrolment`` is the name of its file, or its
+    content in the file of a shard. The other arguments are the options of the command ``peer``.
 
     Raises:
-        ConfigurationError: The enrolment or the state file does not belong to the key, or the state file is in use.
+        ConfigurationError: The enrolment or the state file does not belong to the key, the state file is in use, or
+            an option does not fit whether the peer has a port.
     """
+    _check_port(place, contacts=contacts, bind=bind, once=once)
+    host, port = place or NOWHERE
     randomness = Secret(secret)
     keys, signed = Keys(randomness.identity()), b""
     if enrolment is not None:
@@ -86,8 +90,8 @@ def opened(
             coins=randomness,
             example=example,
             label_space=label_space,
-            host=place[0],
-            port=place[1],
+            host=host,
+            port=port,
             learner=learner,
             contacts=tuple(contacts),
             sequence=time.time_ns() // 1_000_000,  # only has to grow with every start
@@ -96,7 +100,17 @@ def opened(
             enrolment=signed,
             bind=bind,
             columns=columns,
+            once=once,
         )
+
+
+def _check_port(place: tuple[str, int] | None, *, contacts: Sequence[Address], bind: str | None, once: bool) -> None:
+    if place is not None and once:  # direct answers are not stored, so each visit would begin with nothing
+        problem = "only a peer without a port can come and go, because members call any other directly; leave out {}"
+        raise ConfigurationError(with_options(problem, "--listen"), field="--once")
+    if place is None and (contacts or bind is not None):
+        problem = "it has no effect, because a peer without a port talks only to the learner; leave it out, or give {}"
+        raise ConfigurationError(with_options(problem, "--listen"), field="--contact" if contacts else "--bind")
 
 
 async def run_to_outcomes(

@@ -119,6 +119,33 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
     return tls.load(certificate=certificate, key=key, authority=authority)
 
 
+def learner_of(text: str, field: str) -> tuple[Address, bool]:
+    """Parses ``id@host:port`` or ``id@https://host[:port]``. Returns the address, and whether it asks for TLS."""
+    name, is_secure, place = text.partition("@https://")
+    if is_secure:
+        place = place.removesuffix("/")
+        text = f"{name}@{place}" if place.rpartition(":")[2].isdigit() and ":" in place else f"{name}@{place}:443"
+    return address_of(text, field), bool(is_secure)
+
+
+def peer_tls_of(
+    certificate: str | None, key: str | None, authority: str | None, *, has_port: bool, is_secure: bool
+) -> Tls | None:
+    """Like ``tls_of``, for a peer. ``is_secure`` says that the learner's address begins with ``https://``.
+
+    A peer without a port needs no certificate, and no authority either if the system knows that of the learner.
+    """
+    if not has_port and certificate is None and key is None and (is_secure or authority is not None):
+        from p2p_labeldp.network import tls
+
+        return tls.for_requests(authority)
+    found = tls_of(certificate, key, authority)
+    if is_secure and found is None:
+        problem = "missing; with an https:// learner, a peer with a port needs its own certificate; or leave out {}"
+        raise ConfigurationError(with_options(problem, "--listen"), field="--tls-certificate")
+    return found
+
+
 def bind_of(address: str | None) -> str | None:
     """Returns the option ``--bind``, which must be a host name or an IP address."""
     if address is None:

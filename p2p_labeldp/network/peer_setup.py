@@ -11,7 +11,7 @@ from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network import column_names
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, GetManifest
 from p2p_labeldp.protocol.parties import masking_peer
@@ -32,7 +32,7 @@ class PeerSetup:
     Args:
         coins: Source of the peer's random choices.
         label_space: The classes that the round must have.
-        host: Host at which other peers reach it.
+        host: Host at which other peers reach it. A peer without a port has the host and port of ``NOWHERE``.
         port: Port at which it listens and is reached; 0 for any free port.
         bind: Address to listen on. By default this is ``host``.
         contacts: Addresses of the peers that it asks first to find its cluster.
@@ -43,6 +43,7 @@ class PeerSetup:
         store: Its state file. Peers of a local run have none.
         enrolment: Enrolment signed for this peer; empty for open rounds.
         columns: Names of the features of its example, if they have any. They are matched with those of the round.
+        once: Whether a peer without a port stops as soon as it has done all that is possible for the moment.
     """
 
     keys: KeyRing
@@ -61,12 +62,18 @@ class PeerSetup:
     enrolment: bytes = b""
     bind: str | None = None
     columns: tuple[str, ...] = ()
+    once: bool = False
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property
     def name(self) -> Name:
         """The peer's name in events: its index in a local run, otherwise its id."""
         return self.ordinal if self.study else self.keys.peer_id.hex()
+
+    @property
+    def has_port(self) -> bool:
+        """Whether the peer accepts connections."""
+        return has_port(self.host)
 
     @property
     def state_id(self) -> bytes:
@@ -201,6 +208,7 @@ class PeerSetup:
             enrolment=self.enrolment,
             state_id=self.state_id,
             fan_out=fan_out,
+            once=self.once,
         )
 
 

@@ -79,6 +79,8 @@ def _described(settings: Conditions) -> str:
     text = f"message loss {settings.message_loss:g}, delay {settings.delay:g} s, leaving {settings.leaving:g}"
     if settings.outage_share or settings.outage_seconds != Conditions().outage_seconds:
         text += f", offline for {settings.outage_share:g} of the time in outages of {settings.outage_seconds:g} s"
+    if settings.without_port:
+        text += f", {settings.without_port:g} of the peers without a port"
     if settings.regions > 1:
         text += f", {settings.regions:,} regions with {settings.region_delay:g} s between them"
     return text

@@ -6,7 +6,7 @@ travel with these two conditions in one value. The command ``peer``, ``PeerOutco
 page and ``verify`` all take their words from it, and therefore cannot make different claims about the same round.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -80,6 +80,21 @@ def of_event(accepted: Guaranteed, epsilon: float) -> PeerGuarantee:
         open_to_all=accepted.open_to_all,
         exchange=accepted.flip_probability is not None,
     )
+
+
+def about_letters(accepted: Guaranteed) -> Iterator[str]:
+    """Yields what a peer's owner should know if the learner carries calls of that peer."""
+    if accepted.by_letter:
+        yield (
+            f"The learner carries the encrypted calls between this peer and {accepted.by_letter} of the other"
+            f" {accepted.size - 1} members. It cannot read them, but it can time them, so the guarantee assumes that a"
+            " member's time to handle a call shows neither a label nor a selection."
+        )
+    if not accepted.has_port:
+        yield (
+            "Without an open port, this peer cannot check by gossip whether the roster leaves somebody out. The"
+            " guarantee does not depend on that check."
+        )
 
 
 class _Cluster(Protocol):

@@ -151,6 +151,7 @@ class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
     outage_seconds: float = Conditions().outage_seconds
     regions: int = 1
     region_delay: float = 0.0
+    without_port: float = 0.0
     left: int
     """Number of peers that left."""
     reports: int

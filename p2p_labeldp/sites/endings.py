@@ -28,6 +28,11 @@ class Exit(IntEnum):
     REFUSED = 5
     """A site or peer has refused, because of its limits, an earlier release of its labels, or a failed check. Read the
     last line and decide whether to go on, and do not restart the command automatically."""
+    RETURN_FREE = 6
+    """A visit with ``--once`` has ended, and the round goes on. The label is still free. Run the same command again by
+    the time that its last line names."""
+    RETURN_SPENT = 7
+    """The same, but the label is spent. If the peer does not come back, it was spent without a report."""
     STOPPED = 143
     """SIGTERM, or in a study also Ctrl-C, has stopped the command. Run the same command to continue."""
 

@@ -122,6 +122,13 @@ class UpdatePeer(PollingPeer):
         return Ended(peer=self.name, outcome=Outcome.REPORTED) if over else None
 
 
+def refuse_visits(once: bool) -> None:
+    """Raises ``ConfigurationError`` for the option ``--once``, because a run needs its peers in every round."""
+    if once:
+        problem = "a peer of private updates must stay online during the run; leave it out"
+        raise ConfigurationError(problem, field="--once")
+
+
 def policy_of(limits: Policy, **unused: object) -> UpdatePolicy:
     """Returns a peer's limits as they apply to updates: ``epsilon`` to one report, and ``local_epsilon`` to all.
 

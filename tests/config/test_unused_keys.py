@@ -50,7 +50,7 @@ VALUES = {
         "delta": 1e-6,
         "colluders": 2,
     },
-    "exchange": {"kind": "permute", "patience": 7.0, "quorum": 7, "adversary": "malicious"},
+    "exchange": {"kind": "permute", "patience": 7.0, "quorum": 7, "adversary": "malicious", "mail": 7},
     "exchange.deadlines": {"join": 7.0, "exchange": 7.0, "closing": 7.0, "report": 7.0},
     "network": {"peers_per_process": 3, "gossip_period": 2.0, "clock": "real", "discovery": "learner", "fan_out": 2},
     "conditions": {
@@ -61,6 +61,7 @@ VALUES = {
         "outage_seconds": 2.0,
         "regions": 2,
         "region_delay": 0.1,
+        "without_port": 0.5,
     },
     "policy": {
         "epsilon": 7.0,

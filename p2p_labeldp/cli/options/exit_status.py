@@ -25,6 +25,14 @@ ExitStatus: TypeAlias = Annotated[
     ),
 ]
 
+Once: TypeAlias = Annotated[
+    bool,
+    typer.Option(
+        "--once",
+        help="Without an open port: do what can be done now, and exit with status 6 or 7 if another visit is needed.",
+    ),
+]
+
 
 @contextmanager
 def locks_are_faults(wanted: bool) -> Iterator[None]:

@@ -10,6 +10,7 @@ import typer
 
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.network.options import bind_of as bind_of
+from p2p_labeldp.network.options import peer_tls_of
 from p2p_labeldp.network.options import tls_of as tls_of
 from p2p_labeldp.wording import printable
 
@@ -57,6 +58,11 @@ class Serving:
     def tls(self) -> Tls | None:
         """Loads the files for TLS, if they are given."""
         return tls_of(self.tls_certificate, self.tls_key, self.tls_authority)
+
+    def peer_tls(self, *, has_port: bool, is_secure: bool) -> Tls | None:
+        """Like ``tls``, for peers. ``is_secure`` says that the address of their learner begins with ``https://``."""
+        files = self.tls_certificate, self.tls_key, self.tls_authority
+        return peer_tls_of(*files, has_port=has_port, is_secure=is_secure)
 
     def open_log(self) -> JsonLines | None:
         """With ``--log-json``, redirects the package's loggers to JSON lines and returns their writer."""

@@ -8,7 +8,7 @@ import msgspec
 from p2p_labeldp.events import Event, Guaranteed
 from p2p_labeldp.network.deployed_peers import epsilon_of
 from p2p_labeldp.reports.epsilon_scale import delta_warning
-from p2p_labeldp.results.peer_guarantee import MASKED_SUM, of_event
+from p2p_labeldp.results.peer_guarantee import MASKED_SUM, about_letters, of_event
 from p2p_labeldp.wording import rounded_up
 
 
@@ -55,6 +55,7 @@ def _lines(guarantee: Guaranteed) -> Iterator[str]:
         yield f"{local} against the learner and one or more malicious members"
     yield str(held.rule) if held.exchange else f"{MASKED_SUM} --mechanism resampling refuses such a round."
     yield held.admission
+    yield from about_letters(guarantee)
     if warning := delta_warning(held.delta, "--max-delta "):
         yield f"warning: {warning}"
     if guarantee.releases > 1:

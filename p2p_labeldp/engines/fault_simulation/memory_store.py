@@ -12,10 +12,12 @@ from p2p_labeldp.protocol.stored_events import (
     JoinedAs,
     LeftRound,
     OpenedWith,
+    Posted,
     Recorded,
     Replied,
     StepEnded,
     Summed,
+    Waited,
 )
 
 
@@ -63,7 +65,9 @@ class MemoryStore:
                 self._log = [
                     event
                     for event in self._log
-                    if not isinstance(event, OpenedWith | Heard | Introduced | Recorded | Replied | StepEnded)
+                    if not isinstance(
+                        event, OpenedWith | Heard | Introduced | Recorded | Replied | StepEnded | Posted | Waited
+                    )
                 ]
         self._log.append(fact)
 

@@ -31,7 +31,7 @@ import random
 from collections.abc import Callable
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerEntry, address_of
 from p2p_labeldp.protocol.gossip.exchanges import Exchanges
 from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
@@ -220,6 +220,7 @@ class PeerGossip:
         """Adds ``records``, then gossips with up to ``number`` random members that have not replied yet."""
         self.take_records(records, now)
         others = [entry for entry in self.directory.mates if entry.signer not in self.told_by | {self.own.signer}]
+        others = [entry for entry in others if has_port(entry.content.host)]
         for entry in self.rng.sample(others, max(0, min(number, len(others)))):
             if not self._is_busy:
                 self._merge(address_of(entry), now)

@@ -148,6 +148,11 @@ class ClusterPool:
         bit = 1 << self._places[member]
         self._left = self._left | bit if is_gone else self._left & ~bit
 
+    @property
+    def takes_latecomers(self) -> bool:
+        """Whether a member that accepted its roster now could be of use, as long as the cluster has not agreed."""
+        return True
+
     def has(self, member: bytes) -> bool:
         """Whether a member is in the pool."""
         return bool(int.from_bytes(self._pool, "little") >> self._places[member] & 1)
@@ -199,6 +204,11 @@ class ClusterPool:
         return PoolReply(pause, self._pool, self._certificate)
 
     def _take_reach(self, place: int, reach: int, now: float) -> None:
+        self._keep_reach(place, reach, now)
+        if len(self._final) == self._size and (choice := self._current_choice()) is not None:
+            self._fix(choice, now)
+
+    def _keep_reach(self, place: int, reach: int, now: float) -> None:
         if not self._malicious:  # a member that was ready has answered all calls, even if it has restarted since
             reach |= self._reaches.get(place, 0)
         if place not in self._reaches or reach & ~self._ever_reached[place]:
@@ -210,8 +220,6 @@ class ClusterPool:
             self._final.add(place)
         else:
             self._final.discard(place)
-        if len(self._final) == self._size and (choice := self._current_choice()) is not None:
-            self._fix(choice, now)
 
     def _take_endorsement(self, envelope: bytes, member: bytes, now: float) -> None:
         if member in self._endorsements:

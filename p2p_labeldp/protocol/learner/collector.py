@@ -18,7 +18,8 @@ A member that abstains sends an empty report, so that the learner need not wait 
 The class has no I/O: messages and the time come in, and effects go out (``protocol.machine``). ``state`` lists which
 messages it answers in which state. After a restart, it restores the rosters, pools, certificates, reports and receipts
 from its log, and in a patient round also the peer records, the leavers and the clusters that it has given up. It does
-not store whom the members have reached, because their next polls say that again.
+not store whom the members have reached, because their next polls say that again, except in a round with mail
+(``mail_pool``).
 """
 
 from __future__ import annotations
@@ -31,9 +32,10 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Opened, Pooled, Settled
 from p2p_labeldp.protocol import report, waiting
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.leavers import Leavers
+from p2p_labeldp.protocol.learner.mail_pool import MailPool
 from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
 from p2p_labeldp.protocol.learner.state import CollectorState
@@ -47,6 +49,7 @@ from p2p_labeldp.protocol.messages import (
     GetPool,
     GetRoster,
     Message,
+    Post,
     Push,
     Receipt,
     Refusal,
@@ -63,9 +66,11 @@ from p2p_labeldp.protocol.stored_events import (
     GaveUp,
     Heard,
     Introduced,
+    Posted,
     Recorded,
     Rostered,
     TimedBy,
+    Waited,
     exported,
 )
 from p2p_labeldp.protocol.timetable import open_timetable
@@ -211,6 +216,8 @@ class Collector(RosterSigner):
                 self._follow(open_timetable(event.timetable, keys=self._keys, opened=self.opened))
             case Pooled() | Certified() | GaveUp():
                 self._pools.of[event.cluster].recall(event)
+            case Posted() | Waited() if isinstance(agreement := self._pools.of[event.cluster], MailPool):
+                agreement.recall(event)
             case AcceptedFrom():
                 self._keep_report(event)
                 if event.cluster not in self._pools.of:
@@ -266,7 +273,8 @@ class Collector(RosterSigner):
     def _dismiss(self, now: float) -> None:
         """Tells the peers that are still waiting that the round is over. Otherwise they would wait until its limit."""
         for peer in self._still_waiting():
-            self.send(peer, Refusal("too_late"), lambda *_: None, now, now + GRACE_SECONDS)
+            if has_port(peer.host):
+                self.send(peer, Refusal("too_late"), lambda *_: None, now, now + GRACE_SECONDS)
 
     def _still_waiting(self) -> list[Address]:
         if not self.rosters:
@@ -319,7 +327,7 @@ class Collector(RosterSigner):
             self._unpooled.add(member)
 
     def _without_roster(self, member: bytes) -> Refusal | None:
-        if self.over:
+        if self.over or (self.opened.manifest.mail and member not in self._cluster_of):  # such as from a full cluster
             return Refusal("too_late")
         roster = self.rosters.get(self._cluster_of.get(member, -1))
         if not self._patience or roster is None or len(roster.members) < self.opened.manifest.minimum_size:
@@ -329,7 +337,7 @@ class Collector(RosterSigner):
                 return None
             remaining = len(set(roster.members) - self._records.gone)
             return Refusal("too_late") if remaining < roster.plan.holding_minimum else None
-        if agreement.agreed or agreement.done:
+        if agreement.agreed or agreement.done or not agreement.takes_latecomers:
             return Refusal("too_late")
         return Refusal("not_yet", retry=True) if agreement.is_hopeless() else None  # until it gives the cluster up
 
@@ -374,6 +382,8 @@ class Collector(RosterSigner):
         cluster = self._cluster_of.get(sender)
         if cluster is None:
             return Refusal("not_in_roster")
+        if isinstance(message, Post) and not self.opened.manifest.mail:
+            return Refusal("not_for_a_learner")
         if cluster not in self._pools.of or message.roster != self.rosters[cluster].digest:
             return Refusal("roster_mismatch")
         if self.over:

@@ -27,7 +27,7 @@ import msgspec
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.protocol import timetable, waiting
-from p2p_labeldp.protocol.address import Address, is_loopback
+from p2p_labeldp.protocol.address import Address, has_port, is_loopback
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.peer_discovery import records_of
@@ -125,7 +125,7 @@ class EarlyEndings:
             message: Message = Refusal("no_roster")
             if roster is not None:
                 message = RosterReply(roster.envelope, roster.proofs, timed, records)
-            self._to_deliver.update({member: [message] for member in members})
+            self._to_deliver.update({member: [message] for member in members if has_port(member.host)})
             if roster is not None and roster.adversary is None:
                 self._earlier.update(members)
             if timed or now >= latest.join or (roster is not None and roster.adversary == "malicious"):

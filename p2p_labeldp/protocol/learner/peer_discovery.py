@@ -22,7 +22,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
 from p2p_labeldp.protocol import roster, waiting
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
@@ -50,6 +50,7 @@ SEND_SECONDS = 5.0
 MAX_EARLY_MEMBERS = 800  # largest cluster whose peer records fit into one message with the roster
 MAX_STORED_RECORDS = 32  # of one peer, which could otherwise fill the disk
 SLOWEST_PULL = 4  # longest pause between requests to a cluster without new records, in gossip periods
+_FULL = "the cluster has no room for another member without a port"
 
 
 def records_of(members: list[PeerEntry]) -> tuple[bytes, ...]:
@@ -101,7 +102,7 @@ class PeerDiscovery:
 
     def note(self, place: Address, now: float) -> None:
         """Records the address of a peer that requested the manifest."""
-        if self._records.has(place.peer_id) or not self._contacts.add(place):
+        if not has_port(place.host) or self._records.has(place.peer_id) or not self._contacts.add(place):
             return
         self._expected.add(place.peer_id)
         if len(self._unsaved) < CAPACITY:
@@ -123,7 +124,7 @@ class PeerDiscovery:
     def recall(self, heard: Heard) -> None:
         """Restores stored addresses after a restart."""
         for peer_id, host, port in heard.addresses:
-            if not self._records.has(peer_id) and self._contacts.add(Address(peer_id, host, port)):
+            if has_port(host) and not self._records.has(peer_id) and self._contacts.add(Address(peer_id, host, port)):
                 self._expected.add(peer_id)
 
     def recall_records(self, event: Recorded) -> None:
@@ -188,8 +189,8 @@ class PeerDiscovery:
         A peer with a wrong first contact is known only to the learner. Without its record, all members would refuse the
         roster. The records also make up for lost gossip.
         """
-        known = self._records.of(cluster)
-        return () if known is None or member not in known else records_of(list(known))
+        entries = self._records.listed(cluster)
+        return records_of(entries) if any(entry.signer == member for entry in entries) else ()
 
     def introduce(self, digest: Digest, sender: bytes) -> Message:
         """Names two members to a peer that was given no first contact, so that it can take part in gossip.
@@ -233,6 +234,8 @@ class PeerDiscovery:
             return Done()
         refused = self._absorb(message.records, None, now)
         self._end_early(now)
+        if refused == [_FULL]:
+            return Refusal("cluster_full")
         return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
 
     def take_new_address(self, message: Push, member: bytes, cluster: int, now: float) -> None:
@@ -240,7 +243,7 @@ class PeerDiscovery:
 
         Any other record is ignored. It could exclude the member, and nobody could accept the roster without its record.
         """
-        known = None if (records := self._records.of(cluster)) is None else records.get(member)
+        known = self._records.get(member, cluster)
         with suppress(ProtocolError):
             for entry in (self._open(envelope, now) for envelope in message.records[:1]):
                 new = entry.content
@@ -262,9 +265,10 @@ class PeerDiscovery:
 
     def _rest_is_gone(self, now: float) -> bool:
         """Whether to go on without the quorum. The members of a single cluster would refuse such a roster."""
-        if not self._ends_joining or now < self._news_at + waiting.GONE_SECONDS or self._opened.clustering.count == 1:
+        gone_at = self._news_at + max(waiting.GONE_SECONDS, self._manifest.mail)
+        if not self._ends_joining or now < gone_at or self._opened.clustering.count == 1:
             return False
-        return any(len(self._records.members(one)) >= self._manifest.minimum_size for one in self._records)
+        return any(len(self._records.listed(one)) >= self._manifest.minimum_size for one in self._records.clusters)
 
     def _absorb(self, envelopes: tuple[bytes, ...], pulled: int | None, now: float) -> list[str]:
         """Adds received records. Returns the reasons for refused ones."""
@@ -276,6 +280,8 @@ class PeerDiscovery:
                     continue
                 if entry.content.cluster >= self._opened.clustering.count:
                     raise MalformedMessage(f"the record is for cluster {entry.content.cluster}, which does not exist")
+                if not self._records.has_room_for(entry):
+                    raise MalformedMessage(_FULL)
                 try:
                     news += self._add(entry)
                 finally:  # a contradictory record is needed too, as the proof of why its signer is left out

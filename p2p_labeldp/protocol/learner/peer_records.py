@@ -2,9 +2,11 @@
 
 from collections.abc import Iterator
 
-from p2p_labeldp.errors import AuthenticationFailed
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
+from p2p_labeldp.protocol.address import has_port
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, PeerRecord
 from p2p_labeldp.protocol.gossip.record_set import MAX_PROOFS, GossipSet
+from p2p_labeldp.protocol.letters import MAX_MEMBERS
 
 
 class PeerRecords:
@@ -12,16 +14,21 @@ class PeerRecords:
 
     A peer belongs to one cluster for the whole round. A peer that signs records for two clusters is left out of both
     rosters.
+
+    In a round with ``mail``, the records of peers without a port are kept apart. Nobody can gossip with such a peer, so
+    ``of``, ``members`` and iterating leave them out, and the learner's gossip need not know of them. ``listed`` and all
+    other methods cover both kinds.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, mail: bool = False) -> None:
+        self._without_port = PeerRecords() if mail else None
         self.gone: set[bytes] = set()  # peers that have left; the roster still lists them, because members know them
         self._clusters: dict[int, GossipSet[PeerRecord]] = {}
         self._cluster_named: dict[bytes, int] = {}  # signer -> cluster of its first record
         self._proofs: dict[int, tuple[bytes, ...]] = {}
 
     def __len__(self) -> int:
-        return sum(map(len, self._clusters.values()))
+        return sum(map(len, self._clusters.values())) + len(self._without_port or ())
 
     def __iter__(self) -> Iterator[int]:
         """Iterates over the clusters for which a record has arrived, even if its signer is excluded now."""
@@ -35,16 +42,48 @@ class PeerRecords:
         """Returns the records of a cluster, in any order."""
         return list(self._clusters[cluster])
 
+    @property
+    def clusters(self) -> list[int]:
+        """The clusters for which a record of either kind has arrived, in the order of their arrival."""
+        return list(dict.fromkeys([*self, *(self._without_port or ())]))
+
+    def without_port(self, cluster: int) -> list[PeerEntry]:
+        """Returns the records of a cluster's members without a port, in the order of their arrival."""
+        return [] if self._without_port is None else list(self._without_port.of(cluster) or ())
+
+    def listed(self, cluster: int) -> list[PeerEntry]:
+        """Returns the records of all members that a roster would list now.
+
+        If they are too many for letters, the last ones without a port are left out. Members with a port must stay,
+        because the others know them from gossip and would refuse the roster.
+        """
+        with_port = list(self.of(cluster) or ())
+        return with_port + self.without_port(cluster)[: max(MAX_MEMBERS - len(with_port), 0)]
+
+    def get(self, peer_id: bytes, cluster: int) -> PeerEntry | None:
+        """Returns the record of a member of this cluster, or None."""
+        if self._without_port is not None and self._without_port.has(peer_id):
+            return self._without_port.get(peer_id, cluster)
+        return None if (known := self.of(cluster)) is None else known.get(peer_id)
+
+    def has_room_for(self, entry: PeerEntry) -> bool:
+        """Whether a record can be added. Only a new peer without a port is turned away from a full cluster."""
+        if self._without_port is None or has_port(entry.content.host) or self.has(entry.signer):
+            return True
+        return sum(len(kind.of(entry.content.cluster) or ()) for kind in (self, self._without_port)) < MAX_MEMBERS
+
     def proofs(self, cluster: int) -> tuple[bytes, ...]:
         """Returns pairs of contradictory records, which prove why their signers are excluded."""
         return self._proofs.get(cluster, ())
 
     def has(self, peer_id: bytes) -> bool:
         """Whether there was a record of this peer, even if the peer is excluded now."""
-        return peer_id in self._cluster_named
+        return peer_id in self._cluster_named or (self._without_port is not None and self._without_port.has(peer_id))
 
     def knows(self, entry: PeerEntry) -> bool:
         """Whether exactly this record is known."""
+        if self._without_port is not None and not has_port(entry.content.host):
+            return self._without_port.knows(entry)
         known = self._clusters.get(entry.content.cluster)
         return known is not None and known.knows(entry)
 
@@ -54,8 +93,14 @@ class PeerRecords:
         Raises:
             AuthenticationFailed: The peer has signed contradictory records and is excluded. Both records are kept as a
                 proof for members that know only one of them.
+            MalformedMessage: The peer has gained or lost its port.
         """
         signer, cluster = entry.signer, entry.content.cluster
+        if self._without_port is not None:
+            if self.has(signer) and has_port(entry.content.host) != (signer in self._cluster_named):
+                raise MalformedMessage("a peer cannot gain or lose its port during a round")
+            if not has_port(entry.content.host):
+                return self._without_port.add(entry)
         named = self._cluster_named.get(signer, cluster)
         known = self._clusters[named].counterpart(entry) if named in self._clusters else None
         try:

@@ -2,12 +2,14 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Settled
 from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
+from p2p_labeldp.protocol.learner.mail_pool import MailPool
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, Manifest
 from p2p_labeldp.protocol.outbox import Outbox
 
@@ -46,7 +48,8 @@ class Pools:
             signed_at=signed_at,
             patience=self._manifest.patience,
         )
-        self.of[roster.cluster] = one = ClusterPool(roster, times, machine=self._out, keys=self._keys)
+        kind = partial(MailPool, manifest=self._manifest) if self._manifest.mail else ClusterPool
+        self.of[roster.cluster] = one = kind(roster, times, machine=self._out, keys=self._keys)
         if roster.adversary == "curious":
             self._curious.append(one)
         if len(roster.members) >= self._manifest.minimum_size:

@@ -78,7 +78,7 @@ class RosterSigner(StateMachine):
         self._keys = keys
         self._deadlines = opened.manifest.deadlines
         self._period = opened.manifest.gossip_period
-        self._records = PeerRecords()
+        self._records = PeerRecords(mail=bool(opened.manifest.mail))
         self._discovery = PeerDiscovery(
             machine=self,
             census=self._records,
@@ -95,7 +95,12 @@ class RosterSigner(StateMachine):
         self._survey = GossipSurvey(
             machine=self, records=self._records, opened=opened, rng=rng, finished=self._on_gossip_finished
         )
-        self._rules = RuleChoice(machine=self, adversary=adversary, tolerated_loss=opened.manifest.tolerated_loss)
+        self._rules = RuleChoice(
+            machine=self,
+            adversary=adversary,
+            tolerated_loss=opened.manifest.tolerated_loss,
+            mail=bool(opened.manifest.mail),
+        )
         self._early = EarlyEndings(
             machine=self,
             opened=opened,
@@ -173,7 +178,7 @@ class RosterSigner(StateMachine):
         """Ends the join phase before its deadline, because all expected peers have joined, or lets gossip finish."""
         if self.state is not CollectorState.GATHERING or self._survey.began is not None:
             return
-        if self._fan_out:
+        if self._fan_out and list(self._records):  # there is no gossip if no peer has a port
             self._survey.begin(now)
             latest = now + gossip_survey.MAX_PERIODS * self._period
             self.hasten_alarm("final pull", latest - self._period / 2)
@@ -204,8 +209,8 @@ class RosterSigner(StateMachine):
             self._survey.end(now)
         self._store_addresses(now)
         signed = []
-        for cluster in sorted(self._records):
-            entries = sorted(self._records.members(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
+        for cluster in sorted(self._records.clusters):
+            entries = sorted(self._records.listed(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
             members = [entry.signer for entry in entries]
             adversary, states = self._rules.of(members)
             try:
@@ -223,8 +228,10 @@ class RosterSigner(StateMachine):
         self._go("rosters signed")
         if now < self._deadlines.join or self._sends_late_rosters:
             known = self._records
-            clusters = [(self.rosters.get(cluster), known.members(cluster)) for cluster in known]
-            complete = self._survey.complete if self._fan_out else ()
+            clusters = [(self.rosters.get(cluster), known.listed(cluster)) for cluster in known.clusters]
+            complete = self._survey.complete if self._fan_out else set()
+            for cluster in filter(known.without_port, known):  # gossip has not brought these members all records
+                complete -= {entry.signer for entry in known.members(cluster)}
             at_once = self._flawless_network and bool(self._fan_out) and self._survey.is_undisturbed
             self._early.begin(clusters, now, have_records=complete, with_timetable=at_once)
 
@@ -239,7 +246,7 @@ class RosterSigner(StateMachine):
         return bool(quorum) and (self.opened.clustering.count > 1 or len(self._records) >= quorum)
 
     def _recorded_addresses(self) -> list[Address]:
-        return [address_of(entry) for cluster in self._records for entry in self._records.members(cluster)]
+        return [address_of(entry) for cluster in self._records.clusters for entry in self._records.listed(cluster)]
 
     def _store_addresses(self, now: float) -> None:
         """Stores where the members are, if the learner may have to send them a message after a restart."""

@@ -8,7 +8,8 @@ whose limits *insist* on a malicious learner refuses a roster without one. The l
     one insists, and enough know it to certify a pool        against a malicious learner, if that is configured
     otherwise                                                the rule of 0.2.0
 
-So older peers still take part where nobody insists, and a few of them cannot make a whole cluster refuse.
+So older peers still take part where nobody insists, and a few of them cannot make a whole cluster refuse. A round with
+mail has no older peers, and every member insists.
 """
 
 from collections.abc import Sequence
@@ -28,10 +29,12 @@ CAPACITY = 300_000
 class RuleChoice:
     """Remembers the state ids of the peers, and which of them insist. ``adversary`` is the configured one."""
 
-    def __init__(self, *, machine: Outbox, adversary: Adversary | None, tolerated_loss: float) -> None:
+    def __init__(
+        self, *, machine: Outbox, adversary: Adversary | None, tolerated_loss: float, mail: bool = False
+    ) -> None:
         self.adversary = adversary
         self._out = machine
-        self._tolerated_loss = tolerated_loss
+        self._tolerated_loss, self._mail = tolerated_loss, mail
         self._known: dict[bytes, tuple[bytes, bool]] = {}
         self._stored = 0
 
@@ -55,6 +58,6 @@ class RuleChoice:
         insist = [self._known[member][1] for member in members if member in self._known]
         size = max(len(members), 1)
         enough = len(insist) >= max(holding_minimum(size, self._tolerated_loss), pool.majority(size))
-        if self.adversary == "malicious" and (len(insist) == len(members) or (enough and any(insist))):
+        if self.adversary == "malicious" and (self._mail or len(insist) == len(members) or (enough and any(insist))):
             return "malicious", b"".join(self._known.get(member, (bytes(STATE_BYTES),))[0] for member in members)
         return "curious" if self.adversary == "curious" and len(insist) == len(members) else None, b""

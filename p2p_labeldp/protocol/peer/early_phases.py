@@ -19,6 +19,7 @@ from typing import Protocol
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import timetable, waiting
+from p2p_labeldp.protocol.address import has_port
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -158,11 +159,22 @@ class EarlyPhases:
             about = "roster: signed early, and has fewer members than the quorum"
             self._peer.refuse(Reason.ROSTER_MISMATCH, about, now)
             return Refusal("refused")
-        missing = min(TOLD_BY, len(found.members) - 1) - len(self._gossip.told_by)
+        missing = min(TOLD_BY, self._witnesses(message, len(found.members), now)) - len(self._gossip.told_by)
         if missing > 0:
             self._gossip.ask_members(missing, message.records, now)
             return Refusal("not_yet", retry=True)
         return None
+
+    def _witnesses(self, message: RosterReply, size: int, now: float) -> int:
+        """Returns on how many other members this peer can count to tell it whom they know.
+
+        Members without a port do not gossip. The rest can be very few, so the peer must not depend on all of them.
+        """
+        if not self._manifest.mail:
+            return size - 1
+        self._gossip.take_records(message.records, now)
+        without_port = sum(not has_port(entry.content.host) for entry in self._peer.directory.mates)
+        return (size - 1 - without_port) // 2 if without_port else size - 1
 
     @property
     def _awaits_timetable(self) -> bool:

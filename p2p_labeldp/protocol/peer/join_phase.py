@@ -16,6 +16,7 @@ from p2p_labeldp.events import Met, Outcome, Reason
 from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
+from p2p_labeldp.protocol.letters import VISITS
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.context import PeerContext
@@ -178,6 +179,11 @@ class JoinPhase:
         has_deadline = pending.roster.adversary != "malicious" and not pending.roster.is_for_sum
         if has_deadline and now >= self._schedule.deadlines.exchange:
             self._peer.end(Outcome.LATE, None, now)  # under such a roster, the time for calls is over
+            return
+        manifest = self._context.opened.manifest
+        if manifest.mail and manifest.limit - now < (VISITS - 1) * manifest.mail:  # the first visit is now
+            about = f"policy: the round ends too soon for {VISITS} visits that are {manifest.mail} s apart"
+            self._peer.refuse(Reason.POLICY, about, now)
             return
         check = self._peer.roster_check
         verdict = check.verdict(pending, known=self._known, must_list=self._must_list)

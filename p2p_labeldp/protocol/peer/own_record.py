@@ -15,7 +15,7 @@ from typing import Protocol
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.protocol import waiting
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, sign_record
 from p2p_labeldp.protocol.messages import AnyMessage, Push, Refusal, Topic
 from p2p_labeldp.protocol.outbox import Outbox
@@ -100,7 +100,7 @@ class OwnRecord:
             return
         self._announcements = self._announcements or self._retries(_ANNOUNCE_ALARM, kinds=2)
         for address in others:
-            if address.peer_id not in self._announced_to:
+            if address.peer_id not in self._announced_to and has_port(address.host):
                 self._announced_to.add(address.peer_id)
                 self._announcements.add(partial(self._announcement, address), now)
 

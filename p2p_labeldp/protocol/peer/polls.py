@@ -48,14 +48,15 @@ class Polls:
         on_reply: Callable[[PoolReply | Refusal, float], None],
         kinds: Callable[[], int] = lambda: 0,
         on_return: Callable[[float], None] = lambda _now: None,
+        first_pause: float = FIRST_PAUSE_SECONDS,
     ) -> None:
         self._out, self._learner, self._reply_seconds = out, learner, reply_seconds
         self._request = request
         self._on_reply = on_reply
         self._kinds, self._on_return = kinds, on_return
         fitting = (ends.report - ends.closing) / waiting.POLLS_LEFT
-        self._longest = max(FIRST_PAUSE_SECONDS, min(waiting.PAUSE_SECONDS, fitting))
-        self._pause = FIRST_PAUSE_SECONDS
+        self._longest = max(first_pause, min(waiting.PAUSE_SECONDS, fitting))
+        self._pause = self._first_pause = first_pause
         self._asked_pause = 0.0  # by the learner
         self._silence = 0.0  # until the last poll is repeated, if it has no reply
         self._latest: GetPool | None = None
@@ -71,14 +72,14 @@ class Polls:
 
     def at_once(self, now: float) -> None:
         """Polls now, and starts the pauses again."""
-        self._pause, self._progress_at = FIRST_PAUSE_SECONDS, now
+        self._pause, self._progress_at = self._first_pause, now
         self._reply_due = min(self._reply_due, now)
         self._send(now)
 
     def soon(self, now: float) -> None:
-        """Polls after the shortest pause that the learner allows, because other members wait for this peer's news."""
-        self._pause, self._progress_at = FIRST_PAUSE_SECONDS, now
-        self._out.hasten_alarm(ALARM, now + max(FIRST_PAUSE_SECONDS, self._asked_pause))
+        """Polls after the shortest pause, because other members wait for this peer's letters."""
+        self._pause, self._progress_at = self._first_pause, now
+        self._out.hasten_alarm(ALARM, now + max(self._first_pause, self._asked_pause))
 
     def note_progress(self, now: float) -> None:
         """Ends a grown pause, because the peer has news that can wait for the next usual poll."""

@@ -38,7 +38,7 @@ from msgspec.structs import replace
 from p2p_labeldp.crypto.keys import MemberKeys
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Ready, Reason, Tallied
-from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol import pool, waiting
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Ask,
@@ -72,6 +72,9 @@ from p2p_labeldp.randomness import Randomness
 # Parts of the exchange phase in which peers begin to call against a curious learner. Without a timetable, the members
 # fetch their rosters in its first half. A timetable is signed when they have them.
 CALL_SHARES, TIMED_CALL_SHARES = (0.5, 0.75), (0.0, 0.25)
+# Shortest pause between polls that carry letters. Each step then needs a poll of every other member, so a peer that
+# asked as often as usual would mostly ask in vain.
+LETTER_PAUSE_SECONDS = 1.0
 
 
 class PoolRule:
@@ -133,6 +136,7 @@ class PoolRule:
             on_reply=self._on_pool_reply,
             kinds=self._kinds,
             on_return=self._on_return,
+            first_pause=LETTER_PAUSE_SECONDS if self.calls.by_letter else waiting.FIRST_PAUSE_SECONDS,
         )
         self._since = since  # from when the peer has answered calls without a break
         self._suspended = False

@@ -34,6 +34,7 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Outcome, Ready, Reason
 from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol.address import has_port
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import (
@@ -95,6 +96,15 @@ class Past:
         return ConfigurationError(
             f"{label_id[:64]!r} given; the peer is in a round with {self.joined.label_id[:64]!r}", field="label id"
         )
+
+    def check_port(self, host: str) -> None:
+        """Raises ``ConfigurationError`` if a peer at ``host`` has gained or lost its port since it joined the round.
+
+        Each member decides from the records whether it calls this peer directly or by letter, and they must agree.
+        """
+        if has_port(host) != has_port(self.joined.host):
+            about = "it joined without a port, so leave out" if has_port(host) else "it joined with a port, so give"
+            raise conflict(f"{about} this option", field="--listen")
 
     def sequence(self, *, round_id: bytes, host: str, port: int, fresh: int) -> int:
         """Returns the sequence number of the peer's next record: the same for the same content, otherwise a higher one.

@@ -118,7 +118,6 @@ class SummingPeer(Peer):
         """Ends the round for this peer, and forgets shares and masks."""
         super().end(outcome, reason, now, receipt=receipt)
         self._member = self._report = None
-        self.round_secret = b""
 
     def _reply(self, member: Member, message: Request, now: float) -> Message:
         match message:

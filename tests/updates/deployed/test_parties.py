@@ -237,7 +237,7 @@ PEER = f"peer own.json --key own.key --classes no,yes --learner {'0' * 64}@127.0
 @pytest.mark.parametrize(
     ("line", "said"),
     [
-        (PEER, "--listen: missing"),
+        (f"{PEER} --updates --once", "--once: a peer of private updates must stay online"),
         (f"{PEER} --updates --listen 127.0.0.1:2", "--listen: given, but a peer of private updates does not use it"),
         (f"{PEER} --updates --label-budget 3", "--label-budget: given"),
         (f"{PEER} --updates --trust-learner", "--trust-learner: given"),

@@ -1,0 +1,59 @@
+"""Stops a deployed peer without a port, while its round goes on.
+
+A peer with a port that stops is missed at once, because members call it. A peer without one is only expected to poll
+again some time. So whatever stops it, it stores no outcome, and the same command continues its round. It publishes
+``Away`` and the outcome ``waiting``, and that is all. There are three such cases:
+
+* It only visits, and has done all that is possible for now.
+* Its visit has failed, for example because the learner did not answer or the clock is wrong.
+* Its owner or its system has stopped it.
+"""
+
+import asyncio
+from collections.abc import Awaitable
+
+from p2p_labeldp.events import Away, Ended, Event, Name, Outcome
+from p2p_labeldp.network.host import Host, Sink
+from p2p_labeldp.network.stop_signals import first_of
+from p2p_labeldp.protocol import waiting
+from p2p_labeldp.protocol.peer.peer import Peer
+
+FIRST_ANSWER_SECONDS = 5.0  # for which a visit asks for the manifest
+LONGEST_SECONDS = 30.0  # of a visit whose later requests get no reply; a visit usually takes less than a second
+SECONDS_A_PEER = 1.0  # added for each further peer of the process, because they take turns
+TIMED_OUT = "the learner stopped answering during the visit"
+
+
+class Visit:
+    """Passes on the events of the peer ``name`` to ``sink``, and notices when the peer has nothing left to do."""
+
+    def __init__(self, name: Name, sink: Sink) -> None:
+        self._name, self._sink = name, sink
+        self._away = asyncio.Event()
+        self.has_outcome = False
+
+    def __call__(self, event: Event) -> None:
+        self._sink(event)
+        self.has_outcome |= isinstance(event, Ended)
+        if isinstance(event, Away):
+            self._away.set()
+
+    async def during(self, work: Awaitable[None], *, stopped: asyncio.Event | None, seconds: float | None) -> bool:
+        """Runs ``work`` until it is done, the peer is away, or ``stopped`` is set. Returns False after ``seconds``."""
+        try:
+            async with asyncio.timeout(seconds):
+                await first_of(work, self._away.wait(), *([] if stopped is None else [stopped.wait()]))
+        except TimeoutError:
+            return False
+        return True
+
+    def pause(self, host: Host, *, cause: str = "") -> None:
+        """Publishes that the peer has to come back, and when. After a failure, that is as soon as possible."""
+        if not self._away.is_set():
+            seconds, at = 0.0, 0.0
+            if isinstance(peer := host.machine, Peer):
+                manifest, at = peer.opened.manifest, host.now
+                unseen = 2 * waiting.QUIET_SECONDS  # there can have been news since its last poll
+                seconds = 0.0 if cause else max(min(manifest.mail - unseen, manifest.limit - at), 0.0)
+            self(Away(peer=self._name, at=at, seconds=seconds, cause=cause))
+        self(Ended(peer=self._name, outcome=Outcome.WAITING))

@@ -1,0 +1,67 @@
+"""The learner keeps the letters between the members of a cluster (``protocol.letters``).
+
+Each ordered pair of members has one slot for a call and one for its answer, and each slot is written once. That is
+enough, because a selection never changes: all calls of one member to another have the same content, and so have all
+answers. It also limits the storage. In a roster of s members, nobody can store more than 151 (s - 1) bytes of letters.
+
+No letter is acknowledged. A call is delivered until it has an answer, and an answer whenever the reach of its recipient
+lacks the sender. A member that starts again has an empty reach, and so gets its answers again without storing them.
+
+No guarantee depends on this module, because the proof treats the mailbox as a part of a learner that may cheat.
+"""
+
+from collections import defaultdict
+
+from p2p_labeldp.protocol import letters
+from p2p_labeldp.protocol.messages import Mail, PoolReply, Post
+from p2p_labeldp.protocol.stored_events import Posted
+
+_Slots = defaultdict[int, dict[int, bytes]]  # letters by the places of recipient and sender
+
+
+class Mailbox:
+    """The letters of a roster with ``size`` members. Members are given by their places. The caller stores events."""
+
+    def __init__(self, size: int) -> None:
+        self._size = size
+        self._calls: _Slots = defaultdict(dict)  # only those without an answer
+        self._answers: _Slots = defaultdict(dict)
+        self._answerers: defaultdict[int, int] = defaultdict(int)
+        self._callers: set[int] = set()
+
+    def new_in(self, post: Post, sender: int) -> tuple[bytes, bytes]:
+        """Returns the calls and the answers of a poll whose slots are empty. An answer needs a call.
+
+        Raises:
+            MalformedMessage: The letters cannot be decoded.
+        """
+        calls = letters.unpack(post.calls, self._size, longest=letters.CALL_BYTES)
+        answers = letters.unpack(post.answers, self._size)
+        calls.pop(sender, None)
+        waiting = self._calls[sender]
+        return (
+            b"" if sender in self._callers else letters.pack(calls),  # a member posts all its calls together
+            letters.pack({caller: answer for caller, answer in answers.items() if caller in waiting}),
+        )
+
+    def keep(self, event: Posted) -> None:
+        """Applies a stored event, now or after a restart."""
+        sender = event.place
+        for called, call in letters.unpack(event.calls, self._size).items():
+            self._calls[called][sender] = call
+            self._callers.add(sender)
+        for caller, answer in letters.unpack(event.answers, self._size).items():
+            del self._calls[sender][caller]
+            self._answers[caller][sender] = answer
+            self._answerers[caller] |= 1 << sender
+
+    def answerers(self, caller: int) -> int:
+        """Returns the set of members whose answers to ``caller`` are stored."""
+        return self._answerers[caller]
+
+    def deliver(self, reply: PoolReply, recipient: int, *, has_answers: int) -> Mail:
+        """Adds the letters that a member still needs to the reply to its poll. ``has_answers`` is a set of members."""
+        stored = self._answers[recipient] if self._answerers[recipient] & ~has_answers else {}
+        answers = {sender: answer for sender, answer in stored.items() if not has_answers >> sender & 1}
+        packed = letters.pack(self._calls[recipient]), letters.pack(answers)
+        return Mail(reply.pause, reply.pool, reply.endorsements, *packed, recipient in self._callers)

@@ -1,0 +1,35 @@
+"""Measures for how long a cluster has had no news while the learner was there to hear them.
+
+In a round with ``mail`` the learner goes on without a missing member only after a long silence, because members can be
+away for hours between two visits. The time in which the learner itself was down must not count, since nobody could
+visit then. But if each restart began the count anew, a learner that restarts every hour would wait for ever. So it
+stores the count now and then, and continues from there.
+"""
+
+from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.protocol.stored_events import Waited
+
+STEPS = 16  # events that are stored in one silence; a restart loses at most one step
+
+
+class Silence:
+    """The silence of one cluster. It is stored until it has lasted for ``longest`` seconds."""
+
+    def __init__(self, out: Outbox, *, cluster: int, longest: float) -> None:
+        self._out, self._cluster, self._longest = out, cluster, longest
+        self._seconds = self._stored = self._measured_at = 0.0
+
+    def recall(self, event: Waited) -> None:
+        """Continues from a stored event after a restart."""
+        self._seconds, self._stored, self._measured_at = event.seconds, event.seconds, event.at
+
+    def measure(self, now: float, *, news_at: float, started: float) -> float:
+        """Returns the seconds of silence. ``started`` is the time since which the learner has run without a break."""
+        if news_at >= self._measured_at:
+            self._seconds = self._stored = 0.0
+        self._seconds += max(now - max(self._measured_at, news_at, started), 0.0)
+        self._measured_at = now
+        if self._stored < self._longest and self._seconds >= self._stored + self._longest / STEPS:
+            self._stored = self._seconds
+            self._out.persist(Waited(peer=self._out.name, at=now, cluster=self._cluster, seconds=self._seconds))
+        return self._seconds
