@@ -10,7 +10,7 @@ import numpy as np
 from p2p_labeldp import randomness
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.fault_simulation import made_up_members, pauses, presets
+from p2p_labeldp.engines.fault_simulation import letter_faults, made_up_members, pauses, presets
 from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
@@ -27,7 +27,7 @@ _FAN_OUTS = 0, 1, 1, 2  # of a round with early endings; with 0, the learner han
 MINIMUM_SIZE = 3
 PEERS = 5, 15
 WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE, _GOSSIP = range(10, 17)  # separate random streams for each purpose
-PRESETS = (*presets.NAMES, *made_up_members.PRESETS, pauses.PRESET)
+PRESETS = (*presets.NAMES, *made_up_members.PRESETS, pauses.PRESET, letter_faults.PRESET)
 """The values of ``--faults``. Masked counts and studies have only ``presets.NAMES``."""
 RELEASED = "released"
 ADVERSARIES: dict[str, Adversary | None] = {"curious": "curious", "malicious": "malicious", RELEASED: None}
@@ -92,7 +92,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
     """
     rng = generator(randomness.check_seed(seed), WORLD)
     if adversary is None:
-        needs_pools = preset in (presets.SPLIT, pauses.PRESET)
+        needs_pools = preset in (presets.SPLIT, pauses.PRESET, letter_faults.PRESET)
         adversary = "malicious" if needs_pools else generator(seed, RULE).choice(("curious", "malicious"))
     if adversary not in ADVERSARIES:
         raise ConfigurationError(
@@ -128,8 +128,9 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
     )
     expected = DEADLINES if not early_endings else _AFTER_GOSSIP if parameters.fan_out else EARLY_ENDS
     faults_of = partial(presets.draw, rng=rng, peers=peers, deadlines=expected, adversary=parameters.adversary)
-    if preset == pauses.PRESET:
-        local, faults = pauses.draw(local, rng, lasts=expected.join + _POOL_SECONDS, faults_of=faults_of)
+    if preset in (pauses.PRESET, letter_faults.PRESET):
+        with_faults = pauses.draw if preset == pauses.PRESET else letter_faults.draw
+        local, faults = with_faults(local, rng, lasts=expected.join + _POOL_SECONDS, faults_of=faults_of)
         return Scenario(seed=seed, study=local, faults=faults)
     if preset not in made_up_members.PRESETS:
         return Scenario(seed=seed, study=local, faults=faults_of(preset))

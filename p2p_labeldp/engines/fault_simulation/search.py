@@ -13,6 +13,7 @@ import msgspec
 from p2p_labeldp.auditing import invariants
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.engines.fault_simulation import scenario, sum_scenario
+from p2p_labeldp.engines.fault_simulation.letter_run import LetterScenarioRun
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioResult
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
 from p2p_labeldp.engines.fault_simulation.shrinking import needed_faults
@@ -101,6 +102,8 @@ def play(drawn: Scenario | StudyScenario) -> ScenarioResult:
     """Simulates a scenario, and checks the invariants of its mechanism."""
     if isinstance(drawn, StudyScenario):
         return study_run.play(drawn)
+    if drawn.study.terms.mail:
+        return LetterScenarioRun(drawn).verdict()
     run = ScenarioRun if drawn.study.terms.masking is None else sum_scenario.SumScenarioRun
     return run(drawn).verdict()
 

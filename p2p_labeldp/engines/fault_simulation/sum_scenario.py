@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import msgspec
 
-from p2p_labeldp.engines.fault_simulation import made_up_members, pauses, presets, scenario
+from p2p_labeldp.engines.fault_simulation import letter_faults, made_up_members, pauses, presets, scenario
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
 from p2p_labeldp.engines.faults import LEARNER, Crash
@@ -37,7 +37,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     """
     if preset == presets.SPLIT:
         raise ConfigurationError("'split' given, but masked counts have no pool; use learner or any", field="--faults")
-    if preset in (*made_up_members.PRESETS, pauses.PRESET):
+    if preset in (*made_up_members.PRESETS, pauses.PRESET, letter_faults.PRESET):
         raise ConfigurationError(f"{preset!r} given, but it is only for resampling; use learner", field="--faults")
     preset = presets.MIXED if preset == presets.ANY else preset
     drawn = scenario.draw(seed, preset, early_endings=early_endings, adversary=scenario.RELEASED)

@@ -9,6 +9,7 @@ from contextlib import suppress
 
 import pytest
 from msgspec.structs import replace
+from support.bugs.stored_reach import store_the_reach
 from support.rounds.mail_round import ROUND, MailRound
 
 from p2p_labeldp.errors import ProtocolError
@@ -16,7 +17,6 @@ from p2p_labeldp.events import Away
 from p2p_labeldp.protocol import letters, pool, report, stored_events, wire
 from p2p_labeldp.protocol.messages import Call, GetPool, Mail, PoolReply, Post, Report
 from p2p_labeldp.protocol.peer import peer as peer_module
-from p2p_labeldp.protocol.peer.calls import Calls
 from p2p_labeldp.protocol.peer.channel import Channel, RoundKey
 from p2p_labeldp.protocol.peer.pool_rule import PoolRule
 from p2p_labeldp.protocol.peer.resampling import Exchange
@@ -198,20 +198,8 @@ def test_a_key_that_is_stolen_after_the_round_opens_no_stored_letter(fault, monk
 
 @pytest.mark.parametrize("stores_its_reach", [False, True])
 def test_a_report_can_hold_any_label_although_the_victims_answer_comes_last(stores_its_reach, monkeypatch):
-    reaches, begin, take = {}, Calls.begin, Calls.take_answer
-
-    def begin_with_stored_reach(self, now):
-        begin(self, now)
-        self._unanswered &= ~reaches.get(self._me, 0)
-
-    def take_and_store(self, *answer):
-        valid = take(self, *answer)
-        reaches[self._me] = self.reach
-        return valid
-
     if stores_its_reach:
-        monkeypatch.setattr(Calls, "begin", begin_with_stored_reach)
-        monkeypatch.setattr(Calls, "take_answer", take_and_store)
+        store_the_reach(monkeypatch)
     played = MailRound(SIZE, mail=600).visit(*range(SIZE), *[*range(1, SIZE)] * 3, VICTIM)
     labels = opened_reports(played.visit(*[*range(SIZE)] * 3))
     exposed = {peer for peer in range(SIZE) if played.selected(peer) in (peer, VICTIM)}
