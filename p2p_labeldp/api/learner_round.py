@@ -33,7 +33,7 @@ from p2p_labeldp.experiment import deployed_learner, public_round, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.learner import LearnerSetup
+from p2p_labeldp.network.learner import LearnerSetup, stored_round
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
@@ -192,14 +192,16 @@ async def open_round(
             (host, port), tls = place_of(listen), options.tls_of(tls_certificate, tls_key, tls_authority)
             public = await asyncio.to_thread(public_side)
             prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
-            directory = None if out is None else files.enter_context(run_directory.claimed(out))
             keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
             kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
+            store = None if kept is None else files.enter_context(closing(kept))
+            resumed = None if store is None else stored_round(store)
+            directory = None if out is None else files.enter_context(run_directory.claimed(out, resumed_round=resumed))
             setup = LearnerSetup(
                 keys=keys,
                 host=host,
                 port=port,
-                store=None if kept is None else files.enter_context(closing(kept)),
+                store=store,
                 bind=options.bind_of(bind),
                 tls=tls,
                 linger=_LINGER_SECONDS,
@@ -232,7 +234,10 @@ async def _lead_labels(
     out: RunDirectory | None,
     classes: Sequence[Any],
 ) -> Simulated:
-    done = await deployed_learner.lead(prepared, setup, stopped, say=lambda _line: None, out=out, warn=_log.warning)
+    how_to_end = "leave the block of open_round"
+    done = await deployed_learner.lead(
+        prepared, setup, stopped, say=lambda _line: None, out=out, warn=_log.warning, how_to_end=how_to_end
+    )
     if setup.store is not None:
         setup.store.forget()
     training.report_convergence(done.result.learner)

@@ -142,6 +142,7 @@ def compose(
     write(out, public=public, secret=secret)
     scored = _note_files(out, chosen, held_out)
     typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored)}")
+    _note(next_commands.for_ending(out, kubernetes=False))
     _note_losses(plan, chosen)
     _warn_about_machine(plan, this_one=memory is None)
 
@@ -190,6 +191,7 @@ def k8s(
     cores, mib = kubernetes.requested(plan)
     typer.echo(f"{out}: {what}, and a learner; together they request {cores:g} cores and {mib} MiB")
     typer.echo(next_commands.for_kubernetes(out, table=scored, longest_seconds=plan.longest_seconds))
+    _note(next_commands.for_ending(out, kubernetes=True))
     _note_losses(plan, chosen)
     if storage_class is None:
         _warn("without --storage-class, a lost pod loses its peers' round and their record of released labels")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import ExitStack, closing
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import partial
 from typing import Annotated
 
@@ -33,9 +33,13 @@ waits, saves the model of the other clusters in OUT/so-far, and waits for a day 
 which members fell silent, which clusters were lost and what would have saved them, and how many labels may be spent.
 
 With --key the learner saves its round in a state file. After a crash, start the same command again: the round goes on,
-and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete.
-With --exit-status, SIGTERM only interrupts the round, and the same command continues it; SIGUSR1 still ends it. A round
-without reports then ends with status 3, or with status 4 if labels are spent, which means that they count as released.
+and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete. A system
+sends that signal before a reboot, so add --exit-status in a real round. SIGTERM and Ctrl-C then only interrupt the
+round, and the same command continues it; SIGUSR1 still ends it. A round without reports then ends with status 3, or
+with status 4 if labels are spent, which means that they count as released.
+
+If the learner finds its own finished result in --out, it opens no new round. It tells returning peers that the round is
+over, and then exits.
 
 If the configuration or --set has a key of `updates`, the learner runs private updates, for peers with --updates. Its
 TABLE then gives only columns and scales, data.peers is the number of peers, and --epsilon is the central epsilon.
@@ -90,6 +94,7 @@ def command(
     dashboard: DashboardPlace = None,
     context: typer.Context = None,  # type: ignore[assignment]  # typer passes it; other callers need not
     exit_status: statuses.ExitStatus = False,
+    end_command: statuses.EndCommand = None,
     *,
     table: RoundOptions,
     serving: Serving,
@@ -99,7 +104,7 @@ def command(
         from p2p_labeldp.cli import study_learner
 
         unused = {"manifest": manifest, "set": overrides or None, "operator": serving.operator, "dashboard": dashboard}
-        unused |= {**asdict(table), "tls_authority": serving.tls_authority}
+        unused |= {**asdict(table), "tls_authority": serving.tls_authority, "end_command": end_command}
         answers.refuse_given(unused, "given, but a study does not use it; leave it out")
         source = None if context is None else context.get_parameter_source("listen")
         at = None if source is not None and source.name == "DEFAULT" else listen
@@ -109,12 +114,12 @@ def command(
     say = serving.say
     chosen = round_source.round_or_run(configuration, overrides, table, say)
 
-    from p2p_labeldp.cli import update_learner
+    from p2p_labeldp.cli import finished_learner, update_learner
     from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
     from p2p_labeldp.network import event_loop
-    from p2p_labeldp.network.learner import LearnerSetup
+    from p2p_labeldp.network.learner import LearnerSetup, stored_round
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import secure
@@ -138,13 +143,6 @@ def command(
     log = serving.open_log()
     with ExitStack() as shown, statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
         store = None if key is None else stack.enter_context(closing(open_store(key)))
-        if exit_status and store is not None and out is not None:
-            end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
-            end_if_saved(out, learner=keys.peer_id, store=store, say=say)
-        directory = None if out is None else stack.enter_context(run_directory.claimed(out))
-        page = shown.enter_context(
-            dashboard_at(dashboard, title=configuration, kind="learner", say=say if log else say_aloud)
-        )
         setup = LearnerSetup(
             keys=keys,
             host=host,
@@ -153,18 +151,28 @@ def command(
             proposal=proposal,
             operator=serving.operator_place(),
             sink=log.hear if log else None,
-            watcher=page,
             bind=bind_of(serving.bind),
             tls=serving.tls(),
         )
+        if out is not None:
+            finished_learner.end_if_over(out, chosen, setup, stopping, say=say, exit_status=exit_status)
+        resumed = None if store is None else stored_round(store)
+        directory = None if out is None else stack.enter_context(run_directory.claimed(out, resumed_round=resumed))
+        page = shown.enter_context(
+            dashboard_at(dashboard, title=configuration, kind="learner", say=say if log else say_aloud)
+        )
+        what, interruptible = "run" if isinstance(chosen, PublicRun) else "round", exit_status and store is not None
+        to_end = statuses.how_to_end(end_command, interruptible=interruptible)
+        notice = statuses.signal_notice(exit_status=exit_status, has_key=store is not None, what=what, to_end=to_end)
+        setup = replace(setup, watcher=page, announce=lambda _address: say(notice))
         if isinstance(chosen, PublicRun):
             update_learner.lead(
                 chosen, setup, stopping, say=say, out=directory, as_json=as_json, exit_status=exit_status
             )
             return
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
-        work = partial(lead, prepared, setup, say=say, progress=page, out=directory)
-        done = event_loop.run(stopping.around(work, cancel=exit_status and store is not None))
+        work = partial(lead, prepared, setup, say=say, progress=page, out=directory, how_to_end=to_end)
+        done = event_loop.run(stopping.around(work, cancel=interruptible))
         if done is None:
             statuses.end_stopped(say)
         if page is not None:

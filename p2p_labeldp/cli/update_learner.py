@@ -47,11 +47,14 @@ def lead(
         raise typer.Exit(Exit.FREE.value)
 
 
-def end_if_saved(out: str, *, learner: bytes, store: Store, say: Callable[[str], None]) -> None:
-    """Ends a learner that starts again after it has saved its result in ``out``."""
+def end_if_saved(
+    out: str, *, learner: bytes, store: Store, say: Callable[[str], None], first: Callable[[], None] = lambda: None
+) -> None:
+    """Ends a learner that starts again after it has saved its result in ``out``. It calls ``first`` before it exits."""
     if saved_run.is_signed_by(out, learner) and _holds_no_other_run(store, Path(out)):
         store.forget()  # the learner can have been stopped before it erased the run
-        say(f"the run is over, and its result is in {out}")
+        say(f"warning: the run is over, and its result is in {out}; a new run needs another --out")
+        first()
         raise typer.Exit(Exit.REPORTED.value)
 
 

@@ -9,8 +9,11 @@ LEARNER = "learner"
 EVERYWHERE = "0.0.0.0"  # noqa: S104  # in a container, which others reach by its host name
 OPERATOR = f"127.0.0.1:{OPERATOR_PORT}"
 RESULT = "/state/result"
+END_ROUND = ("kill", "--signal", "SIGUSR1", LEARNER)
+"""Arguments of ``docker compose`` that end a waiting round."""
 _AS_JSON = ("--json", "--log-json")
-SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERATOR, *_AS_JSON]
+_KEEP_ROUND = "--exit-status"  # a platform sends SIGTERM for a restart as well as for a final stop
+SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERATOR, *_AS_JSON, _KEEP_ROUND]
 
 
 def shard_options(plan: Plan) -> list[str]:
@@ -83,7 +86,8 @@ def _learner(plan: Plan, *, image: str, user: str) -> dict[str, Any]:
     service["secrets"] = ["learner-key"]
     service["depends_on"] = [shard_host(i) for i in range(len(plan.shards))]  # the learner opens the round
     arguments = [word for word in learner_arguments(plan, host=LEARNER) if word not in _AS_JSON]  # a person reads it
-    service["command"] = [*arguments, "--key", "/run/secrets/learner-key"]
+    end = " ".join(("docker compose -p ${COMPOSE_PROJECT_NAME}", *END_ROUND))  # with that name, it works in any folder
+    service["command"] = [*arguments, "--end-command", end, "--key", "/run/secrets/learner-key"]
     return service
 
 
@@ -102,5 +106,5 @@ def learner_arguments(plan: Plan, *, host: str) -> list[str]:
     return [
         *("learner", f"/{plan.learner_file}", *settings, "--listen", f"{host}:{LEARNER_PORT}", "--bind", EVERYWHERE),
         *("--state", "/state/learner.state", "--used", "/state/learner.used", "--out", RESULT),
-        *("--operator", OPERATOR, *_AS_JSON),
+        *("--operator", OPERATOR, *_AS_JSON, _KEEP_ROUND),
     ]

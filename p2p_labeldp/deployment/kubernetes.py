@@ -5,9 +5,12 @@ state and result are in a volume claim. The pods of one Job cannot have separate
 with a storage class that allows sharing. Otherwise their state exists as long as the pod: a crashed container resumes,
 but a lost pod loses its record of which labels were released.
 
-A pod with a claim runs with ``--exit-status``. SIGTERM then keeps its round and fails the pod, so the Job replaces it.
+Every container runs with ``--exit-status``. SIGTERM then keeps its round and fails the container, so Kubernetes starts
+it again, or replaces its pod. A pod without a claim must not be replaced, because its successor would not know which
+labels were released. So when such a pod is deleted, a hook first makes its peers leave the round, which is a success.
 """
 
+import shlex
 from typing import Any
 
 from p2p_labeldp.deployment.compose import OPERATOR, learner_arguments, shard_options
@@ -20,6 +23,9 @@ RESTARTS = 1_000_000  # Kubernetes adds up the restarts of all pods, and by defa
 USER = 10_001  # uid in the container image
 _MILLICORES = 100  # requested by each pod
 _INVALID_INPUT, _NO_REPORTS = [2], [3, 4]  # exit statuses that a new pod would repeat
+_SEND_SIGUSR1 = ("sh", "-c", "kill -USR1 1")  # the image has no program `kill`
+END_ROUND = ("exec", f"job/{LEARNER}", "--", *_SEND_SIGUSR1)
+"""Arguments of ``kubectl`` that end a waiting round."""
 _HEALTH = (
     "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
     " raise SystemExit(c.getresponse().status != 200)"
@@ -79,6 +85,7 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
     job = _job(PEERS, pod)
     job["spec"] |= {"completionMode": "Indexed", "completions": count, "parallelism": count}
     if storage_class is None:
+        pod["containers"][0]["lifecycle"] = {"preStop": {"exec": {"command": [*_SEND_SIGUSR1]}}}
         return [service, *secrets, job]
     pod["containers"][0]["volumeMounts"][0]["subPathExpr"] = "shard-$(JOB_COMPLETION_INDEX)"
     objects = [*secrets, _keep_state(job, "ReadWriteMany", storage_class, final=_INVALID_INPUT), job]
@@ -106,10 +113,11 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
             raise ConfigurationError(f"the learner's unprotected rows {too_large}; {remedy}", field="data.test_share")
         remedy = "use fewer clusters, or leave out columns"
         raise ConfigurationError(f"the centres of the clusters {too_large}; {remedy}", field="clusters.count")
+    end = shlex.join(("kubectl", *END_ROUND))
     pod = _pod(
         LEARNER,
         image=image,
-        arguments=[*learner_arguments(plan, host=LEARNER), "--key", "/secrets/learner.key"],
+        arguments=[*learner_arguments(plan, host=LEARNER), "--end-command", end, "--key", "/secrets/learner.key"],
         mib=plan.learner_mib,
         port=LEARNER_PORT,
         mounts=[
@@ -166,7 +174,6 @@ def _keep_state(job: dict[str, Any], access: str, storage_class: str | None, *, 
     """
     name, pod = job["metadata"]["name"], job["spec"]["template"]["spec"]
     pod["volumes"][0] = {"name": "state", "persistentVolumeClaim": {"claimName": name}}
-    pod["containers"][0]["args"].append("--exit-status")
     pod["restartPolicy"] = "Never"  # a podFailurePolicy requires it
     job["spec"]["podFailurePolicy"] = {
         "rules": [

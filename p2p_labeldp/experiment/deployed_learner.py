@@ -22,6 +22,7 @@ from p2p_labeldp.experiment import (
     public_round,
     tolerated_colluders,
 )
+from p2p_labeldp.experiment.kept_events import KeptEvents
 from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
@@ -51,6 +52,7 @@ async def lead(
     progress: Progress | None = None,
     out: RunDirectory | None = None,
     warn: Callable[[str], None] | None = None,
+    how_to_end: str = "stop the learner",
 ) -> Run:
     """Opens one round as the learner of a deployment, waits for its end, and trains on what was reported.
 
@@ -65,6 +67,7 @@ async def lead(
         progress: Is notified of each stage and event. The number of peers is unknown and given as 0.
         out: Directory for the result.
         warn: Receives the lines about clusters that wait for missing members. By default ``say`` does.
+        how_to_end: Tells the operator in those lines what ends the round.
 
     Raises:
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
@@ -84,19 +87,25 @@ async def lead(
         config_checks.check_discovery(prepared.config, quorum=bool(parameters.quorum))
     if setup.proposal is not None and not resumed:
         opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
-    events: list[Event] = []
+    kept = KeptEvents()
 
     def train(collected: Collected, seen: Sequence[Event]) -> Run:
         return deployed_result.trained(prepared, collected, seen, keys, began)
 
-    so_far = ResultSoFar(out, events, train, warn or say)
+    so_far = ResultSoFar(out, kept.events, train, warn or say)
     status = LearnerStatus(
-        parameters.deadlines, say, setup.watcher, patience=parameters.patience, warn=warn, meanwhile=so_far.update
+        parameters.deadlines,
+        say,
+        setup.watcher,
+        patience=parameters.patience,
+        warn=warn,
+        meanwhile=so_far.update,
+        how_to_end=how_to_end,
     )
     refusals = LimitedLog(say)
 
     def remember(event: Event) -> None:
-        events.append(event)
+        kept.add(event)
         status.hear(event)
 
     def on_event(event: Event) -> None:
@@ -147,7 +156,7 @@ async def lead(
         await so_far.finished()
     say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
     progress.learning()
-    done = await asyncio.to_thread(train, collected, events)
+    done = await asyncio.to_thread(train, collected, kept.events)
     if out is not None and setup.store is not None:
         await asyncio.to_thread(save_run, done, out)
     elif out is not None:

@@ -36,6 +36,7 @@ class LearnerStatus:
         patience: That of the manifest.
         warn: Gets the lines about waiting clusters. By default ``say`` does.
         meanwhile: Called with the learner and ``now``, whenever it is seen to wait.
+        how_to_end: Tells the operator what ends the round.
     """
 
     def __init__(
@@ -47,9 +48,11 @@ class LearnerStatus:
         patience: float = 0.0,
         warn: Callable[[str], None] | None = None,
         meanwhile: Callable[[Collector, float], None] = lambda _collector, _now: None,
+        how_to_end: str = "stop the learner",
     ) -> None:
         self._deadlines, self._say, self._watcher = deadlines, say, watcher
         self._patience, self._warn, self._meanwhile = patience, warn or say, meanwhile
+        self._how_to_end = how_to_end
         self._awaited: dict[int, list[bytes]] = {}
         self._changed_at = 0.0
         self._rosters: dict[int, Signed] = {}
@@ -106,8 +109,8 @@ class LearnerStatus:
         if changed:
             self._warn(
                 f"{now:4.0f} s  {_number(len(awaited), 'cluster')} waiting, at most until"
-                f" {clock_time(collector.opened.manifest.limit - now)}; stop the learner to end the round with the"
-                " reports so far"
+                f" {clock_time(collector.opened.manifest.limit - now)}; to end the round with the reports so"
+                f" far, {self._how_to_end}"
             )
         if awaited:
             self._meanwhile(collector, now)

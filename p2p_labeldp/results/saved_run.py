@@ -139,7 +139,7 @@ def add_up(facts: Iterable[Event]) -> Happened:
             case Ended(reason=reason) if reason is not None:
                 reasons[reason.value] += 1
             case Rejected():
-                refused += 1
+                refused += event.count
             case Signed():
                 holding[event.cluster] = event.holding_minimum
         if isinstance(event, Signed | Ready | Tallied | Pooled | Accepted | Counted | Settled | SumEnded | Ended):

@@ -18,7 +18,7 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.cli import main
-from p2p_labeldp.events import Joined
+from p2p_labeldp.events import Committed, Joined
 from p2p_labeldp.learning import convergence, erm
 from p2p_labeldp.network import options
 from p2p_labeldp.protocol import timetable
@@ -142,6 +142,27 @@ async def test_cancelling_leaves_no_task_port_or_file_and_the_label_free(capsys)
     assert capsys.readouterr() == ("", "")
 
 
+@pytest.mark.slow
+async def test_resumable_parties_that_are_cancelled_after_the_roster_continue_their_round():
+    learner_at, *places = (f"127.0.0.1:{port}" for port in free_ports(4))
+
+    async def everybody(on_event=None):
+        kept = {"resumable": True, "on_event": on_event}
+        async with open_round(ROWS, key="k", out="out", **ROUND | {"listen": learner_at}, **kept) as learner:
+            async with asyncio.TaskGroup() as peers:
+                for i, place in enumerate(places):
+                    peers.create_task(peer(i, learner.address, listen=place, **kept))
+            return await learner.result()
+
+    first = asyncio.create_task(
+        everybody(lambda event: isinstance(event, Committed) and not first.cancelling() and first.cancel())
+    )
+    with pytest.raises(asyncio.CancelledError):
+        await first
+    assert "out" not in os.listdir()
+    assert (await everybody()).result.outcomes == {"reported": 3}
+
+
 @pytest.mark.parametrize(
     ("change", "text"),
     [
@@ -164,6 +185,7 @@ async def test_wrong_argument_of_a_peer_is_named_and_creates_nothing(change, tex
     ("change", "text"),
     [
         ({"epsilon": -1}, "epsilon: "),
+        ({"resumable": True, "key": None}, "resumable: given without key"),
         ({"peers": 2.5}, "peers: "),
         ({"clusters": 4}, "clusters: 4 given"),
         ({"settings": {}}, "clusters.minimum_size: 20 members are needed"),

@@ -3,6 +3,7 @@
 import errno
 import json
 import logging
+import os
 import signal
 import tempfile
 from pathlib import Path
@@ -106,6 +107,20 @@ def test_result_of_an_earlier_round_does_not_erase_the_unfinished_one(monkeypatc
     assert learner(*TABLE, "--key", "k", "--exit-status") == 143
     assert learner(*TABLE, *KEPT) == 2
     assert round_in_state() is not None
+
+
+@pytest.mark.parametrize(
+    ("options", "text"),
+    [
+        ([], "ends this round for good, and labels that are spent by then get no report; add --key and --exit-status"),
+        (["--key", "k"], "; add --exit-status to prevent that"),
+        (KEPT, f"only interrupt the round; to end it early, run `kill -USR1 {os.getpid()}`"),
+    ],
+)
+def test_learner_says_at_its_start_what_sigterm_does(monkeypatch, capsys, options, text):
+    terminate_when_open(monkeypatch)
+    learner(*TABLE, *options)
+    assert text in capsys.readouterr().err
 
 
 def test_locked_file_is_a_fault_only_with_exit_status():

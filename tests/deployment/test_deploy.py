@@ -422,14 +422,23 @@ def test_compose_shows_only_the_learner_pulls_no_default_image_and_gives_up(depl
 
 
 @pytest.mark.parametrize("claim", [[], ["--storage-class", "shared"]])
-def test_sigterm_fails_only_a_pod_whose_state_outlasts_it(deployed, claim):
+def test_sigterm_keeps_the_round_and_only_a_pod_that_loses_its_state_leaves_it(deployed, claim):
     out = deployed("k8s", *SMALL, *claim)
     for file, kept, final in (("peers.yaml", bool(claim), [2]), ("learner.yaml", True, [2, 3, 4])):
         job = documents(out / file)[-1]["spec"]
         (container,) = job["template"]["spec"]["containers"]
-        assert ("--exit-status" in container["args"]) == kept
+        assert "--exit-status" in container["args"]
+        assert ("kill -USR1 1" in str(container.get("lifecycle"))) == (not kept)
         assert container["imagePullPolicy"] == "IfNotPresent"
         assert not kept or job["podFailurePolicy"]["rules"][-1]["onExitCodes"]["values"] == final
+
+
+def test_compose_keeps_the_round_at_sigterm_and_names_the_command_that_ends_it(deployed):
+    (document,) = documents(deployed("compose", *SMALL) / "compose.yaml")
+    assert all("--exit-status" in service["command"] for service in document["services"].values())
+    words = document["services"]["learner"]["command"]
+    command = words[words.index("--end-command") + 1]
+    assert command == "docker compose -p ${COMPOSE_PROJECT_NAME} kill --signal SIGUSR1 learner"
 
 
 def test_the_pod_for_the_result_can_only_read_the_learners_claim(deployed):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -20,8 +22,16 @@ ExitStatus: TypeAlias = Annotated[
     bool,
     typer.Option(
         "--exit-status",
-        help="For Kubernetes and systemd: SIGTERM keeps the round in the state file and gives status 143, and a locked"
-        " state file gives 1.",
+        help="For services and containers: SIGTERM and Ctrl-C keep the round in the state file and give status 143, and"
+        " a locked state file gives 1.",
+    ),
+]
+EndCommand: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        "--end-command",
+        metavar="TEXT",
+        help="Command that sends SIGUSR1 to this container or service. The learner only prints it, for its operator.",
     ),
 ]
 
@@ -45,6 +55,26 @@ def locks_are_faults(wanted: bool) -> Iterator[None]:
         raise
 
 
+def how_to_end(command: str | None, *, interruptible: bool) -> str:
+    """Returns what the operator of this learner must do to end its round. ``command`` is that of ``--end-command``."""
+    if command:
+        return f"run `{command}`"
+    if not interruptible:
+        return "press Ctrl-C" + (f" or run `kill -USR1 {os.getpid()}`" if hasattr(signal, "SIGUSR1") else "")
+    if hasattr(signal, "SIGUSR1"):
+        return f"run `kill -USR1 {os.getpid()}`"
+    return "press Ctrl-C, start the learner without --exit-status, and press Ctrl-C again"
+
+
+def signal_notice(*, exit_status: bool, has_key: bool, what: str, to_end: str) -> str:
+    """Returns the line by which a starting learner says what SIGTERM does to its round, or to its run of updates."""
+    if exit_status and has_key:
+        return f"SIGTERM and Ctrl-C only interrupt the {what}; to end it early, {to_end}"
+    cost = "labels that are spent by then get no report" if what == "round" else "its remaining rounds are lost"
+    needed = " and ".join(["--key"] * (not has_key) + ["--exit-status"] * (not exit_status))
+    return f"note: SIGTERM, as at a reboot, ends this {what} for good, and {cost}; add {needed} to prevent that"
+
+
 def end_stopped(say: Callable[[str], None]) -> NoReturn:
     """Ends a command that a signal has stopped in the middle of its round."""
     from p2p_labeldp.sites.endings import Exit
@@ -63,8 +93,13 @@ def end_with(*, reports: int, members: int, say: Callable[[str], None]) -> NoRet
     raise typer.Exit((Exit.SPENT if members else Exit.FREE).value)
 
 
-def end_if_saved(out: str, *, learner: bytes, store: Store, say: Callable[[str], None]) -> None:
-    """Ends a learner that starts again after it has saved its result in ``out``, with the status of that result."""
+def end_if_saved(
+    out: str, *, learner: bytes, store: Store, say: Callable[[str], None], first: Callable[[], None] = lambda: None
+) -> None:
+    """Ends a learner that starts again after it has saved its result in ``out``, with the status of that result.
+
+    It calls ``first`` before it exits.
+    """
     from p2p_labeldp.network.learner import stored_round
     from p2p_labeldp.results.statement import content
 
@@ -75,5 +110,6 @@ def end_if_saved(out: str, *, learner: bytes, store: Store, say: Callable[[str],
         return
     if own and stored_round(store) in (None, stated.statement.round):
         store.forget()  # the learner can have been stopped before it erased the round
-        say(f"the round is over, and its result is in {out}")
+        say(f"warning: the round is over, and its result is in {out}; a new round needs another --out")
+        first()
         end_with(reports=stated.statement.reports, members=stated.statement.peers, say=say)

@@ -93,6 +93,15 @@ def for_kubernetes(directory: str, *, table: str | None, longest_seconds: float 
     )
 
 
+def for_ending(directory: str, *, kubernetes: bool) -> str:
+    """Returns the line that says how to end the round of a deployment. Stopping its containers only interrupts it."""
+    from p2p_labeldp.deployment import compose
+    from p2p_labeldp.deployment.kubernetes import END_ROUND
+
+    with_compose = ["docker", "compose", "-f", _file(directory, "compose.yaml"), *compose.END_ROUND]
+    return formatted({"end a round that waits in vain": ["kubectl", *END_ROUND] if kubernetes else with_compose})
+
+
 def _file(directory: str, name: str) -> str:
     return _argument(str(Path(directory, name)))
 

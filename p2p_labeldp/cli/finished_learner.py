@@ -1,0 +1,145 @@
+"""The part of `learner` that runs if ``--out`` already holds the result of its round.
+
+The learner opens no new round then. It listens for a while, so that peers which have missed the end learn of it.
+"""
+
+import asyncio
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import msgspec
+import typer
+
+from p2p_labeldp.cli import update_learner
+from p2p_labeldp.cli.options import exit_status as statuses
+from p2p_labeldp.config import Config
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.experiment import public_round
+from p2p_labeldp.experiment.public_round import PublicRound
+from p2p_labeldp.network import event_loop
+from p2p_labeldp.network.learner import LearnerSetup, hosting
+from p2p_labeldp.network.stop_signals import Stopping, first_of
+from p2p_labeldp.protocol import manifest as manifests
+from p2p_labeldp.protocol import roster, waiting
+from p2p_labeldp.protocol.learner.round_over import RoundOver
+from p2p_labeldp.results.statement import evidence_checks
+from p2p_labeldp.results.turnout import UNKNOWN, Turnout
+from p2p_labeldp.updates.protocol.manifest import open_federation
+from p2p_labeldp.updates.public_run import PublicRun
+from p2p_labeldp.wording import clock_time
+
+SUPERVISED_SECONDS = 2 * waiting.QUIET_SECONDS
+"""How long it listens with ``--exit-status``, where a platform waits for its status. A waiting peer asks this often."""
+
+
+class _Evidence(msgspec.Struct):
+    """What the evidence of both pipelines has."""
+
+    manifest: bytes
+
+
+class _Result(msgspec.Struct):
+    """What a result says about the members that are missing."""
+
+    complete: bool = True
+    turnout: Turnout | None = None
+
+
+def end_if_over(
+    out: str,
+    chosen: Config | PublicRound | PublicRun,
+    setup: LearnerSetup,
+    stopping: Stopping,
+    *,
+    say: Callable[[str], None],
+    exit_status: bool,
+) -> None:
+    """Ends the command if ``out`` holds the result of this learner's round, after it has told returning peers.
+
+    The status is that of the result with ``exit_status``, and otherwise 0.
+    """
+    if setup.store is None or (manifest := _manifest_in(out)) is None:
+        return
+    if setup.proposal is not None and setup.proposal.envelope != manifest:
+        return
+    tell = partial(_tell_returning_peers, Path(out), manifest, chosen, setup, stopping, say=say, supervised=exit_status)
+    end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
+    try:
+        end_if_saved(out, learner=setup.keys.peer_id, store=setup.store, say=say, first=tell)
+    except typer.Exit as ending:
+        raise ending if exit_status else typer.Exit() from None
+
+
+def _manifest_in(out: str) -> bytes | None:
+    """Returns the signed manifest of the result in ``out``, or None."""
+    try:
+        return msgspec.json.decode((Path(out) / evidence_checks.NAME).read_bytes(), type=_Evidence).manifest
+    except (OSError, ValueError):
+        return None
+
+
+def _tell_returning_peers(
+    out: Path,
+    manifest: bytes,
+    chosen: Config | PublicRound | PublicRun,
+    setup: LearnerSetup,
+    stopping: Stopping,
+    *,
+    say: Callable[[str], None],
+    supervised: bool,
+) -> None:
+    """Answers peers until all missing ones have asked, until none can still be waiting, or until a signal."""
+    keys = setup.keys
+    machine, opened_at = _of_updates(manifest, keys) if isinstance(chosen, PublicRun) else _of_labels(out, keys)
+    if (elapsed := max(time.time() - opened_at, 0.0)) >= machine.until:
+        return
+    if supervised:
+        machine.until = min(machine.until, elapsed + SUPERVISED_SECONDS)
+    if machine.missing is None or machine.missing:
+        until = clock_time(machine.until - elapsed)
+        say(f"some peers may have missed the end; the learner tells those that return, at most until {until}")
+    if isinstance(chosen, PublicRun):
+        reading = chosen.public.reading
+    else:
+        reading = public_round.reading_of(public_round.prepare_deployed(chosen))
+    listening = replace(setup, store=None, sink=None, columns=reading.features)
+    event_loop.run(stopping.around(partial(_answer, machine, listening, opened_at)))
+
+
+async def _answer(machine: RoundOver, setup: LearnerSetup, opened_at: float, stopped: asyncio.Event) -> None:
+    async with hosting(setup) as host:
+        host.start(machine, elapsed=max(time.time() - opened_at, 0.0))
+        await first_of(host.finished(), stopped.wait())
+
+
+def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float]:
+    """Returns the state machine, and the Unix time at which the round opened."""
+    evidence = evidence_checks.read(out)
+    assert evidence is not None
+    manifest = manifests.open_manifest(evidence.manifest, keys=keys, learner=keys.peer_id).manifest
+    members = {member for _, signed in evidence.rosters for member in roster.reopen(signed, keys=keys).members}
+    receipts = {bytes.fromhex(str(name)): receipt for name, receipt in evidence.receipts}
+    result = msgspec.json.decode((out / "result.json").read_bytes(), type=_Result)
+    missing = members - receipts.keys()
+    if result.complete and result.turnout is not None and UNKNOWN not in result.turnout.outcomes:
+        missing &= {bytes.fromhex(str(name)) for name in result.turnout.silent}  # the others have abstained
+    machine = RoundOver(
+        evidence.manifest,
+        keys=keys,
+        until=manifest.limit if manifest.patience else 0.0,  # without patience, nobody waits for long
+        missing=missing,
+        members=members,
+        receipts=receipts,
+        join_deadline=manifest.deadlines.join,
+        is_sum=manifest.masking is not None,
+    )
+    return machine, manifest.opened
+
+
+def _of_updates(signed: bytes, keys: Keys) -> tuple[RoundOver, float]:
+    """Like ``_of_labels``. A run has no limit: each peer's patience begins when it misses the learner."""
+    manifest = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
+    return RoundOver(signed, keys=keys, until=time.time() - manifest.opened + manifest.patience), manifest.opened

@@ -1,0 +1,126 @@
+"""The state machine of a learner that is started again after its round, for the peers that have missed the end.
+
+A peer cannot tell a learner that has finished from one that is down. So if it was asleep or switched off when the round
+ended, it would wait until the round's limit. This machine gives such a peer its outcome. It needs only what the saved
+result has, signs nothing new and stores nothing:
+
+    the peer sends       the reply is
+    GetManifest          the manifest, with a time at which joining is over for anybody who is not a member
+    Report               the receipt that the learner has signed for this very report, if there is one
+    any other request    a final refusal
+
+In a masked sum the learner begins every step, so a member that has the manifest asks for nothing more. Therefore the
+machine also sends each returning member a notice: its receipt, or that the round is over.
+"""
+
+from collections.abc import Collection, Mapping
+from functools import partial
+
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.protocol import report, waiting
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.protocol.messages import (
+    AnyMessage,
+    GetManifest,
+    GetRound,
+    ManifestReply,
+    Message,
+    Receipt,
+    Refusal,
+    Report,
+)
+from p2p_labeldp.protocol.retries import Retries, Try
+
+LAST_SECONDS = 10.0  # after the last missing member has asked; enough for its further requests, and for lost receipts
+_END = "end"
+
+
+class RoundOver(StateMachine):
+    """Tells returning peers that a round of labels, or a run of private updates, is over.
+
+    Args:
+        manifest: The signed manifest.
+        until: When to stop at the latest, in seconds since the round opened.
+        missing: The members that may not know their outcome. The machine stops soon after all have asked. None means
+            that they are unknown, as in private updates, where the result names no peer.
+        members: All members of the rosters.
+        receipts: The signed receipts, by member.
+        join_deadline: That of the manifest.
+        is_sum: Whether the round had masked sums.
+    """
+
+    def __init__(
+        self,
+        manifest: bytes,
+        *,
+        keys: KeyRing,
+        until: float,
+        missing: Collection[bytes] | None = None,
+        members: Collection[bytes] = (),
+        receipts: Mapping[bytes, bytes] | None = None,
+        join_deadline: float = 0.0,
+        is_sum: bool = False,
+    ) -> None:
+        super().__init__()
+        self.name = "learner"
+        self.missing = None if missing is None else set(missing)
+        self.until = until
+        self._manifest, self._keys, self._join_deadline, self._is_sum = manifest, keys, join_deadline, is_sum
+        self._members, self._receipts = frozenset(members), receipts or {}
+        self._notices = Retries(self, "notices", beat=waiting.FIRST_PAUSE_SECONDS)
+        self._notify_at: dict[bytes, Address] = {}
+        self._over = False
+
+    @property
+    def over(self) -> bool:
+        return self._over
+
+    def start(self, now: float) -> None:
+        """Begins to answer."""
+        self.set_alarm(_END, self.until, self.close)
+        self._end_soon_if_all_know(now)
+
+    def close(self, now: float) -> None:
+        """Stops answering."""
+        self._over = True
+
+    def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
+        """Replies to a message of an authenticated sender."""
+        if self.missing and sender in self.missing:
+            self.missing.remove(sender)
+            self._end_soon_if_all_know(now)
+        match message:
+            case GetManifest() if sender in self._members:
+                self._notify(Address(sender, message.host, message.port), now)
+                return ManifestReply(self._manifest, now)
+            case GetManifest():
+                return ManifestReply(self._manifest, max(now, self._join_deadline))
+            case Report() if self._has_accepted(message, sender):
+                return Receipt(self._receipts[sender])
+            case GetRound():
+                return Refusal("another_run")  # the only final refusal of a run that all versions know
+            case _:
+                return Refusal("too_late")
+
+    def _has_accepted(self, sent: Report, sender: bytes) -> bool:
+        if sender not in self._receipts:
+            return False
+        return report.open_receipt(self._receipts[sender], keys=self._keys)[1].report == report.digest(sent)
+
+    def _notify(self, member: Address, now: float) -> None:
+        """Sends a member one notice, and repeats it until the member has started and takes it."""
+        receipt, is_new = self._receipts.get(member.peer_id), member.peer_id not in self._notify_at
+        if receipt is not None and not self._is_sum:
+            return  # it sends its report again, and a notice would make it give up the receipt
+        self._notify_at[member.peer_id] = member
+        if is_new:
+            notice = Refusal("too_late") if receipt is None else Receipt(receipt)
+            self._notices.add(partial(self._try, member.peer_id, notice), now)
+
+    def _try(self, member: bytes, notice: Message) -> Try:
+        return self._notify_at[member], notice, lambda *_: None
+
+    def _end_soon_if_all_know(self, now: float) -> None:
+        if self.missing is not None and not self.missing:
+            self.hasten_alarm(_END, now + LAST_SECONDS)
