@@ -88,7 +88,7 @@ def command(
     from p2p_labeldp.reports.epsilon_scale import delta_warning
     from p2p_labeldp.sites import guarantee, invitation, site_state
     from p2p_labeldp.sites.endings import Ending, Exit
-    from p2p_labeldp.sites.site import take_part
+    from p2p_labeldp.sites.site import check_restart, take_part
     from p2p_labeldp.sites.table import read_examples
     from p2p_labeldp.wording import counted
 
@@ -111,7 +111,8 @@ def command(
         leave_out=_named_rows(leave_out, "--leave-out", _HIDDEN, _UNLABELLED),
         keep=_named_rows(keep, "--keep", _HIDDEN),
     )
-    used = partial(site_state.has_rows, directory) if site_state.progress_in(directory).bound else None
+    progress = site_state.progress_in(directory)
+    used = partial(site_state.has_rows, directory) if progress.bound else None
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):
         examples, notes = read_examples(table, study, choices, used=used)
     if not state:
@@ -128,6 +129,7 @@ def command(
 
     async def run() -> Ending:
         with site_state.opened(directory, invited, examples) as opened_state, renaming_field({"address": "--listen"}):
+            check_restart(opened_state, name=site, place=place, say=lines.say)
             try:
                 site_state.remember(directory, invited, site)
             except OSError as exc:
@@ -139,8 +141,14 @@ def command(
 
     try:
         _check_limit("--max-epsilon", max_epsilon, guarantee.epsilon(invited))
-        if invited.adversary is None and not trust_learner and used is None:  # a site in a round has decided already
-            _check_limit("--max-epsilon", max_epsilon, invited.local_epsilon, _UNTRUSTED)
+        if invited.adversary is None and not trust_learner:
+            try:
+                _check_limit("--max-epsilon", max_epsilon, invited.local_epsilon, _UNTRUSTED)
+            except PrivacyError as exc:
+                if not progress.bound or progress.checks_trust:
+                    raise
+                # legacy: the version that entered the round may not have had this check, and its command must go on
+                lines.say(f"warning: {exc}. This site goes on, because an earlier version has entered its round")
         _check_limit("--max-local-epsilon", max_local_epsilon, invited.local_epsilon)
         _check_limit("--max-colluder-epsilon", max_colluder_epsilon, invited.local_epsilon)
         if max_delta is not None and delta > max_delta:
@@ -148,7 +156,9 @@ def command(
         with Stopping() as stopping:
             return lines.end(asyncio.run(run()))
     except PrivacyError as exc:
-        return lines.end(Ending(Exit.REFUSED, f"refused: {exc}. Nothing was sent"))
+        is_kept = progress.opening is not None and progress.ending is None
+        kept = ". The site's unfinished round is kept, and continues with the options with which it began" * is_kept
+        return lines.end(Ending(Exit.REFUSED, f"refused: {exc}. Nothing was sent{kept}"))
 
 
 def _named_rows(given: str | list[str] | None, option: str, *allowed: str) -> tuple[str, ...]:

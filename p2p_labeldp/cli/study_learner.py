@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import ssl
 from collections.abc import Callable
 from contextlib import closing
@@ -13,15 +14,19 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import save_run
 from p2p_labeldp.network import event_loop
+from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.reports import summary
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.results.statement import evidence_checks
 from p2p_labeldp.sites import guarantee
+from p2p_labeldp.sites.ended_study import EndedStudy
 from p2p_labeldp.sites.endings import Ending, Exit, first_of
 from p2p_labeldp.sites.invitation import Invitation, read
-from p2p_labeldp.sites.learner import AnyRound, Learner, run_of
+from p2p_labeldp.sites.learner import AnyRound, Learner, progress_of, run_of
+from p2p_labeldp.sites.learner_round import HostedRound
 from p2p_labeldp.wording import counted
 
 
@@ -50,6 +55,12 @@ def run(
     invited: Invitation, *, keys: Keys, store: Store, at: tuple[str, int, ssl.SSLContext | None], out: str, lines: Lines
 ) -> Ending:
     """Runs the study and saves its result in ``out``. ``at`` has host, port and TLS settings."""
+    progress = progress_of(invited, store)
+    evidence, last_round = evidence_checks.read(Path(out)) if progress.now.decision else None, progress.now.opening
+    if evidence is not None and last_round is not None and evidence.manifest == last_round.manifest:
+        if stored_round(store) == hashlib.sha256(evidence.manifest).hexdigest():
+            store.forget()  # the learner was stopped before it erased the round
+        return _after_the_end(EndedStudy(invited, keys, progress, evidence), at, out=out, lines=lines)
     learner = Learner(invited, keys, store, lines.say)
     for sentence in guarantee.sentences(invited) if invited.adversary is None else ():
         lines.say(sentence)
@@ -67,7 +78,8 @@ def run(
             return Ending(Exit.SPENT, "no result: a round began, and no site sent a report")
         done = run_of(invited, collected, events, keys, learner.server.traffic)
         save_run(done, directory)
-        learner.progress.change(saved_in=str(Path(out).absolute()))
+        decision = last.last_reply() if isinstance(last, HostedRound) else b""
+        learner.progress.change(saved_in=str(Path(out).absolute()), decision=decision)
         store.forget()
         for note in (*done.result.notes, *summary.training(done.result), *summary.unconverged(done.result)):
             lines.say(note)
@@ -77,7 +89,7 @@ def run(
         line = f"{counted(len(collected.reports), 'report')} from {counted(len(reported), 'site')}, saved in {out}"
         return Ending(Exit.REPORTED, f"{line}. None from {absent}" if absent else line)
 
-    with Stopping() as stopping, run_directory.claimed(out) as directory:
+    with Stopping() as stopping, run_directory.claimed(out, resumed_round=stored_round(store)) as directory:
         try:
             if (last := event_loop.run(serve())) is not None:
                 return save(last, directory)
@@ -89,3 +101,20 @@ def run(
     if void := len(learner.progress.now.void):
         return Ending(Exit.SPENT, f"no result: the last day has passed, after {counted(void, 'void round')}")
     return Ending(Exit.FREE, "no result: too few sites were present until the last day. No label is spent")
+
+
+def _after_the_end(ended: EndedStudy, at: tuple[str, int, ssl.SSLContext | None], *, out: str, lines: Lines) -> Ending:
+    """Answers the sites that have missed the end of the study, if there are any."""
+
+    async def serve() -> None:
+        await ended.server.start(at[0], at[1], tls=at[2])
+        try:
+            await first_of(ended.run(), stopping.event().wait())
+        finally:
+            await ended.server.close()
+
+    if ended.missing:
+        lines.say(f"the study has ended; the learner waits to tell {ended.missing}, or until you stop it")
+        with Stopping() as stopping:
+            event_loop.run(serve())
+    return Ending(Exit.REPORTED, f"this study has ended; its result is in {out}")

@@ -10,7 +10,7 @@ pool and report, or vote to repeat the round.
     network                services (learner and relays), routes (other sites), relay
     office                 office, guarantee
     site                   table, site_state, site_lobby, site_host, site, endings
-    learner                lobby, learner_round, learner
+    learner                lobby, learner_round, learner, ended_study
 
 ``study`` has the settings of a study, ``office`` admits the sites, and ``lobby`` decides when a round starts.
 ``services`` also connects through a proxy.

@@ -57,6 +57,14 @@ class Progress(msgspec.Struct, frozen=True, kw_only=True):
     """Ids of the round's sites that have announced that they send nothing more."""
     saved_in: str = ""
     """Directory with the result."""
+    decision: bytes = b""
+    """The learner's last reply to a poll, with the pool and its votes. It is saved with the result, for late sites."""
+
+
+def progress_of(invitation: Invitation, store: Store) -> Saved[Progress]:
+    """Returns the progress of a study, which is kept next to the learner's state file."""
+    path = Path(f"{store.path}.{invitation.digest.hex()[:8]}.json")
+    return Saved(path, saved.read(path, Progress()))
 
 
 class Learner:
@@ -68,8 +76,7 @@ class Learner:
 
     def __init__(self, invitation: Invitation, keys: Keys, store: Store, say: Say) -> None:
         self.server = HttpServer(keys.signing_key, self._handle, sender_rate=relay.SITE_RATE)
-        path = Path(f"{store.path}.{invitation.digest.hex()[:8]}.json")
-        self.progress = Saved(path, saved.read(path, Progress()))
+        self.progress = progress_of(invitation, store)
         self.lobby = Lobby(SiteList(invitation).newest(self.progress.now.sites))
         self.round: AnyRound | None = None
         self._invitation, self._study = invitation, invitation.study

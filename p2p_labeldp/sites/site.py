@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyError
+from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased, PrivacyError
 from p2p_labeldp.network.http import HttpClient
+from p2p_labeldp.protocol.address import authority
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.sites import opening
 from p2p_labeldp.sites.endings import Ending, Exit, RoundEnd, Say, first_of
@@ -27,6 +28,35 @@ from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.legacy.sites.site_vote import VotingSite
+
+
+def check_restart(state: SiteState, *, name: str, place: Place | None, say: Say) -> None:
+    """Compares the name and the address of a site that has entered a round with those that the office has admitted.
+
+    The other sites call only the admitted address, because the office has signed it. A relay makes up for a new one.
+
+    Raises:
+        ConfigurationError: The site cannot continue with this name or address. It keeps its round.
+    """
+    progress, admitted = state.progress.now, state.sites.sites.get(state.keys.peer_id)
+    if not progress.bound or admitted is None:
+        return
+    if name != admitted.name:
+        raise ConfigurationError(
+            f"{name!r} given, but {str(state.directory)!r} has entered a round as {admitted.name!r}. The round is kept;"
+            " give that name",
+            field="--site",
+        )
+    if progress.opening is None or progress.ending is not None or admitted.place in (None, place):
+        return
+    assert admitted.place is not None
+    known = f"the other sites of the unfinished round call {authority(admitted.place.host, admitted.place.port)}"
+    if not state.sites.invitation.study.relays:
+        raise ConfigurationError(
+            f"{known}. The round is kept; give that address, with --bind 0.0.0.0 if this computer no longer has it",
+            field="--listen",
+        )
+    say(f"warning: --listen has changed, but {known}; they now reach this site only through a relay")
 
 
 async def take_part(

@@ -143,5 +143,5 @@ class SiteLobby:
         for size in set(map(len, agreed.line_up.rosters.values())):
             if not guarantee.covers(state.sites.invitation, size):
                 raise PrivacyError(f"flip probability {flip:g} is too small for the study's epsilon with {size} rows")
-        state.progress.change(opening=shown, began=began, vote=b"")
+        state.progress.change(opening=shown, began=began, checks_trust=True, vote=b"")
         return True

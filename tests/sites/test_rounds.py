@@ -4,18 +4,36 @@ import asyncio
 import contextlib
 import json
 import sqlite3
+import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
-from support.rounds.five_sites import NAMES, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
+from support.network.free_ports import free_ports
+from support.rounds.five_sites import (
+    HOST,
+    KEYS,
+    NAMES,
+    OF_THREE,
+    PHASE,
+    THREE,
+    Small,
+    full,
+    invited,
+    on_own_clock,
+    releases,
+)
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.protocol.stored_events import GotReceipts, GotSealedLabels, LeftRound, Proposed, SentReports, Voted
-from p2p_labeldp.sites import codes, guarantee
+from p2p_labeldp.results.statement import evidence_checks
+from p2p_labeldp.sites import codes, guarantee, services, site_host
+from p2p_labeldp.sites.ended_study import EndedStudy
 from p2p_labeldp.sites.endings import Ending, Exit
-from p2p_labeldp.sites.learner import Learner
+from p2p_labeldp.sites.learner import Learner, progress_of
 from p2p_labeldp.sites.messages import No, Status
 from p2p_labeldp.sites.site_host import SiteHost
 
@@ -101,6 +119,73 @@ async def test_site_learner_and_relay_can_restart_in_a_round(frozen):
     frozen.clear()
     assert await study.statuses() == [0] * 5
     assert len(releases("Oslo")) == 1, study.lines
+
+
+@pytest.mark.slow
+@on_own_clock
+async def test_all_parties_stop_in_order_and_return_later_one_of_them_at_a_new_address(frozen):
+    frozen.add("Porto")
+    study = Small()
+    await study.run_to(0.4)
+    study.stopped.set()
+    assert await study.statuses() == [Exit.STOPPED] * 5
+    for party in ("learner", "relay"):
+        await study.crash(party)
+    await asyncio.sleep(5 * PHASE)
+    study.stopped.clear()
+    frozen.clear()
+    study.places["Graz"] = Place(HOST, free_ports(1)[0])
+    study.start("learner", "relay", *NAMES)
+    assert await study.statuses() == [0] * 5
+    assert len(releases("Graz")) == 1
+
+
+@pytest.mark.slow
+@on_own_clock
+async def test_a_site_that_restarts_with_a_clock_beyond_the_last_day_keeps_its_round(frozen, monkeypatch):
+    frozen.add("Porto")
+    study = Small()
+    await study.run_to(0.4)
+    await study.crash("Graz")
+    wrong = SimpleNamespace(time=lambda: time.time() + 30 * 86_400)
+    with monkeypatch.context() as patch:
+        for module in (site_host, services):
+            patch.setattr(module, "time", wrong)
+        study.start("Graz")
+        assert "ahead of the learner's" in await study.line("Graz", "warning: this clock is")
+    frozen.clear()
+    assert await study.statuses() == [0] * 5
+
+
+@pytest.mark.slow
+def test_a_learner_that_has_saved_its_result_tells_the_sites_that_return(frozen, monkeypatch):
+    study = Small(ages=AGES, max_rows=20, tolerated_loss=0.2)
+
+    @on_own_clock
+    async def play():
+        frozen.add("Oslo")
+        with failing_to_store(GotReceipts, "Graz"):
+            await study.assemble()
+            assert await study.statuses(["Graz", "Turin", "Lyon", "Porto"]) == [Exit.FAULT, 0, 0, 0]
+        await study.crash("Oslo")
+        await study.crash("learner")
+
+    @on_own_clock
+    async def come_back():
+        frozen.clear()
+        with contextlib.closing(Store(Path("learner.key.state"), peer_id=KEYS["learner"].peer_id.hex())) as store:
+            progress = progress_of(study.invitation, store)
+        ended = EndedStudy(study.invitation, KEYS["learner"], progress, evidence_checks.read(Path("heart")))
+        assert ended.missing == "Graz, Oslo"
+        study.start("Graz", "Oslo")
+        await study._serve(ended.server, study.invitation.study.learner, ended.run)
+        assert await study.statuses(["Graz", "Oslo"]) == [Exit.REPORTED, Exit.SPENT]
+
+    play()
+    monkeypatch.setattr("p2p_labeldp.sites.learner.LATE_PHASES", 0)
+    assert main(["learner", "heart.invite", "--key", "learner.key", "--out", "heart"]) == 0
+    study.stopped = asyncio.Event()
+    come_back()
 
 
 @pytest.mark.slow

@@ -57,6 +57,7 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
     assert main(["verify", "heart"]) == 0
     assert "even if it breaks the protocol" in " ".join(capsys.readouterr().out.split())
     assert main([*learner[:-1], "again"]) == 2
+    assert (main(learner), capsys.readouterr().out) == (0, "this study has ended; its result is in heart\n")
 
 
 @pytest.mark.slow

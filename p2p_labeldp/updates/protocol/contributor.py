@@ -44,6 +44,7 @@ from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import AnyMessage, Contribute, GetRound, Message, Refusal, RoundReply
+from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Randomness, RoundRandomness, Secret, secure
@@ -165,13 +166,23 @@ class Contributor(StateMachine):
         return self.state is ContributorState.ENDED
 
     def start(self, now: float) -> None:
-        """Asks for the open round, unless the peer's policy refuses the run."""
+        """Asks for the open round, unless the peer's policy refuses the run.
+
+        Raises:
+            ConfigurationError: The peer has answered rounds of this run before a restart, with other options. It has
+                no outcome then, because it can continue with the right ones.
+        """
         if self._started:
             raise LocalProtocolError("start() was called twice; create another Contributor for another run")
         self._started = True
         about = self._policy.against(self.opened, study=self._in_local_run)
         keys, required = self._keys, self.opened.manifest.enrolment_key
         excluded = admission.why_not(self._enrolment, peer_id=keys.peer_id, enrolment_key=required, keys=keys)
+        earlier = self.ledger.entries(self.opened.run_id)
+        if earlier and (about or excluded):
+            raise restart.conflict(about or excluded or "")
+        if earlier and earlier[-1].data_id != self._data_id:  # a new name would begin with a new budget
+            raise restart.conflict(f"the example was called {earlier[-1].data_id[:64]!r}", field="--label-id")
         if about or excluded:
             self.reject(about or excluded or "", now)
             self._end(Outcome.REFUSED, Reason.POLICY if about else Reason.NOT_ADMITTED, now)

@@ -1,0 +1,109 @@
+"""A restarted peer of private updates checks every option again, and keeps its place if one does not fit."""
+
+import asyncio
+import json
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from support import public_names
+
+from p2p_labeldp import open_round, take_part
+from p2p_labeldp.cli import main
+from p2p_labeldp.events import Contributed
+from p2p_labeldp.network import options
+from p2p_labeldp.network.store import Store
+
+CLASSES, SETTINGS = ["no", "yes"], {"updates.rounds": 2, "updates.poll_seconds": 0.15, "updates.round_seconds": 300}
+CONFLICTS = {
+    "EXAMPLE": [{"EXAMPLE": "wide.json"}],
+    "--classes": [{"--classes": "yes,no"}],
+    "--enrolment": [{"--enrolment": None}, {"--enrolment": None, "--enrolment-key": "OFFICE"}],
+    "--enrolment-key": [{"--enrolment-key": "ab" * 32}],
+    "--label-id": [{"--label-id": "another"}],
+    "--max-epsilon": [{"--max-epsilon": "5"}],
+    "--max-local-epsilon": [{"--max-local-epsilon": "5"}],
+    "--state": [{"--state": "other.state"}],
+    "--updates": [{"--updates": None, "--listen": "127.0.0.1:1"}],
+    # No start for private updates takes these.
+    "--another-roster": [{"--another-roster": ""}],
+    "--bind": [{"--bind": "127.0.0.1"}],
+    "--colluders": [{"--colluders": "1", "--max-colluder-epsilon": "1"}],
+    "--contact": [{"--contact": f"{'ab' * 32}@127.0.0.1:1"}],
+    "--label-budget": [{"--label-budget": "1"}],
+    "--listen": [{"--listen": "127.0.0.1:1"}],
+    "--max-colluder-epsilon": [{"--max-colluder-epsilon": "1"}],
+    "--mechanism": [{"--mechanism": "resampling"}],
+    "--minimum-size": [{"--minimum-size": "4"}],
+    "--trust-learner": [{"--trust-learner": ""}],
+}
+OF_ANOTHER_PEER = {"--key", "--new-state"}  # such a start does not open the state file with the run
+FREE_TO_CHANGE = {
+    "--learner",  # another run leaves this one as it is, and the ledger covers both
+    "--max-delta",  # the delta of a report is 0
+    *("--operator", "--tls-authority", "--tls-certificate", "--tls-key"),
+    *("--exit-status", "--json", "--log-json", "--quiet"),
+}
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("p2p_labeldp.network.stop_signals._SIGNALS", [])  # only the main thread may handle them
+    for name in ("office", "0", "1"):
+        main(["keygen", f"{name}.key"])
+    for name in "01":
+        main(["enrol", id_of(name), "--key", "office.key", "--out", f"{name}.enrolment"])
+    for name, features in ("own", [0, 1]), ("wide", [0, 1, 2]):
+        Path(f"{name}.json").write_text(json.dumps({"features": features, "label": "no"}))
+
+
+def id_of(name):
+    return options.keys_of(f"{name}.key")[1]
+
+
+def learner():
+    settings = SETTINGS | {"policy.enrolment_key": id_of("office")}
+    return open_round([[0, 1], [2, 4]], classes=CLASSES, epsilon=2.0, peers=2, listen="127.0.0.1:0", settings=settings)
+
+
+def peer(name, address, **more):
+    own = {"key": f"{name}.key", "enrolment": f"{name}.enrolment", "max_local_epsilon": 100}
+    return take_part([0, 1], "no", classes=CLASSES, learner=address, updates=True, **own, **more)
+
+
+async def answer_once_and_stop(address):
+    answered = asyncio.Event()
+    first = asyncio.create_task(
+        peer("0", address, on_event=lambda event: isinstance(event, Contributed) and answered.set())
+    )
+    await answered.wait()
+    first.cancel()
+    await asyncio.wait([first])
+
+
+def ledger():
+    with closing(Store(Path("0.key.state"), peer_id=id_of("0"))) as store:
+        return store.contributions()
+
+
+def test_every_option_of_peer_is_considered():
+    found = {line.split()[-1] for line in public_names.options() if line.startswith("p2p-labeldp peer ")}
+    assert found | {"EXAMPLE"} == {*CONFLICTS, *OF_ANOTHER_PEER, *FREE_TO_CHANGE}
+
+
+@pytest.mark.slow
+async def test_a_peer_keeps_its_place_in_the_run_if_an_option_does_not_fit():
+    async with learner() as run:
+        await answer_once_and_stop(run.address)
+        before = ledger()
+        first = {"EXAMPLE": "own.json", "--key": "0.key", "--classes": "no,yes", "--learner": run.address}
+        first |= {"--enrolment": "0.enrolment", "--updates": "", "--max-local-epsilon": "100"}
+        for changes in (one for cases in CONFLICTS.values() for one in cases):
+            given = {name: value for name, value in (first | changes).items() if value is not None}
+            words = [given.pop("EXAMPLE"), *(word for pair in given.items() for word in pair if word)]
+            words = [id_of("office") if word == "OFFICE" else word for word in words]
+            assert await asyncio.to_thread(main, ["peer", *words]) == 2, changes
+            assert ledger() == before, changes
+        outcomes = await asyncio.gather(peer("0", run.address), peer("1", run.address))
+    assert [one.outcome for one in outcomes] == ["reported"] * 2
