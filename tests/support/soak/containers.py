@@ -1,13 +1,13 @@
 """Rounds in containers, for ``make soak-containers``: real images and a real network, with containers that are killed,
 paused or disconnected.
 
-    PYTHONPATH=tests python -m support.soak.containers [--peers 20] [--rounds 3] [--seed 0]
+    PYTHONPATH=tests python -m support.soak.containers [CASE ...] [--table FILE --label COLUMN]
 
-The three images of configs/deploy/build-image must exist. The first round uses the study
-image, and its transcript must equal that of the virtual engine for the same seed. The other rounds use the deployed
-image with the files that ``p2p-labeldp deploy compose`` writes: one without faults, the others with faults drawn from
-the seed. Each round must end, with one outcome for each peer, and nothing may be released twice. This is checked in the
-output and the state files of the containers.
+The three images of configs/deploy/build-image must exist. The case ``seeded`` uses the study image, and its transcript
+must equal that of the virtual engine for the same seed. The other cases use the deployed image with the files that
+``p2p-labeldp deploy compose`` writes: ``no-fault``, ``faults``, whose faults are drawn from the seed, and the orderly
+restarts of ``restarts``. Each round must end, with one outcome for each peer, and nothing may be released twice. This
+is checked in the output and the state files of the containers.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ import json
 import os
 import random
 import shutil
+import signal
 import sqlite3
 import subprocess
 import sys
@@ -25,7 +26,7 @@ import tempfile
 import threading
 import time
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stderr, redirect_stdout
 from dataclasses import dataclass, replace
@@ -49,6 +50,7 @@ PORT = 7741
 PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; two busy cores start 21 containers
 GRACE = 90.0  # beyond the last deadline
 KINDS = ("kill", "pause", "cut")
+CASES = ("seeded", "no-fault", "faults", "restart-learner", "restart-all", "stop-and-up", "end-and-up")
 
 
 def docker(*arguments: str, check: bool = True) -> str:
@@ -163,33 +165,30 @@ def drawn(rng: random.Random, *, services: Sequence[str], count: int) -> list[Fa
 
 
 class Deployment:
-    """A round started by Compose."""
+    """A round started by Compose. ``arguments`` are those of ``deploy compose``."""
 
-    def __init__(self, directory: Path, *, peers: int, project: str) -> None:
+    def __init__(self, directory: Path, arguments: Sequence[str], *, project: str) -> None:
         self.project = project
-        self.peers = peers
         self._file = directory / "compose.yaml"
         self._killed: set[str] = set()
-        full_phases = "exchange.quorum=0"  # the faults are spread over their whole length
-        overrides = [text for setting in (*settings(peers), full_phases) for text in ("--set", setting)]
-        arguments = ["deploy", "compose", "breast-cancer", "--peers", str(peers), "--out", str(directory), *overrides]
-        with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
-            assert command(arguments) == 0
+        with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()) as said:
+            assert command(["deploy", "compose", *arguments, "--out", str(directory)]) == 0, said.getvalue()
+        self.peers = sum(len(json.loads(shard)["peers"]) for shard in self.shards())
+        plugin = subprocess.run(["docker", "compose", "version"], capture_output=True, check=False).returncode == 0
+        self.program = ["docker", "compose"] if plugin else ["docker-compose"]
 
     def compose(self, *arguments: str) -> None:
-        """Runs a Compose command, with the plugin or the older program."""
-        plugin = subprocess.run(["docker", "compose", "version"], capture_output=True, check=False).returncode == 0
-        tool = ["docker", "compose"] if plugin else ["docker-compose"]
+        """Runs a Compose command, with the plugin or the separate program."""
         place = ["--project-name", self.project, "--project-directory", str(self._file.parent)]
         done = subprocess.run(
-            [*tool, *place, "--file", str(self._file), *arguments],
+            [*self.program, *place, "--file", str(self._file), *arguments],
             capture_output=True,
             text=True,
             check=False,
             env={**os.environ, "COMPOSE_HTTP_TIMEOUT": "300"},
         )
         if done.returncode:
-            raise RuntimeError(f"{' '.join(tool)} {arguments[0]}: {done.stderr[-500:]}")
+            raise RuntimeError(f"{' '.join(self.program)} {arguments[0]}: {done.stderr[-500:]}")
 
     def container(self, service: str) -> str:
         """Returns the id of a service's container."""
@@ -201,7 +200,12 @@ class Deployment:
     @property
     def services(self) -> list[str]:
         """Returns the services of the peers."""
-        return [shard_host(i) for i in range(self.peers)]
+        return [shard_host(i) for i in range(len(self.shards()))]
+
+    def log(self, service: str) -> str:
+        """Returns what a service has written to standard error, in all its starts."""
+        command = ["docker", "logs", self.container(service)]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stderr
 
     def inflict(self, fault: Fault, *, back: bool) -> None:
         """Starts or ends a fault."""
@@ -222,7 +226,7 @@ class Deployment:
                 docker("network", "connect", "--alias", fault.service, network, container, check=False)
 
     def wait(self, *, seconds: float) -> None:
-        """Waits until every container has exited with status 0."""
+        """Waits until every container has exited with status 0. A learner without reports has another status."""
         end = time.monotonic() + seconds
         while True:
             left = docker("ps", "-q", "--filter", f"label=com.docker.compose.project={self.project}").split()
@@ -232,7 +236,7 @@ class Deployment:
             time.sleep(2.0)
         for service in (LEARNER, *self.services):
             status = docker("inspect", "--format", "{{.State.ExitCode}}", self.container(service))
-            assert status == "0", (
+            assert status == "0" or (service == LEARNER and status in ("3", "4")), (
                 f"{service} ended with {status}: {docker('logs', '--tail', '5', self.container(service))}"
             )
 
@@ -246,8 +250,7 @@ class Deployment:
 
     def exchanged(self) -> bool:
         """Whether a peer has its pool. Then the calls that count have been answered."""
-        logs = (["docker", "logs", self.container(service)] for service in self.services)
-        return any(b'"event": "took"' in subprocess.run(log, capture_output=True, check=True).stderr for log in logs)
+        return any('"event": "took"' in self.log(service) for service in self.services)
 
     def shards(self) -> list[bytes]:
         """Returns the files of the shards, which have the keys of the peers."""
@@ -355,7 +358,9 @@ def _after_the_exchange(deployment: Deployment, scratch: Path) -> list[Event]:
 def deployed_round(*, peers: int, faults: Sequence[Fault], number: int) -> Counter[str]:
     """Runs a round of the deployed image with these faults."""
     scratch = Path(tempfile.mkdtemp(prefix="p2p-containers-"))
-    deployment = Deployment(scratch / "round", peers=peers, project=f"p2p-soak-{os.getpid()}-{number}")
+    full_phases = "exchange.quorum=0"  # the faults are spread over their whole length
+    arguments = ["breast-cancer", "--peers", str(peers), *(f"--set={one}" for one in (*settings(peers), full_phases))]
+    deployment = Deployment(scratch / "round", arguments, project=f"p2p-soak-{os.getpid()}-{number}")
     try:
         deployment.compose("up", "--detach")
         began = time.monotonic()
@@ -380,28 +385,48 @@ def deployed_round(*, peers: int, faults: Sequence[Fault], number: int) -> Count
         shutil.rmtree(scratch)
 
 
+def _lines_of(case: str, given: argparse.Namespace) -> Iterator[str]:
+    """Runs a case, and yields a line for each of its rounds."""
+    from support.soak import restarts  # it imports this module
+
+    if case == "seeded":
+        yield f"the virtual engine's transcript, {study_round(peers=given.peers, seed=given.seed)} events"
+    elif case in ("no-fault", "faults"):
+        services = [shard_host(i) for i in range(given.peers)]
+        for number in range(1, given.rounds + 1) if case == "faults" else [0]:
+            rng = random.Random(f"{given.seed} {number}")
+            faults = drawn(rng, services=services, count=given.faults) if number else []
+            ended = deployed_round(peers=given.peers, faults=faults, number=number)
+            what = "".join(f"{n} {kind}; " for kind, n in Counter(fault.kind for fault in faults).items())
+            yield what + ", ".join(f"{n} {name}" for name, n in ended.most_common())
+            assert number or ended == {"reported": given.peers}, "without faults every peer reports"
+    else:
+        yield (restarts.survives if case in restarts.ACCIDENTS else restarts.is_ended)(case, given.table, given.label)
+
+
 def main() -> int:
-    """Runs all rounds."""
+    """Runs the cases, and returns 1 if one failed."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--peers", type=int, default=20)
+    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {', '.join(CASES)}")
+    parser.add_argument("--peers", type=int, default=20, help="in the first three cases")
     parser.add_argument("--rounds", type=int, default=3, help="with faults")
     parser.add_argument("--faults", type=int, default=6, help="in each of them")
     parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--table", type=Path, help="for the restarts; default: 300 made-up patients")
+    parser.add_argument("--label", default="diagnosis", help="column of that table")
     given = parser.parse_args()
-    length = study_round(peers=given.peers, seed=given.seed)
-    print(
-        f"{given.peers} containers, seed {given.seed}: the virtual engine's transcript, {length} events",
-        flush=True,
-    )
-    services = [shard_host(i) for i in range(given.peers)]
-    for number in range(given.rounds + 1):
-        rng = random.Random(f"{given.seed} {number}")
-        faults = drawn(rng, services=services, count=given.faults) if number else []
-        ended = deployed_round(peers=given.peers, faults=faults, number=number)
-        what = ", ".join(f"{n} {kind}" for kind, n in Counter(fault.kind for fault in faults).items()) or "no faults"
-        print(f"round {number} ({what}): {', '.join(f'{n} {name}' for name, n in ended.most_common())}", flush=True)
-        assert number or ended == {"reported": given.peers}, "without faults every peer reports"
-    return 0
+    if unknown := set(given.cases) - set(CASES):
+        parser.error(f"{', '.join(unknown)} given; the cases are {', '.join(CASES)}")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the containers are removed
+    status = 0
+    for case in given.cases or CASES:
+        try:
+            for line in _lines_of(case, given):
+                print(f"{case}: {line}", flush=True)
+        except AssertionError as exc:
+            print(f"{case}: FAILED: {exc}", flush=True)
+            status = 1
+    return status
 
 
 if __name__ == "__main__":

@@ -4,7 +4,8 @@
 
 ``local-cluster`` starts a Docker engine that builds the image, and then a cluster with one node. Both are removed at
 the end. Each case has a namespace with restricted Pod Security, and runs the commands that ``deploy k8s`` prints. It
-must end with all reports, one release of each label, and a fetched result that ``verify`` accepts.
+must end with all reports, one release of each label, and a fetched result that ``verify`` accepts. The exceptions
+are the cases in which no peer comes, or in which a pod loses its state.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import base64
 import json
 import os
 import random
+import re
 import shlex
 import shutil
 import signal
@@ -24,7 +26,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -52,13 +54,17 @@ PATIENT = (
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """Arguments of ``deploy k8s``, the number of peers, and what happens to ``pods`` of the Job ``victim``."""
+    """Arguments of ``deploy k8s``, the number of peers, and what happens to ``pods`` of the Job ``victim``.
+
+    ``claim`` says whether the peers keep their state in a volume claim.
+    """
 
     arguments: str
     peers: int = 24
     fault: str | None = None
     victim: str | None = None
     pods: int = 1
+    claim: bool = True
 
 
 CASES = {
@@ -72,6 +78,8 @@ CASES = {
         for fault in ("delete", "drain", "kill")
         for name, job in (("shard", PEERS), ("learner", LEARNER))
     },
+    "end-waiting": Case(SMALL, fault="end"),
+    "delete-shard-without-claim": Case(f"{PATIENT} --set exchange.adversary=curious", fault="leave", claim=False),
     "drain-six-shards": Case(PATIENT.replace("--shards 2", "--shards 8"), fault="drain", victim=PEERS, pods=6),
 }
 
@@ -170,7 +178,8 @@ class Round:
         """Writes the files and creates the namespace."""
         self.folder.mkdir()
         write_table(self.folder / "patients.csv")
-        options = f"{self.case.arguments} --image {IMAGE} --shard-image {SHARD_IMAGE} --storage-class local --out round"
+        options = f"{self.case.arguments} --image {IMAGE} --shard-image {SHARD_IMAGE} --out round"
+        options += " --storage-class local" * self.case.claim
         for line in self.ours("deploy", "k8s", *options.split()).splitlines()[1:]:
             purpose, _, command = line.removeprefix("to ").partition(":")
             self.printed[purpose] = shlex.split(command)
@@ -223,6 +232,30 @@ class Round:
         wait_until(lambda: self.logged("took") or self.ended(LEARNER), "a peer had its pool")
         self.found += self.read_states(on_disk)  # after the round, the peers erase their logs
 
+    def end_by_hand(self) -> str:
+        """Ends a round whose peers never come, with the command that the learner prints."""
+        pattern = "to end it early, run `kubectl (.*?)`"
+        wait_until(lambda: re.search(pattern, self.said(LEARNER)), "the learner named the command")
+        with suppress(AssertionError):  # the container can end before the command does
+            self.kubectl(*shlex.split(re.findall(pattern, self.said(LEARNER))[0]))
+        wait_until(lambda: "the round is over; reports" in self.said(LEARNER), "the round was over")
+        wait_until(lambda: self.ended(LEARNER), "the learner's Job ended")
+        return "the printed command ended the round"
+
+    def delete_for_good(self) -> str:
+        """Deletes a pod whose state ends with it. Its peers must leave, and no pod may come without their ledgers."""
+        wait_until(lambda: self.logged("committed") == self.case.peers, "all peers had their roster")
+        pods = {one["metadata"]["name"] for one in self.get("pods", "--selector", f"app={PEERS}")["items"]}
+        self.kubectl("delete", "pod", min(pods))
+        wait_until(lambda: self.ended(PEERS) and self.ended(LEARNER), "both Jobs ended")
+        assert self.ended(PEERS) == {"Complete"}, "the peers' Job"
+        assert not self.get("job", PEERS)["status"].get("failed"), "the deleted pod was replaced"
+        return "its peers left, and it was not replaced"
+
+    def said(self, job: str) -> str:
+        """Returns the texts in the log of a Job's pods."""
+        return "\n".join(str(value) for line in self.log(job) for value in line.values())
+
     def ended(self, job: str) -> set[str]:
         """Returns ``Complete`` or ``Failed``, once the Job has ended."""
         return {one["type"] for one in self.get("job", job)["status"].get("conditions", [])} & {"Complete", "Failed"}
@@ -235,10 +268,14 @@ class Round:
             self.kubectl("create", "-f", "round/peers.yaml")
             wait_until(lambda: self.logged("listening") == self.case.peers, "all peers listened")
             time.sleep(LATE_SECONDS)
-        if self.case.fault in ("late", "alone"):
+        if self.case.fault in ("late", "alone", "end"):
             self.kubectl("create", "-f", "round/learner.yaml")
         else:
             self.follow("start the round")
+        if self.case.fault in ("end", "leave"):
+            said = self.end_by_hand() if self.case.fault == "end" else self.delete_for_good()
+            self.follow("clean up")
+            return said
         if self.case.victim is not None:
             self.inflict()
         wait_until(lambda: self.ended(LEARNER), "the learner's Job ended")
