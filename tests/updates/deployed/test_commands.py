@@ -85,6 +85,8 @@ def test_one_seed_gives_one_model_on_all_engines_and_with_deployed_parties_that_
         assert digests == {result["parameters_digest"]}
         learner.start()  # a platform can start a finished party again
         shards[0].start()
+        assert any("the learner tells those that return" in line for line in learner.process.stderr)
+        learner.process.terminate()
         assert learner.output() == []
         assert [line["outcome"] for line in shards[0].output()] == ["reported"] * 6
     assert main(["verify", "result"]) == 0
