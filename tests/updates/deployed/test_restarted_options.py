@@ -35,6 +35,7 @@ CONFLICTS = {
     "--max-colluder-epsilon": [{"--max-colluder-epsilon": "1"}],
     "--mechanism": [{"--mechanism": "resampling"}],
     "--minimum-size": [{"--minimum-size": "4"}],
+    "--once": [{"--once": ""}],
     "--trust-learner": [{"--trust-learner": ""}],
 }
 OF_ANOTHER_PEER = {"--key", "--new-state"}  # such a start does not open the state file with the run
