@@ -58,7 +58,7 @@ _USUAL_REPORT_EPSILON = 6.0  # of one report of private updates, with the learne
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerOutcome:
-    """How a round ended for a peer. The guarantees are None if it accepted no roster.
+    """How a round ended for a peer. The guarantees are None if it had no roster, or if a visit failed before using it.
 
     If ``open_to_all`` is true, the learner could have added members of its own, and against them only ``local_epsilon``
     holds.

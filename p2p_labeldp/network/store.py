@@ -32,6 +32,7 @@ from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import (
     Abandoned,
+    AskedFor,
     Checkpoint,
     Closed,
     ContributedAs,
@@ -42,6 +43,7 @@ from p2p_labeldp.protocol.stored_events import (
     RunClosed,
     RunOpened,
     Summed,
+    TookPool,
     Voted,
 )
 
@@ -74,9 +76,21 @@ A change of the tables needs a new version, and a script in ``legacy.state_files
 Entry = TypeVar("Entry", bound=Event)
 _LEDGERS: dict[type[Event], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
 """Table of each kind of ledger entry. Its columns are the fields of the event."""
-_CHECKPOINTED = (Flipped, Summed, EndedIn, Abandoned, Closed, Voted, LeftRound, ContributedAs, RunClosed)
+_CHECKPOINTED = (
+    Flipped,
+    AskedFor,
+    TookPool,
+    Summed,
+    EndedIn,
+    Abandoned,
+    Closed,
+    Voted,
+    LeftRound,
+    ContributedAs,
+    RunClosed,
+)
 """Events after which the write-ahead log is moved into the state file. Users who move the file could leave the log
-behind, and the log still contains erased data."""
+behind, and a peer would then choose again. The log also still contains erased data."""
 _SYSTEM_ERRORS = ("SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR", "SQLITE_NOMEM", "SQLITE_PERM", "SQLITE_READONLY")
 """Errors that say nothing about the content of the file."""
 

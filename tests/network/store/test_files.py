@@ -14,6 +14,7 @@ from p2p_labeldp.legacy.state_files import MIGRATIONS
 from p2p_labeldp.network import store as stores
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
 
 
 def test_every_commit_reaches_the_disk(open_store):
@@ -124,3 +125,16 @@ def test_a_file_of_version_3_is_upgraded_and_can_store_private_updates(open_stor
     one(contributed())
     assert UpdateLedger(one.contributions()).spent("data") == 6.0
     assert one._db.execute("PRAGMA user_version").fetchone() == (stores.SCHEMA_VERSION,)
+
+
+@pytest.mark.parametrize(
+    "choice",
+    [
+        AskedFor(peer=ME, mate="mate", mate_id=bytes(32)),
+        TookPool(peer=ME, pool=b"\7", reach=b"\7", sealed_label=b"box"),
+    ],
+    ids=["selection", "pool"],
+)
+def test_a_choice_is_in_the_state_file_itself_and_not_only_in_its_write_ahead_log(open_store, tmp_path, choice):
+    open_store()(choice)
+    assert (tmp_path / "state-wal").stat().st_size == 0

@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 from support.rounds.waiting_round import HOUR, LEARNER, WaitingRound
 
-from p2p_labeldp.events import Outcome, Pooled, Reason
+from p2p_labeldp.events import Guaranteed, Outcome, Pooled, Reason
 from p2p_labeldp.protocol.gossip.directory import sign_record
 from p2p_labeldp.protocol.learner import leavers
 from p2p_labeldp.protocol.messages import Call, Done, GetRoster, Push, Refusal, RosterReply, Topic
@@ -22,6 +22,12 @@ def waiting(**options):
 
 def test_members_get_the_records_from_a_learner_that_has_restarted():
     assert waiting().kill(LEARNER).start(LEARNER, *FEW).play(60).reported == ALL
+
+
+def test_a_restarted_peer_says_again_what_holds_for_its_label():
+    played = waiting().kill(0).start(0)
+    first, again = (one for one in played.network.facts if type(one) is Guaranteed and one.peer == played.id(0).hex())
+    assert replace(again, at=first.at) == first
 
 
 def test_a_restarted_learner_lists_the_peers_that_are_asleep():
