@@ -82,13 +82,13 @@ soak: install  ## kills real peers and learners 200 times during rounds; about 1
 soak-sites: install  ## 100 studies of twenty sites in network namespaces, with random faults; needs root and hours
 	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m support.soak.twenty_sites --studies 100 --faults 2 --least 15 --phase 6
 
-soak-containers: install  ## kills, pauses and disconnects 20 containers during rounds; needs Docker, and root to make a base; about 15 minutes
+soak-containers: install  ## kills, pauses, disconnects and restarts containers during rounds; SOAK=--help lists its cases; needs Docker, and root to make a base; about 30 minutes
 	[ "$(BASE)" != p2p-labeldp-base ] || docker image inspect $(BASE) > /dev/null 2>&1 || configs/deploy/make-base $(BASE)
 	PYTHON=$(BIN)/python configs/deploy/build-image $(BASE)
-	PYTHONPATH=tests $(BIN)/python -m support.soak.containers
+	PYTHONPATH=tests $(BIN)/python -m support.soak.containers $(SOAK)
 
 soak-kubernetes: install  ## deletes, drains and kills pods during rounds, on a cluster of its own; needs root and says what else; about 10 minutes
-	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes
+	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes $(SOAK)
 
 clean:  ## remove what make made
 	rm -rf $(VENV) $(OLDEST) build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
