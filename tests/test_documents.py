@@ -46,7 +46,7 @@ MINIMUM_BLOCKS = {
     "docs/optional/fault-search.md": 1,
     "docs/optional/masked-sums.md": 3,
     "docs/optional/mechanisms.md": 4,
-    "docs/optional/nodes.md": 1,
+    "docs/optional/nodes.md": 3,
     "docs/optional/sites.md": 1,
     "docs/optional/updates.md": 4,
     "docs/optional/updates-in-depth.md": 5,

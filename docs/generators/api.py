@@ -5,6 +5,7 @@ Internal modules are left out, because a name that the reference documents is pu
 
 import inspect
 import re
+from functools import cached_property
 from typing import Any
 
 from generators import docstrings
@@ -52,7 +53,7 @@ def _directive(entry: Entry) -> str:
 def _has_docstring(owner: type, name: str) -> bool:
     """Returns False for a field that the docstring of its class explains."""
     member = inspect.getattr_static(owner, name, None)
-    if inspect.isfunction(member) or isinstance(member, property | classmethod | staticmethod):
+    if inspect.isfunction(member) or isinstance(member, property | cached_property | classmethod | staticmethod):
         return True
     own = (base for base in owner.__mro__ if base.__module__.startswith("p2p_labeldp"))
     return any(name in docstrings.of_attributes(base) for base in own)

@@ -87,7 +87,13 @@ TOPICS = {
         Entry("api.comparing.Comparison", returned=True),
         Entry("api.comparing.Compared", returned=True),
     ),
-    "Run a protocol of your own": (Entry("Node"), Entry("Message"), Entry("run_nodes"), Entry("serve_node")),
+    "Run a protocol of your own": (
+        Entry("Node"),
+        Entry("Message"),
+        Entry("run_nodes"),
+        Entry("search_faults"),
+        Entry("serve_node"),
+    ),
     "Run a configuration": (
         Entry("load"),
         Entry("Config", returned=True),

@@ -5,5 +5,6 @@
 - ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``
 - ``notebook``: ``account``, ``measure`` and ``compare``; ``measuring/`` and ``comparing/`` do the work of the last two
 - ``learner_round`` and ``take_part``: a real learner and a real peer
-- ``nodes``: runs a user's own protocol; ``own_mechanism``: loads a user's own mechanism
+- ``nodes`` and ``node_search``: run a user's own protocol, and search it for faults
+- ``own_mechanism``: loads a user's own mechanism
 """

@@ -3,6 +3,7 @@
 population.py       with NumPy arrays, without messages
 virtual.py          with the state machines on an in-memory network
 virtual_network.py  that network; faults.py has the faults that it can inject
+virtual_nodes.py    a user's own nodes on that network
 processes/          with real processes and sockets, on the clock of local_round_clock.py
 fault_simulation/   on the same network with injected faults, to check the protocol
 

@@ -8,5 +8,6 @@ column_names.py          matches a peer's named features with those of the round
 peer_causes.py           says why a peer did not report
 http/                    sends messages as signed HTTP requests
 store.py                 state files; key_state.py opens the one of a key
+node_host.py             the host of a user's own node; node_state.py has its state file
 tls.py, monitoring.py    optional TLS, health checks and metrics
 """

@@ -6,7 +6,7 @@ machine.py, effects.py     what all state machines share
 outbox.py                  what a part of a state machine may do
 codec.py                   the base of all messages, and their encoding
 retries.py                 when a request is repeated
-node.py                    a user's own protocol
+node.py                    a user's own protocol; node_*.py have its alarms, its checks and its encoding
 
 The others are the label protocol, and the protocols that build on it:
 

@@ -11,6 +11,7 @@ scenario_run.py    runs one such round and checks it
 pool_witness.py    records calls, endorsements and certificates for these checks
 sum_scenario.py    the same for masked counts
 studies/           the same for studies among sites
+node_faults.py     draws the faults of a seed for a user's own nodes
 search.py          runs many rounds
 shrinking.py       finds out which faults a failing run needs
 """
