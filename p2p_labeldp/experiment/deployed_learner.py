@@ -34,6 +34,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.wording import duration
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import LearnerSetup
@@ -130,6 +131,8 @@ async def lead(
         what = "it resumes its interrupted round" if resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}")
         say(f"classes: {','.join(parameters.classes)}")
+        if parameters.mail:
+            say(f"peers need no open port; a cluster waits {duration(parameters.mail)} for a member that is away")
         if parameters.masking is not None:
             say(tolerated_colluders.announcement(parameters.masking, parameters.target_epsilon))
         if warning := open_round_warning(prepared, keys):

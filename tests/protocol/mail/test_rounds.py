@@ -1,18 +1,21 @@
 """Peers without a port report through the learner, alone or together with peers that have one."""
 
+from contextlib import closing
+
 import pytest
 from msgspec.structs import replace
 from support.rounds.mail_round import HOUR, MailRound
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Guaranteed, Outcome, Reason, Rejected
+from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import letters
 from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.learner import peer_records
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import Call, Digest, Mail, Post, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.stored_events import Posted, Recorded, TookPool, Waited
+from p2p_labeldp.protocol.stored_events import Closed, Posted, Recorded, TookPool, Waited
 
 
 def endings(played, peers=None):
@@ -187,11 +190,15 @@ def test_a_member_cannot_make_the_learner_store_more_than_one_letter_a_slot():
     assert sum(len(one.calls + one.answers) for one in stored) == 5 * 36 + 115  # only peer 0 has called it
 
 
-def test_the_learner_erases_letters_and_records_at_the_end():
-    played = MailRound(6).play(60)
-    assert {Posted, Recorded} <= set(map(type, played.stores[None].facts()))
-    played.wait(25 * HOUR)
-    assert not {Posted, Recorded, Waited} & set(map(type, played.stores[None].facts()))
+def test_the_state_file_of_the_learner_loses_letters_and_records_at_the_end(tmp_path):
+    played = MailRound(4).visit(0, 1, 2, 3).wait(100).play(60)
+    with closing(Store(tmp_path / "learner.state", peer_id="learner")) as store:
+        for event in played.stores[None].facts():
+            store(event)
+        assert {Posted, Recorded, Waited} <= set(map(type, store.facts()))
+        store(played.wait(25 * HOUR).of(None, Closed)[0])
+        for kept in (store, played.stores[None]):
+            assert not {Posted, Recorded, Waited} & set(map(type, kept.facts()))
 
 
 @pytest.mark.slow

@@ -4,13 +4,16 @@ import pytest
 from support.rounds.mail_round import HOUR, MailRound
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Away, Ended, Flipped, Outcome, Pooled, Reason
+from p2p_labeldp.events import SHORT_ID, Away, Ended, Flipped, Outcome, Pooled, Reason
+from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.address import NOWHERE
 from p2p_labeldp.protocol.learner import mail_pool, silence
 from p2p_labeldp.protocol.messages import Mail, Post
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Certified, Posted, TookPool
+
+pytestmark = pytest.mark.slow
 
 ALL = range(8)
 
@@ -154,3 +157,13 @@ def test_a_latecomer_gets_its_roster_if_the_pool_lacks_its_endorsement():
     played = with_a_pool_without_peer_0().visit(1, 2, 3, 4).wait(2 * HOUR + 60).visit(0)
     assert played.of(None, Certified)
     assert played.visit(1, 2, 3, 4).reports
+
+
+def test_the_learner_says_for_how_many_members_a_cluster_waits():
+    played, said = slow_round().visit(*ALL), []
+    played.visit(*[*range(2, 8)] * 2).wait(60)
+    LearnerStatus(played.terms.deadlines, said.append, patience=played.terms.patience).look_at_waits(
+        played.learner, played.network.now
+    )
+    ids = ", ".join(played.ids[peer].hex()[:SHORT_ID] for peer in (0, 1))
+    assert said[0].endswith(f"cluster 0 waits for 2 of 8 members: 2 without a port ({ids})")
