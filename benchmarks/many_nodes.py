@@ -1,7 +1,7 @@
 """Time and memory of a user's protocol on many nodes, beside the same protocol in SimPy.
 
     pip install simpy
-    python benchmarks/many_nodes.py [--nodes 10000] [--repeats 3]
+    python benchmarks/many_nodes.py [--nodes 10000] [--repeats 1]
 
 SimPy is no dependency of the package, so install it first. The protocol is push-pull averaging: once a second, each
 node sends its number to a random neighbour, which replies with its own, and both move to the mean. It runs for 20
@@ -14,8 +14,10 @@ how a message is modelled, so there are three versions:
     SimPy              a process carries each message, and calls the recipient's handler
     SimPy, callbacks   no process: the handler is a callback of a timeout, which is the least that SimPy can do
 
-Each measurement runs in a new process. CPU time is the least of the repeats, without the imports and the making of the
-graph. Memory is the peak of the whole process, with both. The exit status is 1 if a claim fails:
+Each case has a process of its own. On a shared computer, the same work can take twice the CPU time a few seconds later.
+So the processes take turns, one simulated second each, and the case with a tenth of the nodes runs ten times. CPU time
+is the mean of a run, without the imports and the making of the graph. Memory is the peak of the whole process, with
+both. The exit status is 1 if a claim fails:
 
 1. On the graph, the nodes need at most 250 MiB, and ten times the nodes cost at most 15 times the CPU time.
 2. Without a topology, where ``others`` lists all other nodes, they need at most 1 GiB.
@@ -26,6 +28,7 @@ from __future__ import annotations
 
 import argparse
 import importlib.util
+import itertools
 import json
 import random
 import resource
@@ -33,6 +36,7 @@ import statistics
 import subprocess
 import sys
 import time
+from contextlib import ExitStack
 from functools import partial
 from typing import NamedTuple
 
@@ -73,21 +77,24 @@ class Averaging(Node):
         self.result -= reply.number
 
 
-def with_nodes(graph, values):
-    """Returns the final numbers, and the number of messages."""
+def with_nodes(graph, values, pause):
+    """Returns the final numbers, and the number of messages. Calls ``pause`` after each simulated second."""
     sent = []
 
     def count(nodes, now):
-        sent.append(sum(node.traffic()[0] for node in nodes.values()))
+        if now == SECONDS:
+            sent.append(sum(node.traffic()[0] for node in nodes.values()))
+        if now:
+            pause()
 
     results = run_nodes(
-        Averaging, values, seconds=SECONDS, seed=1, topology=graph, latency=LATENCY, watch=count, every=SECONDS
+        Averaging, values, seconds=SECONDS, seed=1, topology=graph, latency=LATENCY, watch=count, every=1
     )
     return list(results.values()), sent[-1]
 
 
-def with_simpy(graph, values, *, stores=False, callbacks=False):
-    """Returns the final numbers, and the number of messages."""
+def with_simpy(graph, values, pause, *, stores=False, callbacks=False):
+    """Does the same as ``with_nodes``."""
     import simpy
 
     world, rng, numbers, sent = simpy.Environment(), random.Random(1), list(values), 0  # noqa: S311  a benchmark
@@ -131,7 +138,9 @@ def with_simpy(graph, values, *, stores=False, callbacks=False):
         world.process(cycle(index))
         if stores:
             world.process(listen(index))
-    world.run(until=SECONDS)
+    for second in range(1, SECONDS + 1):
+        world.run(until=second)
+        pause()
     return numbers, sent
 
 
@@ -150,14 +159,16 @@ class Cost(NamedTuple):
     messages: int
 
 
-def cost_here(way: str, nodes: int) -> Cost:
+def cost_here(way: str, nodes: int, runs: int, pause) -> Cost:
     """Runs the protocol in this process, and checks that it has found the mean."""
     graph = None if way.endswith("no topology") else nx.random_regular_graph(DEGREE, nodes, seed=1)
     values = [float(index) for index in range(nodes)]
-    WAYS[way](nx.cycle_graph(3), values[:3])  # for the imports
+    WAYS[way](nx.cycle_graph(3), values[:3], lambda: None)  # for the imports
+    pause()
     began = time.process_time()
-    numbers, messages = WAYS[way](graph, values)
-    seconds = time.process_time() - began
+    for _ in range(runs):
+        numbers, messages = WAYS[way](graph, values, pause)
+    seconds = (time.process_time() - began) / runs
     assert messages == 2 * CYCLES * nodes
     assert abs(statistics.fmean(numbers) / statistics.fmean(values) - 1) < 1e-9
     assert statistics.pstdev(numbers) < 1e-3 * statistics.pstdev(values)
@@ -165,31 +176,57 @@ def cost_here(way: str, nodes: int) -> Cost:
     return Cost(seconds, peak, messages)
 
 
-def cost(way: str, nodes: int) -> Cost:
-    command = [sys.executable, __file__, "--nodes", str(nodes), "--only", way]
-    return Cost(*json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout))
+def taking_turns(runs: int):
+    """Returns a pause that hands back the turn at its first call, and then after every ``runs`` simulated seconds."""
+    calls = itertools.count()
+
+    def pause():
+        if next(calls) % runs == 0:
+            print(flush=True)
+            sys.stdin.readline()
+
+    return pause
+
+
+def costs(cases: list[tuple[str, int, int]]) -> list[Cost]:
+    """Runs each case of way, nodes and runs in a process, of which only one works at a time."""
+    with ExitStack() as stack:
+        children = []
+        for way, nodes, runs in cases:
+            command = [sys.executable, __file__, "--only", way, "--nodes", str(nodes), "--turns", str(runs)]
+            child = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            children.append(stack.enter_context(child))
+            stack.callback(child.kill)
+            child.stdout.readline()
+        for turn in range(SECONDS + 1):
+            print(f"\r{turn} of {SECONDS} simulated seconds", end="\n" * (turn == SECONDS), file=sys.stderr)
+            lines = []
+            for child in children:
+                print(file=child.stdin, flush=True)
+                lines.append(child.stdout.readline())
+        return [Cost(*json.loads(line)) for line in lines]
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--nodes", type=int, default=10_000, help="at least 300")
-    parser.add_argument("--repeats", type=int, default=3)
+    parser.add_argument("--repeats", type=int, default=1)
     parser.add_argument("--only", choices=WAYS, help="prints CPU seconds, MiB and messages of one run")
+    parser.add_argument("--turns", type=int, default=0, help=argparse.SUPPRESS)
     given = parser.parse_args()
-    if given.nodes < 300 or given.repeats < 1:
+    if given.nodes < (30 if given.only else 300) or given.repeats < 1:
         parser.error("at least 300 nodes and one repeat are needed")
     if importlib.util.find_spec("simpy") is None and (given.only or "SimPy").startswith("SimPy"):
         parser.error("SimPy is not installed; run `pip install simpy`")
     if given.only:
-        print(json.dumps(cost_here(given.only, given.nodes)))
+        pause = taking_turns(given.turns) if given.turns else lambda: None
+        print(json.dumps(cost_here(given.only, given.nodes, given.turns or 1, pause)))
         return 0
-    cases = [("run_nodes", given.nodes // 10), *((way, given.nodes) for way in WAYS)]
-    repeats = []
-    for repeat in range(given.repeats):  # in turns, so that a busy minute slows all alike
-        print(f"repeat {repeat + 1} of {given.repeats}", file=sys.stderr)
-        repeats.append([cost(*case) for case in cases])
-    few, many, complete, inboxes, simpy, floor = best = [min(costs) for costs in zip(*repeats, strict=True)]
-    for (way, nodes), (seconds, mebibytes, messages) in zip(cases, best, strict=True):
+    cases = [("run_nodes", given.nodes // 10, 10), *((way, given.nodes, 1) for way in WAYS)]
+    repeats = zip(*(costs(cases) for _ in range(given.repeats)), strict=True)
+    means = [Cost(*map(statistics.mean, zip(*found, strict=True))) for found in repeats]
+    few, many, complete, inboxes, simpy, floor = means
+    for (way, nodes, _), (seconds, mebibytes, messages) in zip(cases, means, strict=True):
         print(f"{way:23} {nodes:7,} nodes {seconds:6.2f} s {mebibytes:5.0f} MiB {messages / seconds:8,.0f} messages/s")
     growth, speed = many.seconds / few.seconds, simpy.seconds / many.seconds
     print(f"ten times the nodes cost {growth:.1f} times the CPU time")
