@@ -48,6 +48,14 @@ def test_the_scenarios_have_every_lie_and_a_crash_at_every_write():
     assert {"Voted", "Proposed"} <= stored <= {one.about for one in faults if isinstance(one, Crash)}
 
 
+@pytest.mark.slow
+def test_no_choice_of_a_scenario_comes_from_the_operating_system():
+    for seed in (1, 4, 5):
+        first, second = (run.play(scenario.draw(seed, "crashes", sites=4)) for _ in range(2))
+        assert first.shifts  # the selections
+        assert first == second
+
+
 def test_a_seed_gives_the_same_trace(capsys):
     printed = []
     for _ in range(2):

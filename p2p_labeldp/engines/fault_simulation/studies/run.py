@@ -40,6 +40,10 @@ LAST_START = STUDY_SECONDS - 6 * PHASE_SECONDS
 RESTART_SECONDS = 0.2  # if the learner restarts a site
 
 
+class _SeededSecret(Secret):
+    """The choices of a row in a scenario. For a ``Secret`` itself, the operating system would draw the selection."""
+
+
 def play(scenario: StudyScenario) -> ScenarioResult:
     """Simulates a study, and again with other labels and selections, up to the first certificate."""
     run = StudyRun(scenario, secrets=0).run(STUDY_SECONDS + 2 * GRACE_SECONDS)
@@ -227,7 +231,7 @@ class StudyRun:
         return RowSetup(
             example=Example(features=(float(cluster),), label=label),
             keys=self._keys_of(row),
-            randomness=Secret(hashlib.sha256(b"%s %d" % (name, self._starts[row[0]])).digest()),
+            randomness=_SeededSecret(hashlib.sha256(b"%s %d" % (name, self._starts[row[0]])).digest()),
             ledger=self._file(id_of(row).hex()).ledger(),
         )
 
