@@ -34,6 +34,7 @@ def command(
 ) -> None:
     import asyncio
 
+    from p2p_labeldp.protocol.address import format_place
     from p2p_labeldp.sites import codes, invitation, office
     from p2p_labeldp.sites.services import ServiceClient
     from p2p_labeldp.sites.site_list import SiteList
@@ -49,7 +50,7 @@ def command(
             name, envelope, done = code, b"", "removed"
             if not remove:
                 envelope, found = await office.application_with(codes.typed(code, field="CODE"), invited, learner)
-                where = "no open port" if found.place is None else f"{found.place.host}:{found.place.port}"
+                where = "no open port" if found.place is None else format_place(found.place.host, found.place.port)
                 name, done = found.name, f"admitted ({counted(len(found.peers), 'row')}, {where})"
             if site not in (None, name):
                 raise ConfigurationError(f"{site!r} given, but the code is for {name}; nothing changed", field="--site")

@@ -19,6 +19,7 @@ from p2p_labeldp.events import Accepted, Answered, Ended, Event, Rejected, Traff
 from p2p_labeldp.network import listening
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http.client import TrafficCount
+from p2p_labeldp.protocol.address import format_place
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 SHUTDOWN_SECONDS = 0.2  # for unfinished responses; then open connections are closed
@@ -84,7 +85,8 @@ class Operator:
         try:
             self._listener = await listening.create_server(self._web, host, port)
         except OSError as error:
-            raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="--operator") from error
+            problem = f"cannot listen on {format_place(host, port)}: {error}"
+            raise ConfigurationError(problem, field="--operator") from error
         return int(self._listener.sockets[0].getsockname()[1])
 
     async def close(self) -> None:

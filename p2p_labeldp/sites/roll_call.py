@@ -21,6 +21,7 @@ from typing import Annotated
 from msgspec import Meta
 
 from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.protocol.address import format_place
 from p2p_labeldp.protocol.messages import STATE_BYTES, Hash
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.limits import MAX_SITES
@@ -116,7 +117,9 @@ def line_up(sites: SiteList, reaches: Mapping[bytes, Reach]) -> LineUp:
     def commonest(site: bytes, failures: list[Direct]) -> str:
         [(failure, count)] = Counter(sorted(failures)).most_common(1)
         place = sites.sites[site].place
-        return f"{count} of {len(rest) - 1} sites " + SEEN[failure].format(place and f"{place.host}:{place.port}")
+        return f"{count} of {len(rest) - 1} sites " + SEEN[failure].format(
+            place and format_place(place.host, place.port)
+        )
 
     while failed := Counter(a for a in rest for b in rest - {a} if not (reached[a, b] and reached[b, a])):
         for site in (site for site, count in failed.items() if count == max(failed.values())):

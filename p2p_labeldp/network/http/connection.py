@@ -15,6 +15,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import listening, open_files
 from p2p_labeldp.network.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS
 from p2p_labeldp.network.http.tls_connection import Secured
+from p2p_labeldp.protocol.address import format_place
 
 READ_BYTES = 1 << 15  # aiohttp stops reading a body when twice as much waits for the handler
 LINGER_SECONDS = 0.5  # delay before closing, so that a refused client can finish sending and read the reason
@@ -72,7 +73,9 @@ class Listener:
                     same.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)  # connections inherit it
                     same.listen(BACKLOG)
         except OSError as error:
-            raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="address") from error
+            raise ConfigurationError(
+                f"cannot listen on {format_place(host, port)}: {error}", field="address"
+            ) from error
         return int(self._listener.sockets[0].getsockname()[1])
 
     async def close(self) -> None:

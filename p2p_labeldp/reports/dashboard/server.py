@@ -32,7 +32,7 @@ from aiohttp import web
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
 from p2p_labeldp.network import listening
-from p2p_labeldp.protocol.address import authority, is_loopback
+from p2p_labeldp.protocol.address import authority, format_place, is_loopback
 from p2p_labeldp.reports.dashboard.board import Board, Kind
 from p2p_labeldp.reports.dashboard.page import closing_of, page
 from p2p_labeldp.reports.dashboard.resources import look
@@ -280,7 +280,8 @@ def serving(
         port = dashboard.start(port)
     except OSError as error:
         if place is not None:
-            raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="--dashboard") from error
+            problem = f"cannot listen on {format_place(host, port)}: {error}"
+            raise ConfigurationError(problem, field="--dashboard") from error
         port = dashboard.start(0)
     if not is_loopback(host):
         say(f"note: anyone who can reach {authority(host, port)} can watch; the page is neither signed nor encrypted")

@@ -15,6 +15,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol.address import bracketed
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.sites import invitation, messages, office, site_state
@@ -48,9 +49,10 @@ def on_own_clock(test):
 
 def described(*, scheme="http", **changes):
     """Writes the description of a study, and the keys."""
+    host = bracketed(HOST)
     learner, relay = (
-        f'{{ address = "{scheme}://{HOST}:{port}", id = "{KEYS[role].peer_id.hex()}", run_by = "its owner" }}'
-        for role, port in zip(("learner", "relay"), free_ports(2), strict=True)
+        f'{{ address = "{scheme}://{host}:{port}", id = "{KEYS[role].peer_id.hex()}", run_by = "its owner" }}'
+        for role, port in zip(("learner", "relay"), free_ports(2, HOST), strict=True)
     )
     values = {
         "title": '"Heart"',
@@ -62,7 +64,7 @@ def described(*, scheme="http", **changes):
         "start": "{ enough = 5, least = 3 }",
         "learner": learner,
         "relays": f"[{relay}]",
-        "networks": f'["{HOST}/32"]',
+        "networks": f'["{HOST}"]',
         "phase_seconds": PHASE,
     }
     for name, secret in SECRETS.items():
@@ -105,10 +107,12 @@ def reach(sites, name, *, missed=(), call=b"call"):
 class Small:
     """Runs the parties as tasks. Oslo and Porto have no open port."""
 
+    tls = None  # of the learner and the relay
+
     def __init__(self, ages=(50.0,), **changes):
         self.invitation, self.tasks = invited(**changes), {}
         self.examples = [Example(features=(age,), label=1) for age in ages]
-        self.places = {name: Place(HOST, port) for name, port in zip(NAMES, free_ports(3), strict=False)}
+        self.places = {name: Place(HOST, port) for name, port in zip(NAMES, free_ports(3, HOST), strict=False)}
         self.lines = {name: [] for name in SECRETS}
         self.stopped, self.states = asyncio.Event(), {}
 
@@ -124,7 +128,7 @@ class Small:
         asyncio.get_running_loop().call_later(0.1, gc.collect)
 
     async def _serve(self, server, service, work):
-        await server.start(*service.place())
+        await server.start(*service.place(), tls=self.tls)
         try:
             return await work()
         finally:
