@@ -19,7 +19,7 @@ from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
 from p2p_labeldp.config.uses import Use
-from p2p_labeldp.deployment import needs
+from p2p_labeldp.deployment import image_names, needs
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.engines.processes import machine_limits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -129,6 +129,7 @@ def compose(
         check_machine(peers=peers, shards=shards, memory_mib=mib, subnet=_network(subnet), updates=updates)
         return [composing.shard_host(i) for i in range(shards)]
 
+    _check_images(image, shard_image)
     plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, hosts, composing.LEARNER)
     uid, gid = secrets_owner()
     if shard_image is None and image == IMAGE and not plan.updates:  # private updates need SciPy
@@ -165,6 +166,7 @@ def k8s(
     shard_image: ShardImage = None,
     table: TableOptions,
 ) -> None:
+    _check_images(image, shard_image)
     if storage_class is not None and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", storage_class):
         raise ConfigurationError(
             f"{storage_class[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
@@ -345,6 +347,11 @@ def _note(text: str) -> None:
 def _warn(text: str) -> None:
     """Prints what can make the round fail. The commands do so last, so that it stays in view."""
     typer.echo(f"warning: {text}", err=True)
+
+
+def _check_images(image: str, shard_image: str | None) -> None:
+    image_names.check(image, field="--image")
+    image_names.check(shard_image, field="--shard-image")
 
 
 def _network(subnet: str | None) -> ipaddress.IPv4Network | None:

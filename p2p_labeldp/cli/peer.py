@@ -17,6 +17,7 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.network.options import address_of, bind_of, keys_of, learner_of
@@ -345,9 +346,9 @@ def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Exampl
 
 def example_of(content: ShardContent, label_space: LabelSpace, *, label_id: str, whose: str, field: str) -> Example:
     """Returns the example of a file's content. An error says ``whose`` label is wrong, and never the label."""
-    if content.label not in label_space.classes:
+    if (label := class_named(content.label, label_space.classes)) is None:
         raise ConfigurationError(
             f"the label {whose} is not a class of this round; it must be one of {', '.join(label_space.classes)}",
             field=field,
         )
-    return Example(features=tuple(content.features), label=label_space.classes.index(content.label), label_id=label_id)
+    return Example(features=tuple(content.features), label=label_space.classes.index(label), label_id=label_id)

@@ -4,6 +4,8 @@
 - ``update_plan``: the same for a run of private updates
 - ``needs``: the memory and the open files of each container
 - ``shard``: settings and secrets of one container of peers
+- ``example_file``: reads the file with one peer's example
+- ``image_names``: checks the name of an image
 - ``compose``: the Docker Compose file, for one computer
 - ``kubernetes``: the Kubernetes files
 - ``files``: writes all files, among them the rows that get no peer, with secrets readable by their owner only

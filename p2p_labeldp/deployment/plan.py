@@ -24,6 +24,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.deployment import needs, peer_limits
+from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.needs import PEER_FILES as PEER_FILES
 from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent
@@ -227,7 +228,7 @@ def make(
             ShardContent(features=row.tolist(), label=parameters.classes[int(label)])
             for row, label in zip(local.features, local.labels, strict=True)
         ]
-    check_examples(examples, classes=parameters.classes, dimension=local.features.shape[1])
+    examples = check_examples(examples, classes=parameters.classes, dimension=local.features.shape[1])
     # A peer's host and port are public and give its index, so the index must not show the order of the examples.
     examples = sorted(examples, key=lambda example: (example.features, example.label))
     random.SystemRandom().shuffle(examples)
@@ -317,12 +318,15 @@ def id_of(key: str) -> bytes:
     return Keys(Secret(bytes.fromhex(key)).identity()).peer_id
 
 
-def check_examples(examples: Sequence[ShardContent], *, classes: Sequence[str], dimension: int) -> None:
-    """Refuses an example with another class or number of features."""
+def check_examples(examples: Sequence[ShardContent], *, classes: Sequence[str], dimension: int) -> list[ShardContent]:
+    """Returns the examples with each label spelt as its class. Refuses another class or number of features."""
+    checked = []
     for i, example in enumerate(examples):
-        if example.label not in classes:  # the message names the file, never the label
+        if (label := class_named(example.label, classes)) is None:  # the message names the file, never the label
             raise ConfigurationError(f"the label in {i}.json is not one of {', '.join(classes)}", field="--examples")
         if len(example.features) != dimension:
             raise ConfigurationError(
                 f"{i}.json has {len(example.features)} features; {dimension} are needed", field="--examples"
             )
+        checked.append(ShardContent(features=example.features, label=label))
+    return checked

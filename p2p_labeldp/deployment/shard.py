@@ -1,10 +1,10 @@
 """Settings and secrets of one container of peers, as a JSON file."""
 
-import json
 from pathlib import Path
 
 import msgspec
 
+from p2p_labeldp.deployment import example_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 
@@ -78,11 +78,5 @@ def read(file: str) -> Shard:
 
 def read_content(file: str, *, field: str) -> ShardContent:
     """Reads the JSON file of one example. Errors name the option ``field``, and never the label."""
-    with refusing_path(file, "read", field=field):
-        data = Path(file).read_bytes()
-    try:  # Windows editors and PowerShell write a byte order mark, or UTF-16
-        return msgspec.json.decode(data.decode(json.detect_encoding(data)), type=ShardContent)
-    except (ValueError, RecursionError):  # msgspec's errors are ValueErrors
-        raise ConfigurationError(
-            f'{file!r} is not an example; it must be {{"features": [numbers], "label": "class"}}', field=field
-        ) from None
+    features, label = example_file.read(file, field=field)
+    return ShardContent(features=features, label=label)

@@ -43,7 +43,7 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
     if examples is None:
         rows = zip(local_run.features.tolist(), local_run.labels.tolist(), strict=True)
         examples = [ShardContent(features=row, label=classes[label]) for row, label in rows]
-    check_examples(examples, classes=classes, dimension=len(local_run.terms.shift))
+    examples = check_examples(examples, classes=classes, dimension=len(local_run.terms.shift))
     limits, office, learner_key = _limits(prepared), Keys(secure().identity()), secure().to_hex()
 
     def member(example: ShardContent) -> Member:

@@ -1,0 +1,74 @@
+"""A peer's example is read as its owner meant it, or the error names the part that is wrong."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from p2p_labeldp.cli import main
+from p2p_labeldp.cli.peer import read_example
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.errors import ConfigurationError
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def read(text, classes=("healthy", "secret")):
+    Path("own.json").write_text(text, encoding="utf-8")
+    return read_example("own.json", LabelSpace(classes=classes), label_id="label")
+
+
+@pytest.mark.parametrize(
+    ("label", "classes"),
+    [("1", ("0", "1")), ("1.0", ("0", "1")), ("1", ("0.0", "1.0")), ("true", ("False", "True")), ("1", ("01", "1"))],
+)
+def test_a_number_is_the_label_if_it_names_a_class(label, classes):
+    example = read(f'{{"features": [61, 38.5], "label": {label}}}', classes)
+    assert (example.features, example.label) == ((61.0, 38.5), 1)
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ('{"features": [61, null], "label": "secret"}', "feature 2 is missing"),
+        ('{"features": [NaN], "label": "secret"}', "feature 1 is missing"),
+        ('{"features": [1e999], "label": "secret"}', "feature 1 is infinite"),
+        ('{"features": ["61"], "label": "secret"}', "feature 1 is a text; write it as a number, without quotes"),
+        ('{"features": [true], "label": "secret"}', "feature 1 is true or false"),
+        ('{"features": [[61]], "label": "secret"}', "feature 1 is a list"),
+        ('{"features": {"age": 61}, "label": "secret"}', '"features" is no list'),
+        ('{"features": [61], "label": "secret", "id": 7}', "the further key 'id'"),
+        ('{"features": [61], "secret": true}', 'the key "label" is missing'),
+        ('{"features": [61], "label": null}', "the label is missing"),
+        ('{"features": [61], "label": ["secret"]}', "the label is a list"),
+        ('{"features": [61],\n"label": "secret",}', "in line 2; remove the comma"),
+        ("{'features': [61], 'label': 'secret'}", "straight double quotes"),
+        ('{"features": [None], "label": "secret"}', "in place of Python's words"),
+        ('[{"features": [61], "label": "secret"}]', "no single JSON object"),
+        ("", "it is empty"),
+    ],
+)
+def test_the_error_names_the_fault_and_no_value(text, words):
+    with pytest.raises(ConfigurationError) as caught:
+        read(text)
+    assert words in str(caught.value)
+    assert not any(value in str(caught.value) for value in ("secret", "61"))
+
+
+def test_a_number_that_names_no_class_is_not_taken_as_an_index():
+    with pytest.raises(ConfigurationError, match="is not a class of this round"):
+        read('{"features": [61], "label": 1}')
+
+
+@pytest.mark.slow
+def test_deploy_spells_a_number_as_its_class():
+    Path("table.csv").write_text("age,ill\n" + "".join(f"{20 + i * 7 % 31},{i % 2}\n" for i in range(80)))
+    for i in range(24):
+        Path(f"{i}.json").write_text(json.dumps({"features": [20 + i], "label": float(i % 2)}))
+    options = ["--label", "ill", "--peers", "24", "--shards", "4", "--examples", ".", "--out", "round"]
+    assert main(["deploy", "compose", "table.csv", *options]) == 0
+    shards = [json.loads(file.read_text()) for file in Path("round").rglob("*shard*.json")]
+    assert {peer["example"]["label"] for shard in shards for peer in shard["peers"]} == {"0", "1"}

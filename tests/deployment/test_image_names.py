@@ -1,0 +1,34 @@
+"""``deploy`` takes every name of an image, and nothing else."""
+
+import pytest
+
+from p2p_labeldp.cli import main
+from p2p_labeldp.deployment import image_names
+from p2p_labeldp.errors import ConfigurationError
+
+DIGEST = f"sha256:{'ab' * 32}"
+
+
+@pytest.mark.parametrize(
+    "image",
+    ["a", "p2p_labeldp:V1.0-rc", "Registry.example:5000/team/a__b:1", f"a@{DIGEST}", f"[::1]:5000/a:1@{DIGEST}"],
+)
+def test_a_name_can_have_a_registry_a_tag_and_a_digest(image):
+    assert image_names.check(image, field="--image") is None
+
+
+@pytest.mark.parametrize(
+    "image", ["", " a", "a\n", "Labels", "a:", ":1", "a/", "a//b", "a:1:2", "a@sha256:1", "$IMAGE"]
+)
+def test_any_other_text_is_refused(image):
+    with pytest.raises(ConfigurationError, match=r"^--image: .* given; an image such as"):
+        image_names.check(image, field="--image")
+
+
+@pytest.mark.parametrize("option", ["--image", "--shard-image"])
+@pytest.mark.parametrize("kind", ["compose", "k8s"])
+def test_the_commands_refuse_it_before_they_write(kind, option, tmp_path, capsys):
+    sizes = ["--peers", "24", "--shards", "4"]
+    assert main(["deploy", kind, "iris", *sizes, option, "https://a.example/b:1", "--out", str(tmp_path)]) == 2
+    assert f"{option}: 'https://a.example/b:1' given; the name of an image has no https://" in capsys.readouterr().err
+    assert list(tmp_path.iterdir()) == []
