@@ -8,14 +8,23 @@ file name therefore has the decorator ``plain_arguments``. This module does not 
 import functools
 import inspect
 import os
-from collections.abc import Callable, Mapping
+import re
+import reprlib
+from collections.abc import Callable, Iterable, Mapping, Sized
 from pathlib import Path
 from typing import Any, TypeVar, cast
+
+from p2p_labeldp import user_paths
+from p2p_labeldp.errors import ConfigurationError
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 _DATA = ("Any", "ArrayLike", "object", "Hashable")
 """Annotations of arguments that hold the user's data or objects, whose types and column names must be kept."""
+_FILES_AS_TEXT = ("enrolment", "tls_certificate", "tls_key", "tls_authority", "data_directory")
+"""Arguments that are paths, although the code behind them takes only a text."""
+_SEQUENCE = re.compile(r"(?:collections\.abc\.)?Sequence\[(?:typing\.)?(int|str|Any)\]( \| None)?")
+_LISTS = {"int": "[8, 16]", "str": "['a', 'b']", "Any": "['no', 'yes']"}
 _DEPTH = 8  # no argument is nested more deeply, but a list can contain itself
 
 
@@ -47,10 +56,11 @@ def plain_arguments(function: F) -> F:
     """Decorator that applies ``plain`` to the arguments of a function or coroutine function.
 
     It follows the annotations. Data are passed on unchanged, and an argument that takes a ``Path`` gets every path as
-    a ``Path``, because a text could be mistaken for the name of a bundled configuration.
+    a ``Path``, because a text could be mistaken for the name of a bundled configuration. Paths are resolved as
+    ``user_paths`` says. An argument that takes a list gets one, or is refused by its name.
     """
     parameters = inspect.signature(function).parameters.values()
-    converters = {one.name: _converter(str(one.annotation)) for one in parameters}
+    converters = {one.name: _converter(one.name, str(one.annotation)) for one in parameters}
     positions = [converters[one.name] for one in parameters if one.kind is one.POSITIONAL_OR_KEYWORD]
 
     def converted(args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
@@ -69,19 +79,44 @@ def plain_arguments(function: F) -> F:
     return cast("F", wrapper)
 
 
-def _converter(annotation: str) -> Callable[[Any], Any]:
+def is_path(name: str, annotation: str) -> bool:
+    """Returns whether an argument of a public function can be the path of a file or directory."""
+    return "Path" in annotation or name in _FILES_AS_TEXT
+
+
+def _converter(name: str, annotation: str) -> Callable[[Any], Any]:
+    if sequence := _SEQUENCE.fullmatch(annotation):
+        return functools.partial(_list, name=name, item=sequence[1], optional=bool(sequence[2]))
     if "Mapping" not in annotation and any(word in annotation for word in _DATA):
         return _text_if_path if annotation.startswith("str") else _unchanged  # a mechanism can be FILE.py:NAME
-    return _path_or_plain if "Path" in annotation else plain
+    return functools.partial(_path, name=name) if is_path(name, annotation) else plain
 
 
 def _unchanged(value: Any) -> Any:
     return value
 
 
+def _list(value: Any, *, name: str, item: str, optional: bool) -> Any:
+    """Takes one value for a list of numbers or texts. Any other text would be read as a list of its letters."""
+    if value is None and optional:
+        return None
+    given = plain(value)
+    if isinstance(given, Iterable) and not isinstance(given, str | bytes):
+        kept = value if item == "Any" else given  # classes keep their types
+        return kept if isinstance(kept, Sized) else list(kept)  # a generator could be read only once
+    if type(given).__name__ == item:
+        return [given] if given != "" else []
+    raise ConfigurationError(f"{reprlib.repr(given)} given; a list is needed, such as {_LISTS[item]}", field=name)
+
+
 def _text_if_path(value: Any) -> Any:
     return plain(value) if isinstance(value, os.PathLike) else value
 
 
-def _path_or_plain(value: Any) -> Any:
-    return Path(plain(value)) if isinstance(value, os.PathLike) else plain(value)
+def _path(value: Any, *, name: str) -> Any:
+    if not isinstance(text := plain(value), str):
+        return text
+    text = user_paths.resolved(text, field=name)
+    if name == "out":
+        user_paths.check_directory_name(text, field=name)
+    return Path(text) if isinstance(value, os.PathLike) and name not in _FILES_AS_TEXT else text

@@ -106,9 +106,9 @@ def tiny(monkeypatch, tmp_path):
 
 
 @pytest.fixture
-def one_accuracy_run(monkeypatch):
-    """Lets ``measure`` train one model for each size instead of five, in tests that do not need the mean."""
-    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size.ACCURACY_ROUNDS", 1)
+def two_accuracy_runs(monkeypatch):
+    """Lets ``measure`` train two models for each size instead of five. With one, it would give no accuracy."""
+    monkeypatch.setattr("p2p_labeldp.api.measuring.model_quality.ACCURACY_ROUNDS", 2)
 
 
 @pytest.fixture

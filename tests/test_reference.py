@@ -111,7 +111,7 @@ def faults_of_example(documented):
     return "".join(output)
 
 
-@pytest.mark.usefixtures("own_state", "one_accuracy_run")
+@pytest.mark.usefixtures("own_state", "two_accuracy_runs")
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name in SLOW)) for name in EXAMPLES])
 def test_every_public_object_has_an_example_that_prints_what_it_shows(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

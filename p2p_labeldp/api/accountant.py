@@ -128,6 +128,8 @@ class Accountant:
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
         rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
+        if isinstance(cluster_size, str):
+            raise ConfigurationError(f"{cluster_size[:80]!r} given; a number or a list is needed", field="cluster_size")
         clusters = []
         for given in cluster_size if isinstance(cluster_size, Iterable) else [cluster_size]:
             size = check_count(given, "cluster_size")
@@ -288,6 +290,7 @@ class Accountant:
             for release in self.parts
         )
 
+    @plain_arguments
     def plot(self, *, views: Sequence[str] = (LEARNER, EVERYBODY), ax: Any = None) -> Any:
         """Plots delta against epsilon for each adversary, on Matplotlib's axes ``ax`` or new ones, and returns them."""
         from p2p_labeldp.reports import plots

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 import json
+import re
 import reprlib
 from collections.abc import Callable, Mapping
 from numbers import Integral, Real
@@ -76,9 +77,25 @@ def _as_text(key: str, value: object) -> str:
         ) from exc
 
 
-def check_keys(chosen: config.Config, use: Use, given: Given) -> None:
-    """Warns the caller of the given keys that have no effect, or refuses them."""
-    warn_caller(map(for_python, unused_keys.check(chosen, use, given)), UserWarning)
+def is_given(value: object) -> bool:
+    """Returns whether the caller gave an argument whose default is None, or a ``Default`` of any type."""
+    return value is not None and not isinstance(value, Default | DefaultShare | DefaultText)
+
+
+def check_keys(chosen: config.Config, use: Use, given: Given, arguments: Mapping[str, str] | None = None) -> None:
+    """Warns the caller of the given keys that have no effect, or refuses them.
+
+    ``arguments`` has the name of each argument that stands for a given key, by this key.
+    """
+    for sentence in map(for_python, unused_keys.check(chosen, use, given)):
+        keys, verb, reason = sentence.partition(" no effect")
+        named = re.sub(r"[\w.]+", lambda key: (arguments or {}).get(key[0], key[0]), keys)
+        warn_caller([named + verb + reason], UserWarning)
+
+
+def warn_of_unused(reason: str, **arguments: object) -> None:
+    """Warns that those of these arguments that the caller gave have no effect. ``reason`` ends the sentence."""
+    warn_caller((f"{name} has no effect {reason}" for name, value in arguments.items() if is_given(value)), UserWarning)
 
 
 def check_audited_rounds(cluster_size: int, trials: int) -> None:

@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables import UserTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.findings import left_out_warnings
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.index_columns import named_as_index
 from p2p_labeldp.errors import PrivacyWarning, warn_caller
@@ -70,6 +71,12 @@ def about_table(table: UserTable | None) -> list[str]:
         if np.ptp(column) < 2 * len(table) and (is_identifier("", column, rows=len(table)) or may_be_identifier(column))
     ]
     return [*disclosure_warnings.diagnostics(table.features, table.names, table.labels), *numbering]
+
+
+def warn_of_table(table: UserTable | None, *, names: bool) -> None:
+    """Warns of the columns that reveal labels or are left out. With ``names``, also as ``about_names`` does."""
+    warn([*about_table(table), *(about_names(table) if names else ())])
+    warn(left_out_warnings(table.findings if table else ()), UserWarning)
 
 
 def about_names(table: UserTable | None) -> list[str]:

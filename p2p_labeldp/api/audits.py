@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
-from typing import Any
+from typing import Any, ParamSpec
 
 import numpy as np
 
 from p2p_labeldp import config, randomness
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.arguments import Default, check_audited_rounds, conditions_of, own_errors
+from p2p_labeldp.api.arguments import Default, check_audited_rounds, conditions_of, own_errors, warn_of_unused
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS, RELEASES, ClusterAudit, silent
 from p2p_labeldp.auditing import audit as audits
@@ -31,6 +32,7 @@ from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.results import central_mechanisms
 
+P = ParamSpec("P")
 _TRIALS = Default(100_000)
 _FLIP = 0.1
 
@@ -96,7 +98,28 @@ class AuditResult(Tabular):
         return "\n".join(filter(None, said))
 
 
+def _naming_unused(function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:
+    """Decorator that warns of arguments that the engine or the mechanism ignores. The command has its own warnings."""
+
+    @functools.wraps(function)
+    def warning(*args: P.args, **kwargs: P.kwargs) -> AuditResult:
+        result, name = function(*args, **kwargs), str(kwargs.get("engine", "population"))
+        engine, elsewhere = table.named(name), f"on the {name} engine; leave it out"
+        if not engine.has_processes:
+            warn_of_unused(f"on the {name} engine; use engine='processes', or leave it out", clock=kwargs.get("clock"))
+        if engine.has_peers:
+            warn_of_unused(elsewhere, on_rounds=kwargs.get("on_rounds"))
+        else:
+            warn_of_unused(elsewhere, peers=kwargs.get("peers"), on_round=kwargs.get("on_round"))
+        if kwargs.get("steps") and not result.steps:
+            warn_of_unused("here, because this audit needs no umbrella sampling; leave it out", steps=kwargs["steps"])
+        return result
+
+    return warning
+
+
 @own_errors
+@_naming_unused
 def audit(
     *,
     cluster_size: int = 64,

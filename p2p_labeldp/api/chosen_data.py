@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -12,14 +12,16 @@ import numpy.typing as npt
 
 from p2p_labeldp import config as configs
 from p2p_labeldp import experiment
-from p2p_labeldp.api.arguments import ARGUMENTS
+from p2p_labeldp.api.arguments import ARGUMENTS, DefaultShare, check_keys, is_given, overrides_of, warn_of_unused
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.given import Given, value_of
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import suggested_clusters
 
+_SOURCE_OF_DATA = ("data.name", "data.csv", "data.label")
 _ALWAYS_REPLACED = (
     *("data.test_share", "clusters.minimum_size", "learner.model"),
     *("mechanism.target_epsilon", "mechanism.tolerated_loss"),
@@ -36,17 +38,34 @@ def chosen_data(
     """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``."""
     if (data is None) == (X is None) or (X is None) != (y is None):
         raise ConfigurationError("give both X and y, or the argument data instead", field="X, y")
+    names = None if classes is None else tuple(str(name) for name in classes)
     if data is not None:
-        return configs.load(data, overrides), None
+        config = configs.load(data, overrides)
+        if config.data.csv is None:
+            warn_of_unused("on a built-in data set, which has its own classes; leave it out", classes=classes)
+        elif names is not None:
+            config = msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, classes=names))
+        return config, None
     assert y is not None
-    table = user_tables.from_arrays(X, y, classes=None if classes is None else tuple(str(name) for name in classes))
+    table = user_tables.from_arrays(X, y, classes=names)
     return configs.from_mapping({"data": {"name": user_tables.NAME}}, overrides), table
 
 
-def given_with_arguments(config: Config, data: str | Path | None, overrides: Sequence[str] = ()) -> Given:
-    """Returns the keys that a caller of ``simulate`` or ``compare`` gave, for a result of ``with_settings``.
+def overrides_beside(X: Any, settings: Mapping[str, Any] | None) -> list[str]:
+    """Returns ``settings`` as overrides. If ``X`` is given, those that name other data are left out with a warning."""
+    overrides = overrides_of(settings)
+    other_data = [] if X is None else [key for key in _SOURCE_OF_DATA if key in (settings or {})]
+    warn_of_unused("beside X, which has the data; leave it out", **dict.fromkeys(other_data, True))
+    return [override for override in overrides if override.partition("=")[0] not in other_data]
 
-    These functions replace values of the file also by arguments that the caller has left out, which can be a surprise.
+
+def check_given(
+    config: Config, use: Use, data: str | Path | None, overrides: Sequence[str] = (), **arguments: object
+) -> None:
+    """Warns a caller of ``simulate`` or ``compare`` of keys and ``arguments`` without effect.
+
+    ``config`` is the result of ``with_settings``. These functions replace values of the file also by arguments that the
+    caller has left out, which can be a surprise.
     """
     given, usual = Given.of(config, data, overrides), configs.Config(data=configs.Data(name="any"))
     replaced = [
@@ -57,7 +76,9 @@ def given_with_arguments(config: Config, data: str | Path | None, overrides: Seq
     ]
     if "mechanism.flip_probability" in given.in_file:
         replaced.append("mechanism.flip_probability of the file has no effect, because epsilon= replaces it")
-    return replace(given, contradictions=(*given.contradictions, *replaced))
+    names = {key: ARGUMENTS[key] for key in _ALWAYS_REPLACED if is_given(arguments.get(ARGUMENTS[key]))}
+    typed = {**given.typed, **{key: value_of(config, key) for key in names}}
+    check_keys(config, use, replace(given, typed=typed, contradictions=(*given.contradictions, *replaced)), names)
 
 
 def with_settings(
@@ -77,6 +98,7 @@ def with_settings(
 
     For a user's ``table``, the number of clusters defaults to one that suits the number of rows.
     """
+    epsilon, test_size = (float(one) if isinstance(one, DefaultShare) else one for one in (epsilon, test_size))
     method = base.learner.method if method is None else method
     config = msgspec.structs.replace(
         base,

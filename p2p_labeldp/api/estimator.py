@@ -17,9 +17,9 @@ from sklearn.utils.multiclass import check_classification_targets
 from sklearn.utils.validation import check_is_fitted, validate_data
 
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
-from p2p_labeldp.api import array_warnings
+from p2p_labeldp.api import array_warnings, inner_classifier
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.released_labels import release_labels
+from p2p_labeldp.api.released_labels import MINIMUM_SIZE, release_labels
 from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.learning.erm import LOGISTIC_C, l2_penalty
 
@@ -55,6 +55,9 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     The order of the rows is public too, so it must not depend on the labels. ``fit`` issues the same warnings as
     ``release_labels``. It also warns if ``random_state`` is set, because the seed reveals every flip.
+
+    A mistake in the inner classifier should cost no privacy, so its parameters are checked before the release. With an
+    ``accountant``, it is also tried on a few rows with made-up labels.
 
     The inner classifier is trained on each released label as it is, which a configuration calls the method ``plain``.
     Its warnings reach the caller unchanged, and ``predict_proba``, ``predict_log_proba`` and ``decision_function``
@@ -147,6 +150,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         check_classification_targets(y)
         if self.classes is None and np.unique(y).size == 1:
             raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")
+        if self.estimator is not None:
+            inner_classifier.check(self.estimator)
+            if self.accountant is not None:  # it can have a budget, which is worth the time of a trial
+                inner_classifier.rehearse(self._trained, X, frame, np.unique(y))
         if self.random_state is not None:
             array_warnings.warn([_SEEDED])
         released = release_labels(
@@ -157,7 +164,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             classes=self.classes,
             groups=groups,
             clusters=self.clusters,
-            minimum_size=self.minimum_size,
+            minimum_size=MINIMUM_SIZE if self.minimum_size == MINIMUM_SIZE else self.minimum_size,
             tolerated_loss=self.tolerated_loss,
             accountant=self.accountant_,
             peers=peers,
@@ -172,7 +179,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.delta_ = released.delta
         self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
-        self._fit_inner(X, None if self.estimator is None else frame, released.y)
+        self.estimator_, self._takes_frames = self._trained(X, None if self.estimator is None else frame, released.y)
         return self
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
@@ -231,15 +238,17 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         tags.classifier_tags.poor_score = True  # on the few rows of scikit-learn's checks
         return tags
 
-    def _fit_inner(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> None:
-        """Gives the inner classifier the frame, so that it can select columns by name. Some can only index an array."""
-        self._takes_frames = frame is not None
+    def _trained(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> tuple[Any, bool]:
+        """Returns the trained inner classifier, and whether it has taken the frame.
+
+        It gets the frame first, so that it can select columns by name. Some classifiers can only index an array.
+        """
         try:
-            self.estimator_ = self._untrained(labels).fit(array if frame is None else frame, labels)
+            return self._untrained(labels).fit(array if frame is None else frame, labels), frame is not None
         except Exception:  # each library of frames has its own error for an index
             if frame is None:
                 raise
-            self._fit_inner(array, None, labels)
+            return self._trained(array, None, labels)
 
     def _by_class(self, known: Any, *, absent: float) -> npt.NDArray[np.float64]:
         """Adds a column with the value ``absent`` for each class that the inner classifier has not seen."""

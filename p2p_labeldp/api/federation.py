@@ -16,7 +16,7 @@ from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import given_updates
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.engines import table as engines
-from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field, warn_caller
 from p2p_labeldp.remedies import for_python
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.updates import experiment, given_rows, table_split
@@ -137,6 +137,7 @@ def federate(
         prepared = experiment.prepare(config, engine=engine, seed=seed, given=given, own=own)
     if prepared.own is None and seed is not None:
         return _with_baselines(prepared)
+    warn_caller(() if prepared.own is None else prepared.own.left_out, UserWarning)
     experiment.refuse_masks(config)
     prepared.check_processes()
     played = experiment.play(prepared)

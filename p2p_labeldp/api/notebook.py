@@ -20,8 +20,8 @@ from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_r
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism
 from p2p_labeldp.api.accountant import Accountant
-from p2p_labeldp.api.arguments import Default, check_keys, overrides_of, own_errors
-from p2p_labeldp.api.chosen_data import chosen_data, given_with_arguments, with_settings
+from p2p_labeldp.api.arguments import Default, check_keys, own_errors, warn_of_unused
+from p2p_labeldp.api.chosen_data import check_given, chosen_data, overrides_beside, with_settings
 from p2p_labeldp.api.comparing import Comparison
 from p2p_labeldp.api.measuring import MeasureSettings, printed_tables, result_files, saved_rows
 from p2p_labeldp.api.notebook_results import AccountResult as AccountResult
@@ -29,6 +29,7 @@ from p2p_labeldp.api.notebook_results import MeasureResult as MeasureResult
 from p2p_labeldp.api.planning import PlanResult as PlanResult
 from p2p_labeldp.api.planning import plan as plan
 from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.api.simulation import TEST_SIZE
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
@@ -111,6 +112,8 @@ def account(
         tolerated_loss=tolerated_loss,
         rule=rule,
     )
+    if colluders is not DEFAULT_COALITION and (many := [one for one in colluders if one >= cluster_size]):
+        warn_of_unused(f"for {many[0]}, because a cluster of {cluster_size} has fewer other members", colluders=many)
     holding = None if tolerated_loss is None else planning.holding_minimum(cluster_size, tolerated_loss)
     members = Members(
         size=cluster_size, flip_probability=flip_probability, holding_minimum=holding, adversary=rule.adversary
@@ -191,7 +194,8 @@ def measure(
         raise ConfigurationError("given, but saved rows cannot tell objects apart; give FILE.py:NAME", field="out")
     engine_table.check_peers(engine, peers)
     named = None if X is not None and data == "breast-cancer" else data
-    config, table = chosen_data(X, y, named, None, overrides_of(settings))
+    overrides = overrides_beside(X, settings)
+    config, table = chosen_data(X, y, named, None, overrides)
     if flip_probability is not None or epsilon is not None:
         flips = msgspec.structs.replace(config.mechanism, flip_probability=flip_probability, target_epsilon=epsilon)
         config = msgspec.structs.replace(config, mechanism=flips)
@@ -211,11 +215,14 @@ def measure(
         "mechanism.target_epsilon": ("epsilon", epsilon),
         "mechanism.kind": ("mechanism", None if mechanism is None else question.config.mechanism.kind),
     }
-    given = Given.of(config, named, overrides_of(settings), arguments)
+    given = Given.of(config, named, overrides, arguments)
     check_keys(question.config, Use("measure", engine=engine), given)
+    if steps not in (0, STEPS) and engine_table.named(engine).has_peers:
+        warn_of_unused("with real peers, whose rounds are only counted; leave it out", steps=steps)
+    if dask is not None and jobs != 1:
+        warn_of_unused("with dask, whose workers do the work; leave it out", jobs=jobs)
     measuring.check(question, sizes=list(sizes), jobs=jobs, dask=dask)
-    own = table or own_table(config)
-    array_warnings.warn([*array_warnings.about_table(own), *array_warnings.about_names(own)])
+    array_warnings.warn_of_table(table or own_table(config), names=True)
     with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
         rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)
         if out is not None:
@@ -237,7 +244,7 @@ def compare(
     clusters: int | None = None,
     minimum_size: int = 20,
     tolerated_loss: float = 0.05,
-    test_size: float = 0.2,
+    test_size: float = TEST_SIZE,
     model: str = "logistic_regression",
     method: LearnerMethod | None = None,
     trials: int = comparing.TRIALS,
@@ -291,9 +298,8 @@ def compare(
         method=method,
         seed=number,
     )
-    check_keys(config, Use("compare"), given_with_arguments(config, data))
-    own = table or own_table(config)
-    array_warnings.warn([*array_warnings.about_table(own), *array_warnings.about_names(own)])
+    check_given(config, Use("compare"), data, test_size=test_size)
+    array_warnings.warn_of_table(table or own_table(config), names=True)
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     found = comparing.compare(config, seed=number, trials=trials, table=table, kind=kind, dask=dask)
     if found.unconverged:

@@ -23,6 +23,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, NamedTuple
 
+from p2p_labeldp import user_paths
+
 _SCRIPT = "__mechanism__"  # name of the module for a file that was given by its path
 _PACKAGE = Path(__file__).resolve().parents[1]
 
@@ -49,8 +51,9 @@ def read(place: str) -> tuple[ModuleSource, ...]:
     folders = [*sys.path, str(Path.cwd())]  # the working directory counts, as with python -m
     importlib.invalidate_caches()
     if place.endswith(".py"):
-        file = Path(place).resolve()
-        found[_SCRIPT] = ModuleSource(_SCRIPT, str(file), Path(place).read_bytes())
+        given = Path(user_paths.resolved(place, field="mechanism"))
+        file = given.resolve()
+        found[_SCRIPT] = ModuleSource(_SCRIPT, str(file), given.read_bytes())
         folders.insert(0, str(file.parent))
     waiting = list(_imports(found[_SCRIPT])) if found else [place]
     while waiting:

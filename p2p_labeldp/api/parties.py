@@ -108,8 +108,6 @@ def naming_arguments() -> Iterator[None]:
 
 def label_space_of(classes: Sequence[Any]) -> LabelSpace:
     """Returns the classes as texts, in their order."""
-    if isinstance(classes, str):
-        raise ConfigurationError(f"{classes!r} given; a list is needed, such as ['no', 'yes']", field="classes")
     return LabelSpace(classes=tuple(map(str, classes)))
 
 
@@ -140,9 +138,19 @@ def place_of(listen: str) -> tuple[str, int]:
 
 
 def secret_in(key: Path) -> bytes:
-    """Returns the secret in a key file, which is created if it is missing."""
+    """Returns the secret in a key file. A missing one is created, with a warning, because the path may be a mistake."""
     with refusing_path(key, "written", field="key"):
         if not key.exists():
+            array_warnings.warn([_about_new_key(key)], UserWarning)
             key.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             durable_files.create(key, secure().to_hex().encode() + b"\n")
     return options.keys_of(str(key))[0]
+
+
+def _about_new_key(key: Path) -> str:
+    text = (
+        f"a new key is created in {str(key.absolute())!r}; it knows nothing of earlier rounds, so if you have taken"
+        " part before, give the key that you used then, or a label can be released a second time"
+    )
+    relative = f"; {str(key)!r} means another file in every working directory, so give the full path"
+    return text if key.is_absolute() else text + relative

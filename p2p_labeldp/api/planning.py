@@ -8,7 +8,7 @@ from typing import Any
 from p2p_labeldp.accounting import targets
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
-from p2p_labeldp.api.arguments import own_errors
+from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.events import Adversary
 
@@ -98,4 +98,6 @@ def plan(
         tolerated_loss=tolerated_loss,
         rule=rule,
     )
+    if not colluders:
+        warn_of_unused("without colluders; give their number", colluder_epsilon=colluder_epsilon)
     return PlanResult(**asdict(found))

@@ -26,8 +26,9 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warn_of_default
 from p2p_labeldp.api import array_warnings, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
-from p2p_labeldp.api.arguments import own_errors
+from p2p_labeldp.api.arguments import Default, own_errors, warn_of_unused
 from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.engines import population
@@ -40,6 +41,7 @@ from p2p_labeldp.results import central_mechanisms
 
 Ids: TypeAlias = npt.NDArray[np.int64]
 Floats: TypeAlias = npt.NDArray[np.float64]
+MINIMUM_SIZE = Default(20)
 MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
 
 
@@ -132,7 +134,7 @@ def release_labels(
     classes: Sequence[Any] | None = None,
     groups: npt.ArrayLike | None = None,
     clusters: int | None = None,
-    minimum_size: int = 20,
+    minimum_size: int = MINIMUM_SIZE,
     tolerated_loss: float = 0.0,
     accountant: Accountant | None = None,
     peers: Iterable[Hashable] | None = None,
@@ -196,6 +198,13 @@ def release_labels(
         cluster = _clustered(_features(X, labels.size), clusters, least, seed)
     else:
         cluster = _one_each("groups", _distinct(groups, "groups")[1], labels.size)
+        warn_of_unused(
+            "beside groups, which are the clusters; leave it out", clusters=clusters, minimum_size=minimum_size
+        )
+    if tolerated_loss and kind.key not in (RESAMPLING, *SUMS):
+        warn_of_unused(
+            f"on {kind.key}, in which no member answers another; leave it out", tolerated_loss=tolerated_loss
+        )
     if peers is not None:
         peers = _one_each("peers", check_peers(peers), labels.size)
     array_warnings.warn(array_warnings.about_features(X, labels, repeats=peers is None))

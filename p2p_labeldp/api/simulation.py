@@ -20,12 +20,12 @@ from p2p_labeldp.api.arguments import (
     ARGUMENTS,
     DefaultShare,
     DefaultText,
-    check_keys,
     conditions_of,
     overrides_of,
     own_errors,
+    warn_of_unused,
 )
-from p2p_labeldp.api.chosen_data import chosen_data, given_with_arguments, with_settings
+from p2p_labeldp.api.chosen_data import check_given, chosen_data, overrides_beside, with_settings
 from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config import tolerated_loss as default_loss
@@ -49,6 +49,7 @@ from p2p_labeldp.wording import counted
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _TOLERATED_LOSS = DefaultShare(default_loss.IF_ALL_STAY)
+_EPSILON, TEST_SIZE = DefaultShare(1.0), DefaultShare(0.2)
 _TEXT = cast("Predictions", DefaultText("text"))
 _OTHER_TYPE = (
     "predict returns the classes as texts, such as {!r}, which never equal the values of y; call simulate with"
@@ -209,12 +210,12 @@ def simulate(
     y: npt.ArrayLike | None = None,
     data: str | Path | None = None,
     classes: Sequence[Any] | None = None,
-    epsilon: float = 1.0,
+    epsilon: float = _EPSILON,
     mechanism: str | object | None = None,
     clusters: int | None = None,
     minimum_size: int = 20,
     tolerated_loss: float = _TOLERATED_LOSS,
-    test_size: float = 0.2,
+    test_size: float = TEST_SIZE,
     model: str = "logistic_regression",
     method: LearnerMethod | None = None,
     engine: Engine = "population",
@@ -279,7 +280,10 @@ def simulate(
     for key in settings or {}:
         if key in ARGUMENTS or key.startswith("conditions.") or (key == "learner.method" and method is not None):
             raise ConfigurationError(f"{key} given, but the other arguments decide it; leave it out", field="settings")
-    base, table = chosen_data(X, y, data, classes, overrides_of(settings))
+    overrides = overrides_beside(X, settings)
+    base, table = chosen_data(X, y, data, classes, overrides)
+    if y is None and labels == "as given":
+        warn_of_unused("without y, so predict returns texts; leave it out", labels=labels)
     kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
     if conditions is not None:
         base = msgspec.structs.replace(base, conditions=conditions_of(conditions))
@@ -299,10 +303,10 @@ def simulate(
         seed=number,
     )
     faults = {f"conditions.{name}": getattr(config.conditions, name) for name in conditions or {}}
-    given = given_with_arguments(config, data, overrides_of({**(settings or {}), **faults}))
-    check_keys(config, Use("run", engine=engine), given)
+    arguments = {"epsilon": epsilon, "tolerated_loss": tolerated_loss, "test_size": test_size}
+    check_given(config, Use("run", engine=engine), data, [*overrides, *overrides_of(faults)], **arguments)
     own = table or experiment.own_table(config)
-    array_warnings.warn(array_warnings.about_table(own))
+    array_warnings.warn_of_table(own, names=False)
     done = experiment.run(config, engine=engine, seed=number, table=table, kind=kind, warn=False)
     label_space = experiment.split_of(config, seed=number, table=table).label_space
     in_python = {note: for_python(note) for note in (own.worded_notes if own else ())}
@@ -359,8 +363,10 @@ def _has_texts(y: npt.ArrayLike) -> bool:
 
 def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
     """Returns the value of each class as it occurs in ``y``, or as in ``classes`` if ``y`` lacks that class."""
-    given = np.asarray(y)
-    known = {_spelling(value): value for value in [*(classes or label_space.classes), *given.tolist()]}
+    given = np.asarray(y).ravel()  # it can be a column, such as table[['ill']]
+    known = {
+        _spelling(value): value for value in [*(label_space.classes if classes is None else classes), *given.tolist()]
+    }
     values = np.array([known[_spelling(name)] for name in label_space.classes])
     return values.astype(given.dtype) if values.dtype.kind == given.dtype.kind else values
 

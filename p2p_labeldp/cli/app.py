@@ -17,6 +17,7 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from p2p_labeldp._version import __version__
+from p2p_labeldp.cli.options import paths
 from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.network import open_files
@@ -109,6 +110,7 @@ class _Grouped(TyperGroup):
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
+        paths.resolve_for(self)
         for name in COMMANDS:  # commands that are not set up, so that typer suggests them for a misspelt name
             self.commands.setdefault(name, TyperCommand(name))
 
@@ -185,6 +187,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         atexit.register(gc.freeze)
     _accept_any_text()
     open_files.raise_descriptor_limit()  # for the commands that serve; it costs the others nothing
+    if isinstance(arguments, str):
+        return _print_error(f"arguments: {reprlib.repr(arguments)} given; a list of words is needed", BAD_INPUT)
     words = sys.argv[1:] if arguments is None else [str(word) for word in plain(list(arguments))]
     try:
         _check_installed(words)

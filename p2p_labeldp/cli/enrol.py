@@ -36,6 +36,6 @@ def command(
 
     enrolled = peer_id(peer, field="PEER_ID")
     keys = keys_in(key)
-    new_file.write(out, admission.enrol(enrolled, keys), mode=0o666, field="--out")
+    new_file.write(out, admission.enrol(enrolled, keys), mode=0o666, field="--out", kind=new_file.ENROLMENT)
     found = {"peer": enrolled.hex(), "enrolment_key": keys.peer_id.hex(), "file": out}
     typer.echo(json.dumps(found) if as_json else f"peer {found['peer']} enrolled by key {found['enrolment_key']}")

@@ -55,5 +55,5 @@ def command(
     for i, file in enumerate(files):
         label = split.label_space.classes[int(split.train_labels[i])]
         content = json.dumps({"features": split.train_features[i].tolist(), "label": label})
-        new_file.write(str(file), content.encode() + b"\n", mode=0o600, field="--out")
+        new_file.write(str(file), content.encode() + b"\n", mode=0o600, field="--out", kind=new_file.EXAMPLE)
     typer.echo(f"{count} examples in {out}; classes: {','.join(split.label_space.classes)}")

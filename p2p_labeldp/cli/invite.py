@@ -34,7 +34,7 @@ def command(
         raise ConfigurationError(f"{out!r} given; the name must end in {SUFFIX}", field="--out")
     text = office.invite(Path(description), keys_in(key))
     made = invitation.opened(text)
-    new_file.write(out, text.encode(), mode=0o644, field="--out")
+    new_file.write(out, text.encode(), mode=0o644, field="--out", kind=new_file.INVITATION)
     typer.echo(f'{out}: "{made.study.title}", {len(made.study.sites)} sites')
     typer.echo("\n".join(guarantee.sentences(made)))
     for warning in guarantee.advice(made.study):

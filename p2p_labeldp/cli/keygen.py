@@ -31,7 +31,7 @@ def command(
     from p2p_labeldp.randomness import secure
 
     secret = secure()
-    new_file.write(file, secret.to_hex().encode() + b"\n", mode=0o600, field="FILE")
+    new_file.write(file, secret.to_hex().encode() + b"\n", mode=0o600, field="FILE", kind=new_file.KEY)
     for path in (Path(file), Path(file).parent):  # the key must be on disk before its id is printed and used
         durable_files.sync(path)
     new_file.warn_about_secrets(file)

@@ -5,16 +5,16 @@ from __future__ import annotations
 import dataclasses
 import json
 import math
-from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.config import Clusters, Data
-from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Finding, Look, UserTable
@@ -86,7 +86,7 @@ def command(
         corrected = label in column_choices(choices.read, found.rows)
         if corrected or any(finding.reads_labels and finding.answer for finding in found.findings):
             step = "The command to continue is on the screen only, because it depends on single labels.", ""
-        _write(page, page_of(file, found, *step))
+        new_file.write(page, page_of(file, found, *step).encode(), mode=0o666, field="--page", kind=new_file.PAGE)
     if as_json:
         typer.echo(json.dumps(plain(file, found, continued), ensure_ascii=False))
     else:
@@ -207,11 +207,3 @@ def page_of(file: str, found: Look, next_step: str, next_command: str) -> str:
         next_step=next_step,
         next_command=next_command,
     )
-
-
-def _write(page: str, text: str) -> None:
-    """Writes the HTML page. Its name must end in .html or .htm, so that a typing error cannot overwrite the table."""
-    if not page.lower().endswith((".html", ".htm")):
-        raise ConfigurationError(f"{page!r} given; a name that ends with .html is needed", field="--page")
-    with refusing_path(page, "written to", field="--page"):
-        Path(page).write_text(text, encoding="utf-8", newline="\n")

@@ -109,9 +109,8 @@ def create(
 
     keys = keys_in(key)
     secret_file = f"{out}{ROUND_KEY_SUFFIX}"
-    for name in (out, secret_file):
-        if Path(name).exists():
-            raise ConfigurationError(f"{name!r} exists already; choose a new file", field="--out")
+    new_file.check(out, field="--out", kind=new_file.MANIFEST)
+    new_file.check(secret_file, field="--out", kind=new_file.KEY)
     prepared = public_round.prepare_deployed(chosen)
     config_checks.check_deployable(prepared.config)
     for note in config_checks.majority_notes(prepared.config):
@@ -122,8 +121,8 @@ def create(
     envelope = manifests.sign(manifest, keys)
     opened = manifests.open_manifest(envelope, keys=keys, learner=keys.peer_id)
     # Write the secret first: without it, the manifest's round could not decrypt any report.
-    new_file.write(secret_file, secret.hex().encode() + b"\n", mode=0o600, field="--out")
-    new_file.write(out, envelope, mode=0o644, field="--out")
+    new_file.write(secret_file, secret.hex().encode() + b"\n", mode=0o600, field="--out", kind=new_file.KEY)
+    new_file.write(out, envelope, mode=0o644, field="--out", kind=new_file.MANIFEST)
     found = {"round": opened.round_id.hex(), "learner": keys.peer_id.hex(), "file": out, "round_key_file": secret_file}
     typer.echo(json.dumps(found) if as_json else f"round {found['round']} of learner {found['learner']}")
 

@@ -55,15 +55,15 @@ def command(
     from p2p_labeldp.data import user_tables
     from p2p_labeldp.results import saved_model
 
-    if out is not None and Path(out).exists():  # before the long part
-        raise ConfigurationError(f"{out!r} exists already; choose a new file", field="--out")
+    if out is not None:
+        new_file.check(out, field="--out", kind=new_file.TABLE)
     _refuse_without_reports(directory)
     model = saved_model.load(directory)
     choices = table.choices()
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):
         rows = user_tables.read(file, choices=choices, label=[column.name for column in model.reading.columns])
         found = model.reading.apply(rows, decimal=table.decimal, others=model.knows_others)
-        text = scored(rows, found, model)
+        text = scored(rows, found, model, separator="\t" if (out or "").lower().endswith(".tsv") else None)
     for note in (*rows.notes, *(finding.text for finding in found.findings)):
         typer.echo(f"note: {note}", err=True)
     if rows.hidden_rows or rows.hidden_columns:
@@ -72,7 +72,8 @@ def command(
         typer.echo(text, nl=False)  # writes UTF-8 where the locale is ASCII
     else:
         # Without the byte order mark, Excel reads the file in a legacy encoding.
-        new_file.write(out, text.encode("utf-8" if text.isascii() else "utf-8-sig"), mode=0o666, field="--out")
+        content = text.encode("utf-8" if text.isascii() else "utf-8-sig")
+        new_file.write(out, content, mode=0o666, field="--out", kind=new_file.TABLE)
     typer.echo(model.rule, err=True)
     for problem in found.problems:
         typer.echo(f"not scored: {problem}", err=True)
@@ -99,8 +100,8 @@ def _refuse_without_reports(directory: str) -> None:
         )
 
 
-def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
-    """Returns ``rows`` as CSV text with their own separator, plus columns for the predicted class and the scores."""
+def scored(rows: Rows, found: NewRows, model: SavedModel, *, separator: str | None = None) -> str:
+    """Returns ``rows`` as CSV text, by default with their own separator, plus the predicted class and the scores."""
     from p2p_labeldp.data.user_tables.number_formats import signs
     from p2p_labeldp.results.spreadsheet_text import as_texts
 
@@ -114,7 +115,7 @@ def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
     for row, best, values in zip(found.kept.tolist(), predicted.tolist(), scores.tolist(), strict=True):
         more[row] = [shown[best], *(f"{value:.4f}".replace(".", "," if commas else ".") for value in values)]
     file = io.StringIO(newline="")
-    writer = csv.writer(file, delimiter=rows.separator.strip(" ") or ",", lineterminator="\n")
+    writer = csv.writer(file, delimiter=separator or rows.separator.strip(" ") or ",", lineterminator="\n")
     writer.writerow(as_texts([*rows.names, f"predicted {label}", *(f"score {one}" for one in classes)]))
     columns = [list(map(as_texts(cells.texts).__getitem__, cells.codes.tolist())) for cells in rows.columns]
     writer.writerows([*cells, *added] for *cells, added in zip(*columns, more, strict=True))

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.cli.output import new_file
+from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.plots import Band
@@ -40,7 +41,9 @@ def command(
     directories: Annotated[list[str], typer.Argument(metavar="DIR...", help="Directories of runs.")],
     out: Annotated[
         str | None,
-        typer.Option(metavar="FILE", help=f"File for the report. Default: {NAME} in the first DIR."),
+        typer.Option(
+            metavar="FILE", help=f"New file, or an earlier page to replace. Default: {NAME} in the first DIR."
+        ),
     ] = None,
     as_json: Annotated[
         bool, typer.Option("--json", help="Print the page's path and the warnings as one JSON object.")
@@ -57,7 +60,7 @@ def command(
         )
     html, warnings = _of_updates(directories) if all(of_updates) else _of_labels(directories)
     target = Path(directories[0]) / NAME if out is None else Path(out)
-    _write(target, html)
+    new_file.write(str(target), html.encode(), mode=0o666, field="--out", kind=new_file.PAGE)
     if as_json:
         stated = [{"run": name, "code": one.code, "text": one.text, "remedy": one.remedy} for name, one in warnings]
         typer.echo(json.dumps({"page": str(target), "warnings": stated}))
@@ -113,14 +116,3 @@ def _measured(directory: Path, config_hash: str) -> Sequence[Band]:
     whole = content[: content.rfind(b"\n") + 1]  # without a line that is still being written
     rows = map(from_line, whole.splitlines())
     return [result_files.band(row) for row in rows if row.config_hash == config_hash and not row.mechanism]
-
-
-def _write(target: Path, text: str) -> None:
-    """Writes the page completely or not at all."""
-    with refusing_path(target, "written to", field="--out"):
-        partial = target.with_name(f".{target.name}.partial")
-        try:
-            partial.write_text(text, encoding="utf-8", newline="\n")
-            partial.replace(target)
-        finally:
-            partial.unlink(missing_ok=True)

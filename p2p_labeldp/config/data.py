@@ -15,8 +15,8 @@ class Data(Section, frozen=True, kw_only=True):
     one of the image sets ``mnist``, ``fashion-mnist`` and ``cifar-10``."""
 
     csv: Annotated[str | None, Text()] = None
-    """Path of your own table, relative to the working directory. Despite the key's name, the table can also be a
-    workbook or have another supported format."""
+    """Path of your own table, relative to the working directory, or to your home directory after ``~/``. Despite the
+    key's name, the table can also be a workbook or have another supported format."""
 
     label: Annotated[str | None, Text()] = None
     """Name of the table's column that holds the private labels. It is required with ``csv``."""

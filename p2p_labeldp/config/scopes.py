@@ -89,7 +89,7 @@ def _has_images(config: Config) -> bool:
     return config.data.name in IMAGE_SETS
 
 
-_SUMS = ("masked_counts", "masked_feature_sums")
+SUMS = ("masked_counts", "masked_feature_sums")
 _TABLE = Need("a table in a file", lambda config, _: config.data.csv is not None)
 _OWN_ROWS = Need(
     "labelled data, not public rows or a file that `deploy` wrote", lambda _, use: use.source == "data", _LEARNERS
@@ -149,7 +149,7 @@ SCOPES: dict[str, Scope] = {
         (
             Need(
                 "resampling without `permute`, or a masked mechanism",
-                lambda config, _: config.resamples or config.mechanism.kind in _SUMS,
+                lambda config, _: config.resamples or config.mechanism.kind in SUMS,
                 _RUN | _LEARNER | _DEPLOY,
             ),
             _kinds("masked_counts")._replace(among=_MEASURE),
@@ -157,7 +157,7 @@ SCOPES: dict[str, Scope] = {
         ),
         instead=("conditions.leaving",),
     ),
-    "mechanism.colluding_share": Scope(_LABELS | _FEDERATE, (_kinds(*_SUMS), _MASKS)),
+    "mechanism.colluding_share": Scope(_LABELS | _FEDERATE, (_kinds(*SUMS), _MASKS)),
     "mechanism.one_group": Scope(_LABELS, (_kinds("masked_counts"),)),
     "mechanism.colluders": Scope(_LABELS - _COMPARE, (_kinds("masked_counts"),)),
     **_each(

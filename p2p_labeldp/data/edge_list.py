@@ -10,6 +10,7 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
+from p2p_labeldp import user_paths
 from p2p_labeldp.errors import ConfigurationError
 
 _NUMBER = re.compile(r"\+?[0-9]{1,15}(?:[.,][0-9]{0,20})?(?:[eE][+-]?[0-9]{1,2})?")  # NumPy writes 23 as 2.3e+01
@@ -46,7 +47,7 @@ def links(path: str, size: int) -> tuple[list[tuple[int, int]], list[int]]:
 def _lines(path: str) -> list[_Line]:
     """Returns the lines that have cells. Comments, and the attributes that networkx writes in braces, are cut off."""
     try:
-        raw = Path(path).read_bytes()
+        raw = Path(user_paths.resolved(path, field="topology.path")).read_bytes()
     except (OSError, ValueError) as exc:
         raise _error(f"{path!r} can't be read: {getattr(exc, 'strerror', None) or exc}") from exc
     wide = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))

@@ -14,6 +14,7 @@ from p2p_labeldp.config import Config, config_hash, unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
+from p2p_labeldp.data.user_tables.findings import left_out_warnings
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.failed_rounds import missed_deadlines
 from p2p_labeldp.errors import warn_caller
@@ -24,6 +25,7 @@ from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN, Kind
 from p2p_labeldp.plain_values import plain_arguments
+from p2p_labeldp.remedies import for_python
 from p2p_labeldp.results import gossip_spread, saved_model, statement
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.central_mechanisms import AnyMechanism
@@ -99,7 +101,8 @@ def run(
         data_directory: Directory of the image data sets, as in ``prepare``.
         clustered: The clusters, if they are known already, as in ``prepare``.
         kind: The mechanism in place of the configured one, as in ``prepare``.
-        warn: Whether to warn of settings that have no effect. Turn it off to run one configuration on every engine.
+        warn: Whether to warn of settings that have no effect, and of columns that are left out. Turn it off to run one
+            configuration on every engine.
 
     Raises:
         ConfigurationError: The configuration is invalid; nothing was started.
@@ -115,7 +118,10 @@ def run(
     began = time.monotonic()
     config_checks.check_engine(engine)
     unused = unused_keys.check(config_checks.with_kind(config, kind), Use("run", engine=engine))
-    warn_caller(unused if warn else (), UserWarning)
+    if warn:
+        warn_caller(map(for_python, unused), UserWarning)  # before any data are read
+        own = table or preparation.own_table(config)
+        warn_caller(left_out_warnings(own.findings if own else ()), UserWarning)
     with run_round.starting(engine), convergence.watched() as in_round:  # masked feature sums fit a model there
         prepared = preparation.prepare(
             config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered, kind=kind

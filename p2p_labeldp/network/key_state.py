@@ -9,6 +9,7 @@ releases its label a second time.
 """
 
 import json
+import os
 from pathlib import Path
 
 from p2p_labeldp import durable_files
@@ -39,6 +40,7 @@ def open_beside(
     Raises:
         ConfigurationError: The key was used with another state file.
     """
+    key = _owner_of_state(key)
     path = Path(f"{key}{STATE_SUFFIX}" if state is None else state)
     mark = Path(f"{key}{USED_SUFFIX}" if used is None else used)
     known = _state_of(mark, peer_id)
@@ -59,6 +61,17 @@ def open_beside(
         store.close()
         raise
     return store
+
+
+def _owner_of_state(key: Path) -> Path:
+    """Follows a symbolic link to a key, so that all names of one key have one state file.
+
+    The state stays next to the link if it is there already, or if the key is on a read-only volume and was never used.
+    """
+    if not key.is_symlink() or any(os.path.exists(f"{key}{suffix}") for suffix in (USED_SUFFIX, STATE_SUFFIX)):
+        return key
+    target = key.resolve()
+    return target if os.path.exists(f"{target}{USED_SUFFIX}") or os.access(target.parent, os.W_OK) else key
 
 
 def _state_of(mark: Path, peer_id: str) -> str | None:

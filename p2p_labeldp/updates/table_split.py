@@ -21,6 +21,7 @@ from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import Choices, UnsettledTable, UserTable, divided_rows, protected_rows, table_pairs
 from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.divided_rows import Words
+from p2p_labeldp.data.user_tables.findings import left_out_warnings
 from p2p_labeldp.data.user_tables.label_column import CLASSES_OPTION
 from p2p_labeldp.data.user_tables.protected_rows import NumberForm
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -40,12 +41,14 @@ class TableSplit:
         features: Finite features of the protected rows, in a random order, shape (n, d).
         labels: Their classes as indices, shape (n,).
         remarks: How the unprotected rows were read, for the screen. They can name lines.
+        left_out: A warning for a Python caller that names the columns that are not used, if there are any.
     """
 
     public: PublicRows
     features: Floats
     labels: npt.NDArray[np.uint8]
     remarks: tuple[str, ...] = ()
+    left_out: tuple[str, ...] = ()
 
     @property
     def notes(self) -> list[str]:
@@ -145,6 +148,7 @@ def _encoded(
         features=protected_rows.features_of(protected, found.reading, form),
         labels=protected_rows.labels_of(protected, found.reading, choices=choices, otherwise=found.commonest),
         remarks=tuple(f"in the {source}: " + finding.wording for finding in table.findings),
+        left_out=tuple(left_out_warnings(table.findings)),
     )
 
 

@@ -69,7 +69,7 @@ def test_accounting_and_planning_return_the_values_of_the_library():
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("one_accuracy_run")
+@pytest.mark.usefixtures("two_accuracy_runs")
 def test_measuring_returns_guarantees_and_lower_bounds():
     few = {"data.peers": 160}
     found = p2p_labeldp.measure(data="digits", sizes=(8, 16), flip_probability=0.1, trials=2000, steps=0, settings=few)
@@ -78,7 +78,7 @@ def test_measuring_returns_guarantees_and_lower_bounds():
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("one_accuracy_run")
+@pytest.mark.usefixtures("two_accuracy_runs")
 def test_frames_have_a_row_for_each_value():
     pytest.importorskip("pandas")
     features, labels = rows()

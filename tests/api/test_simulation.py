@@ -109,7 +109,7 @@ def test_notes_speak_of_arguments_and_not_of_options():
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("one_accuracy_run")
+@pytest.mark.usefixtures("two_accuracy_runs")
 def test_own_arrays_are_measured_and_compared():
     features, positive = rows()
     measured = p2p_labeldp.measure(X=features, y=positive, sizes=[8], trials=100, flip_probability=0.1, steps=0)

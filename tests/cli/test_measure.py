@@ -40,7 +40,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     told(capsys, tmp_path)
     before = (tmp_path / "measure.jsonl").read_text()
@@ -53,7 +53,7 @@ def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_stdout_has_only_the_json_object(capsys, tmp_path):
     out, err = told(capsys, tmp_path, "--json", "--quiet")
     assert err == ""
@@ -66,7 +66,7 @@ def test_stdout_has_only_the_json_object(capsys, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     asked = ["--quiet", "--sizes", "8", "--steps", "20000"]
     (row,) = json.loads(told(capsys, tmp_path, "--json", *asked).out)["rows"]

@@ -68,7 +68,7 @@ def test_several_runs_are_compared(kept, tmp_path, capsys):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 def test_bounds_measured_for_the_same_configuration_are_shown(one, capsys):
     measure = ["measure", "breast-cancer", *FEW, "--sizes", "8", "--trials", "2000", "--steps", "0", "--out", str(one)]
     assert main(measure) == 0
@@ -124,5 +124,5 @@ def test_bad_input_is_one_line(arguments, complaint, capsys):
 def test_report_that_cannot_be_written_is_one_line(one, out, capsys):
     status, _, err = asked(capsys, one, "--out", out)
     assert status == 2
-    assert "can't be written to" in err
+    assert ("can't be written to" if out else "exists already") in err
     assert err.count("\n") == 1

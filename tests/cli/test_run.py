@@ -114,7 +114,7 @@ def test_each_row_names_the_adversary_that_its_mechanism_allows_for(capsys, sett
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
+@pytest.mark.usefixtures("without_figure_files", "two_accuracy_runs")
 @pytest.mark.parametrize("saved", [(), ("--out=-it's a run",)])
 def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved):
     monkeypatch.chdir(tmp_path)

@@ -137,7 +137,7 @@ def _mine(tmp_path, monkeypatch):
     (tmp_path / "work").mkdir()
     (tmp_path / "work" / "mine.py").write_text(MINE)
     monkeypatch.chdir(tmp_path / "work")
-    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size.ACCURACY_ROUNDS", 1)
+    monkeypatch.setattr("p2p_labeldp.api.measuring.model_quality.ACCURACY_ROUNDS", 2)
 
 
 def printed(capsys, *words, status=0):

@@ -16,8 +16,11 @@ from p2p_labeldp.api.measuring.one_size import MeasureSettings
 from p2p_labeldp.api.measuring.row import Row, from_line, to_line
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.reports import plots
 
 NAME = "measure.jsonl"
+RESULTS = ("measure.csv", *(f"measure.{ending}" for ending in plots.FORMATS))
+"""The files that ``result_files`` writes beside it, again after each measurement."""
 
 
 class SavedRows:
@@ -60,9 +63,15 @@ def opened(directory: Path) -> Iterator[SavedRows]:
     """Opens the file of saved measurements in ``directory``. Creates the directory if it is missing.
 
     Raises:
-        ConfigurationError: The directory cannot be written, another process uses it, or a saved line is invalid.
+        ConfigurationError: The directory cannot be written, another process uses it, a saved line is invalid, or the
+            table or figure of the measurement would replace another file.
     """
     with refusing_path(directory, "written to", field="--out"):
+        if not (directory / NAME).exists() and (taken := [one for one in RESULTS if (directory / one).exists()]):
+            raise ConfigurationError(
+                f"{str(directory / taken[0])!r} exists already, and is of no measurement; choose another directory",
+                field="--out",
+            )
         directory.mkdir(parents=True, exist_ok=True)
         descriptor = os.open(directory / NAME, os.O_RDWR | os.O_CREAT | os.O_APPEND | durable_files.BINARY, 0o666)
     try:

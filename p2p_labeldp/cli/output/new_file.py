@@ -1,9 +1,38 @@
-"""Writes a new file. It has its final permissions from the start, so that no other user can ever read a secret."""
+"""Writes a file whose name the user has chosen.
+
+It never replaces a file, except an earlier page by a new one, and never writes one format under the name of another. A
+file has its final permissions from the start, so that no other user can ever read a secret.
+"""
 
 import os
 import sys
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp import user_paths
+from p2p_labeldp.errors import ConfigurationError, refusing_path
+
+_PAGE_START = b"<!DOCTYPE html>"
+_PAGE_POLICY = b"""content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">"""
+_PAGE_HEAD_BYTES = 512  # the pages of every version have their policy within these
+
+
+@dataclass(frozen=True, slots=True)
+class Kind:
+    """What a file holds: its ``name`` in a message, and its usual ``ending``."""
+
+    name: str
+    ending: str
+
+
+PAGE = Kind("an HTML page", ".html")
+TABLE = Kind("CSV text, which spreadsheets open", ".csv")
+EXAMPLE = Kind("an example", ".json")
+KEY = Kind("a secret key", ".key")
+ENROLMENT = Kind("an enrolment", ".enrolment")
+MANIFEST = Kind("a manifest", ".manifest")
+INVITATION = Kind("an invitation", ".invite")
 
 
 def warn_about_secrets(path: str) -> None:
@@ -16,13 +45,50 @@ def warn_about_secrets(path: str) -> None:
         )
 
 
-def write(file: str, content: bytes, *, mode: int, field: str) -> None:
-    """Writes a new file with the permissions ``mode``. Errors name the option ``field``, which gave the path."""
+def check(file: str, *, field: str, kind: Kind | None = None) -> None:
+    """Refuses a name that ``write`` would refuse. A command calls it before long work."""
+    if os.path.lexists(file) and not (kind is PAGE and _is_replaceable(file, field)):
+        other = ", and is no page that this program wrote" if kind is PAGE else ""
+        raise ConfigurationError(f"{file!r} exists already{other}; choose a new file", field=field)
+    named = user_paths.format_named(file)
+    if kind is not None and named not in (None, user_paths.format_named(f"name{kind.ending}")):
+        raise ConfigurationError(
+            f"{file!r} is named like {named}, but the command writes {kind.name}; end the name with {kind.ending}",
+            field=field,
+        )
+
+
+def write(file: str, content: bytes, *, mode: int, field: str, kind: Kind | None = None) -> None:
+    """Writes a file completely or not at all, with the permissions ``mode``. Errors name the option ``field``."""
+    check(file, field=field, kind=kind)
+    with refusing_path(file, "written to", field=field):
+        if kind is not PAGE or not os.path.lexists(file):
+            _create(Path(file), content, mode)
+            return
+        page = Path(file).resolve()  # a link to the page stays a link
+        partial = page.with_name(f".{page.name}.{os.urandom(4).hex()}.partial")
+        _create(partial, content, mode)
+        try:
+            partial.replace(page)
+        finally:
+            partial.unlink(missing_ok=True)
+
+
+def _create(file: Path, content: bytes, mode: int) -> None:
+    descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
     try:
-        descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
         with os.fdopen(descriptor, "wb") as opened:
             opened.write(content)
-    except FileExistsError as exc:
-        raise ConfigurationError(f"{file!r} exists already; choose a new file", field=field) from exc
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} can't be written: {exc.strerror}", field=field) from exc
+    except BaseException:
+        with suppress(OSError):
+            file.unlink()
+        raise
+
+
+def _is_replaceable(file: str, field: str) -> bool:
+    """Returns whether a file is a page of this program, or empty, as a script's temporary file is."""
+    if not os.path.isfile(file):
+        return False
+    with refusing_path(file, "read", field=field), open(file, "rb") as opened:
+        head = opened.read(_PAGE_HEAD_BYTES)
+    return not head or (head.lstrip().startswith(_PAGE_START) and _PAGE_POLICY in head)

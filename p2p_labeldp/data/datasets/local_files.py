@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
 
+from p2p_labeldp import user_paths
 from p2p_labeldp.data.datasets.catalogue import DataFile, ImageSet
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import Wording
@@ -48,9 +49,9 @@ class Found:
 def data_directory(given: str | Path | None = None) -> Path:
     """Returns the data directory: ``given``, otherwise $P2P_LABELDP_DATA, otherwise the user's cache directory."""
     if given is not None:
-        return Path(given)
+        return Path(user_paths.resolved(given, field="--data-dir"))
     if os.environ.get(VARIABLE):
-        return Path(os.environ[VARIABLE])
+        return Path(user_paths.resolved(os.environ[VARIABLE], field=VARIABLE))
     import pooch
 
     return Path(pooch.os_cache("p2p-labeldp"))

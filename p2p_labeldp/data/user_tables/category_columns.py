@@ -15,6 +15,7 @@ from p2p_labeldp.wording import counted
 MAX_CATEGORIES = 20
 _MOST_SLIPS = 5  # rows of a text that can be a typing error
 _DATE = re.compile(r"(\d{1,4}[./-]\d{1,2}[./-]\d{1,4}|\d{1,2}\.? ?[^\W\d]{3,9}\.?,? \d{2,4})([ T].*)?")
+_DURATION = re.compile(r"-?\d+ days?(,? \+?\d\d?:\d\d:[\d.]+)?|\d+:\d\d:[\d.]+")  # as pandas and Python print them
 _ISO = re.compile(r"\d{4}-\d\d-\d\d.*")
 MOST_TEXTS = 1000
 """Maximum number of distinct texts whose spellings are compared. A column with more is not categorical."""
@@ -35,6 +36,8 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
         why = f"{len(counts)} different texts, {'an identifier or free text' if many else 'too many for categories'}"
         if any(map(_DATE.fullmatch, counts)):  # not quoted: a column that is left out is not public
             hint = f"{hint}; to use its dates, add a column with a number of days"
+        elif any(map(_DURATION.fullmatch, counts)):
+            hint = f"{hint}; to use its durations, give them as numbers, for example of days"
         return column.left_out(why, hint=hint)
     if len(counts) == 1 and not column.missing:
         return column.left_out("it never changes")

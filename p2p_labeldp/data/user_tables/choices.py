@@ -48,6 +48,11 @@ class Choices:
     read: tuple[str, ...] = ()
     sheet: str | None = None
 
+    def __post_init__(self) -> None:
+        for name in ("classes", "leave_out", "keep", "read"):
+            if (text := getattr(self, name)) and isinstance(text, str):  # it would be read as a list of its letters
+                raise ConfigurationError(f"{text[:80]!r} given; a list is needed, such as ['a', 'b']", field=name)
+
 
 @dataclass(slots=True, kw_only=True)
 class ColumnChoice:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
+from p2p_labeldp import user_paths
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.remedies import Wording
@@ -75,7 +76,7 @@ def content(path: str | Path, *, member: str | None = None) -> Content:
     Raises:
         ConfigurationError: The file cannot be read, is too large, or is not a table.
     """
-    file = Path(path)
+    file = Path(user_paths.resolved(path, field=FIELD))
     with refusing_path(path, "read", field=FIELD):
         if file.stat().st_size > MAX_BYTES:
             raise _refused(path, "larger than 1 GiB; remove rows or columns from the file")

@@ -8,7 +8,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording, Wordings, joined, worded, wordings_of
+from p2p_labeldp.remedies import Wording, Wordings, for_python, joined, worded, wordings_of
+from p2p_labeldp.wording import counted
 
 FIELD = "data.csv"
 MOST_WORDS = 8  # categories that a summary names
@@ -73,6 +74,12 @@ def worded_notes(notes: Iterable[str], findings: Iterable[Finding]) -> tuple[str
     """Returns the ``saved_notes`` of these findings with their words for each reader."""
     wordings = {text: words for finding in findings for text, words in finding.wordings.items()}
     return tuple(worded(note, wordings) for note in notes)
+
+
+def left_out_warnings(findings: Iterable[Finding]) -> list[str]:
+    """Returns a warning for a Python caller, who sees no notes, if columns were left out without being asked for."""
+    notes = [for_python(one.wording).removeprefix("left out ") for one in findings if one.kind == "left out"]
+    return [f"the model does not use {counted(len(notes), 'column')}: " + "; ".join(notes)] if notes else []
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

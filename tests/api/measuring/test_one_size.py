@@ -78,7 +78,7 @@ def test_accuracy_comes_from_runs_with_clusters_of_at_least_that_size():
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("one_accuracy_run")
+@pytest.mark.usefixtures("two_accuracy_runs")
 def test_a_seed_gives_one_row_and_another_seed_another():
     first, again, other = (measure(asked(FIXED, trials=400, seed=seed), 12) for seed in (3, 3, 4))
     assert first == again

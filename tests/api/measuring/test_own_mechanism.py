@@ -214,7 +214,7 @@ def test_an_invalid_mechanism_is_refused_in_one_line(capsys, mine, reference, li
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "verdict"), [("Local", "pass"), ("Triples", "fail")])
-@pytest.mark.usefixtures("one_accuracy_run")
+@pytest.mark.usefixtures("two_accuracy_runs")
 def test_any_other_mechanism_is_measured_against_its_stated_guarantee(mine, name, verdict):
     [row] = measure(mechanism=mine(name), sizes=[16], trials=4000).rows
     assert (row.verdict, row.flip_probability, row.claim) == (verdict, None, kinds.CLAIMED.format(name))
