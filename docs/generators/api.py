@@ -16,13 +16,16 @@ INTRODUCTION = """\
 # Python API
 
 This page lists the public functions and classes, which keep working in later releases. [Python](../guide/python.md)
-shows how to use them. Each has a docstring with all arguments and a tested example, which you can read with Python's
-`help` or in the site that `make docs` builds.
+shows how to use them.
+"""
+DOCSTRINGS = """\
+Each has a docstring with all arguments and a tested example, which you can read with Python's `help` or in the site
+that `make docs` builds.
 """
 
 
 def page() -> str:
-    parts = [INTRODUCTION]
+    parts = [INTRODUCTION, DOCSTRINGS]
     for topic, entries in TOPICS.items():
         rows = ((f"`{entry.name}`", f"`{entry.module}`", docstrings.summary(entry.value)) for entry in entries)
         parts += [f"## {topic}\n", docstrings.table(["name", "import from", "purpose"], rows)]
