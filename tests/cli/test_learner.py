@@ -116,6 +116,7 @@ def test_result_of_an_earlier_round_does_not_erase_the_unfinished_one(monkeypatc
         (["--key", "k"], "; add --exit-status to prevent that"),
         (KEPT, f"only interrupt the round; to end it early, run `kill -USR1 {os.getpid()}`"),
     ],
+    ids=["bare", "with a key", "with both"],
 )
 def test_learner_says_at_its_start_what_sigterm_does(monkeypatch, capsys, options, text):
     terminate_when_open(monkeypatch)
