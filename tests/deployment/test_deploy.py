@@ -10,7 +10,7 @@ from pathlib import Path
 import kubernetes_validate
 import pytest
 import yaml
-from support.features import has_mode
+from support.features import has_mode, in_quotes
 from support.soak.kubernetes import write_table
 
 from p2p_labeldp.cli.app import main
@@ -221,7 +221,11 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
         ("compose", ["--peers", "40", "--subnet", "10.9.0.1/27"], "--subnet: '10.9.0.1/27' given"),
         ("compose", TOO_FEW, "a cluster would have 10 members, and 12 are needed"),
         ("compose", ["--peers", "120000", "--shards", "2"], "one container would have 60000 peers; it has ports for"),
-        ("compose", ["--peers", "40", "--examples", "nowhere"], "--examples: 'nowhere/0.json' can't be read"),
+        (
+            "compose",
+            ["--peers", "40", "--examples", "nowhere"],
+            f"--examples: {in_quotes('nowhere/0.json')} can't be read",
+        ),
         ("compose", ["--peers", "40", "--set", f"policy.enrolment_key={'ab' * 32}"], "policy.enrolment_key: 'abab"),
         (
             "compose",

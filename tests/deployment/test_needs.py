@@ -31,7 +31,7 @@ def deploy(tmp_path, monkeypatch, capsys):
             machine_limits, "read", lambda: dataclasses.replace(found, memory=1 << 36, descriptors=files)
         )
         assert main(["deploy", *arguments, "--out", "round"]) == status
-        return capsys.readouterr().err.splitlines()
+        return [line for line in capsys.readouterr().err.splitlines() if not line.startswith("warning: on Windows")]
 
     return run
 
@@ -91,7 +91,7 @@ def test_centres_that_are_too_large_for_a_config_map_are_refused(deploy, monkeyp
 def test_held_out_rows_are_exactly_the_labelled_rows_without_a_peer(deploy):
     header, *lines = Path("t.csv").read_text().splitlines()
     Path("t.csv").write_text("\n".join([header, "50,120.5,east,", *lines]))
-    assert any("round/held-out.csv with their true labels" in line for line in deploy("compose", *TABLE))
+    assert any(f"{Path('round/held-out.csv')} with their true labels" in line for line in deploy("compose", *TABLE))
     held_out = Path("round/held-out.csv")
     assert has_mode(held_out, 0o600)
     names, *rows = csv.reader(held_out.read_text().splitlines())

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from support.commands import unhurried
+from support.features import needs
 from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
@@ -60,6 +61,7 @@ def test_the_listed_versions_are_the_tested_ones():
     assert {f"{name}=={version}" for name, version in PINS.items()} <= set(tested)
 
 
+@needs("uvloop")
 def test_the_environment_has_at_most_160_mb():
     """A new virtual environment of Python 3.11 has 24 MB, for pip and setuptools."""
     files = [file.locate() for name in PINS for file in metadata.files(name)] + [*(ROOT / "p2p_labeldp").rglob("*")]

@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+from support.features import WINDOWS, in_quotes
 from support.rounds.five_sites import described, invited
 
 from p2p_labeldp.cli.app import main
@@ -43,7 +44,7 @@ def code(monkeypatch):
 
 
 def test_the_code_is_typed_once_in_any_spelling_and_line_ends_do_not_matter(code, monkeypatch, capsys):
-    Path("heart.invite").write_bytes(Path("heart.invite").read_bytes().replace(b"\n", b"\r\n"))
+    Path("heart.invite").write_bytes(Path("heart.invite").read_text().encode().replace(b"\n", b"\r\n"))
     monkeypatch.setattr("sys.stdin", io.StringIO(code.lower().replace("-", " ").replace("0", "o") + "\n"))
     assert main(JOIN) == main(JOIN) == 0
     shown = capsys.readouterr().err
@@ -58,7 +59,7 @@ def test_a_renamed_table_does_not_get_a_second_directory(code, capsys):
     Path("patients.csv").rename("renamed.csv")
     renamed = ["join", "heart.invite", "renamed.csv", "--site", "Graz", "--code", code]
     assert main(renamed) == 2
-    assert f"--state: missing; Graz has used '{Path.cwd()}/patients.csv.site'" in capsys.readouterr().err
+    assert f"--state: missing; Graz has used {in_quotes(Path.cwd() / 'patients.csv.site')}" in capsys.readouterr().err
     assert not Path("renamed.csv.site").exists()
     assert main([*renamed, "--state", "patients.csv.site"]) == 0
     Path("patients.csv.site").rename("renamed.csv.site")
@@ -211,4 +212,5 @@ def test_keygen_syncs_key_and_folder_before_it_prints_the_id(monkeypatch, capsys
     synced = {}
     monkeypatch.setattr(os, "fsync", lambda file: synced.update({os.fstat(file).st_ino: capsys.readouterr().out}))
     assert main(["keygen", "new.key"]) == 0
-    assert synced == {os.stat("new.key").st_ino: "", os.stat(".").st_ino: ""}
+    flushed = ["new.key"] if WINDOWS else ["new.key", "."]  # Windows cannot open a folder
+    assert synced == {os.stat(name).st_ino: "" for name in flushed}

@@ -8,6 +8,7 @@ from support.inputs.workbooks import Percent, hiding
 from support.rounds.five_sites import invited
 
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.sites import codes
 from p2p_labeldp.sites.endings import Ending, Exit
 
@@ -109,7 +110,7 @@ def test_rows_without_a_label_take_no_part_if_the_site_says_so(join):
     Path("visits.csv").write_text("age,diagnosis\n61,yes\n,\n47,no\n48,\n")
     status, rows, said = join("visits.csv")
     assert (status, rows) == (2, [])
-    assert "--leave-out 'rows without a label'" in said
+    assert quoted(["--leave-out", "rows without a label"]) in said
     status, rows, said = join("visits.csv", "--leave-out", "rows without a label")
     assert (status, rows) == (0, [(47, 0), (61, 1)])
     assert "take no part" in said
