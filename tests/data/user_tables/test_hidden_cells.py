@@ -67,7 +67,7 @@ def test_what_another_sheet_hides_does_not_count(tmp_path, kind):
 
 
 def test_a_workbook_that_hides_all_rows_is_refused(tmp_path):
-    with pytest.raises(ConfigurationError, match=r"^data.csv: \D*--keep 'hidden rows'"):
+    with pytest.raises(ConfigurationError, match=r"^data.csv: \D*--keep .hidden rows."):
         loaded(hiding(tmp_path / "t.xlsx", ROWS, rows=range(1, 61)))
 
 

@@ -42,7 +42,7 @@ def test_private_updates_leave_them_out_only_if_asked(tmp_path):
         data = {"csv": export(tmp_path, 200), "label": "ill", "read": ["ill:unclear="], **options}
         return table_split.of_config(config.from_mapping({"data": data}), seed=1)
 
-    with pytest.raises(ConfigurationError, match="--leave-out 'rows without a label'"):
+    with pytest.raises(ConfigurationError, match=r"--leave-out .rows without a label."):
         split()
     found = split(leave_out=["rows without a label"])
     assert len(found.labels) + len(found.public.labels) == PEOPLE
