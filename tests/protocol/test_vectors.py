@@ -16,16 +16,19 @@ from p2p_labeldp.crypto.identity import derive_seed
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.sealing import SealingKey
 from p2p_labeldp.data.labels import Example
+from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.network.options import keys_of
-from p2p_labeldp.protocol import manifest, pool, report, roster, wire
+from p2p_labeldp.protocol import letters, manifest, pool, report, roster, wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.record_set import GossipSet
-from p2p_labeldp.protocol.messages import GetRoster, Push, Report, RosterReply, Topic
+from p2p_labeldp.protocol.learner.mailbox import Mailbox
+from p2p_labeldp.protocol.messages import GetRoster, PoolReply, Post, Push, Report, RosterReply, Topic
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.stored_events import Posted
 from p2p_labeldp.randomness import Secret
 
 FILE = Path(__file__).parents[2] / "docs/reference/protocol-vectors.json"
@@ -100,6 +103,26 @@ def test_calls(one, monkeypatch):
         )
     assert wire.encode(sent) == one["message"]
     assert one["message"].endswith(ChaCha20Poly1305(one["key"]).encrypt(bytes(12), one["content"], None))
+
+
+def test_letters_pass_through_the_mailbox():
+    given, size = VECTORS["letters"], len(ROSTER.members)
+    alice, bob, carol = (ROSTER.places[KEYS[name].peer_id] for name in ("alice", "bob", "carol"))
+    to_bob, to_carol, from_bob = (wire.decode(one["message"]) for one in VECTORS["calls"])
+    assert letters.pack({bob: to_bob.nonce + to_bob.wanted, carol: to_carol.nonce + to_carol.wanted}) == given["calls"]
+    assert letters.pack({alice: from_bob.nonce + from_bob.sealed_label}) == given["answers"]
+    assert wire.decode(given["post"]) == Post(ROSTER.digest, pool.bitmap(1 << alice, size), calls=given["calls"])
+    mailbox = Mailbox(size)
+    mailbox.keep(Posted(peer="learner", cluster=0, place=alice, calls=given["calls"]))
+    mailbox.keep(Posted(peer="learner", cluster=0, place=bob, answers=given["answers"]))
+    mail = mailbox.deliver(PoolReply(0.0), alice, has_answers=1 << alice)
+    assert (mail.answers, wire.encode(mail)) == (given["delivered"], given["mail"])
+
+
+@pytest.mark.parametrize("case", VECTORS["letters"]["malformed"], ids=lambda case: case["about"])
+def test_malformed_letters(case):
+    with pytest.raises(MalformedMessage):
+        letters.unpack(case["calls"], len(ROSTER.members), longest=letters.CALL_BYTES)
 
 
 def test_endorsements():

@@ -49,6 +49,17 @@ const checks = {
       same(wire.pack([...start, nonce, wire.encrypt(key, content)]), message);
     }
   },
+  letters({ calls, answers, delivered, post, mail, malformed }) {
+    const place = (name) => round.members.indexOf(name);
+    const letter = ({ nonce, key, content }) => wire.cat(nonce, wire.encrypt(key, content));
+    const [toBob, toCarol, fromBob] = vectors.calls.map(letter);
+    const [written, received] = [new Map([[place("bob"), toBob], [place("carol"), toCarol]]), new Map([[place("bob"), fromBob]])];
+    same([wire.packLetters(written), wire.packLetters(new Map([[place("alice"), fromBob]]))], [calls, answers]);
+    same(wire.unpackLetters(delivered, ids.length, 112), received);
+    same(wire.pack(["post", round.roster_digest, wire.bitmap([place("alice")], ids.length), wire.EMPTY, calls, wire.EMPTY]), post);
+    same(wire.unpack(mail), ["mail", 0, wire.EMPTY, [], wire.EMPTY, delivered, true]);
+    for (const { about, calls } of malformed) assert.throws(() => wire.unpackLetters(calls, ids.length, 33), Error, about);
+  },
   endorsements({ places, pool, envelopes, certificates }) {
     same(wire.bitmap(places, ids.length), pool);
     for (const [name, envelope] of Object.entries(envelopes))

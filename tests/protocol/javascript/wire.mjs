@@ -130,6 +130,21 @@ export function bitmap(places, size) {
   return bytes;
 }
 
+// Letters are a Map from the place of the other member to the nonce and the ciphertext.
+export const packLetters = (letters) =>
+  cat(...[...letters].sort(([a], [b]) => a - b).flatMap(([place, letter]) => [bigEndian(place, 2), [letter.length], letter]));
+
+export function unpackLetters(data, size, longest) {
+  const letters = new Map();
+  for (let at = 0, last = -1; at < data.length; ) {
+    const [place, length] = [data.readUInt16BE(at), data.readUInt8(at + 2)];
+    const letter = data.subarray(at + 3, (at += 3 + length));
+    if (at > data.length || place <= last || place >= size || length < 33 || length > longest) throw new Error("malformed letters");
+    letters.set((last = place), letter);
+  }
+  return letters;
+}
+
 // Signed HTTP. `derived` has the components that are no header fields: those of a request, or those of a response.
 const TYPE = "application/vnd.p2p-labeldp";
 export const ofRequest = (host) => ({ before: { "@method": "POST", "@authority": host, "@path": "/p2p/v1" } });
