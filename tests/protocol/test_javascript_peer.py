@@ -20,6 +20,7 @@ PROGRAMS = Path(__file__).parent / "javascript"
 VECTORS = Path(__file__).parents[2] / "docs/reference/protocol-vectors.json"
 # Every phase ends when all four peers are done, so these deadlines cost no time.
 UNHURRIED = [f"--set=exchange.deadlines.{phase}=300" for phase in ("join", "exchange", "closing", "report")]
+MAIL = "--set=exchange.mail=600", "--set=exchange.patience=86400"
 
 
 @pytest.fixture(scope="module")
@@ -36,8 +37,20 @@ def test_it_has_the_results_of_all_vectors(node):
 
 
 @pytest.mark.processes
-@pytest.mark.parametrize(("limit", "outcome"), [("1", "reported"), ("0.9", "refused: the roster breaks rule 7")])
-def test_it_checks_its_roster_and_reports_against_a_malicious_learner(node, tmp_path, capsys, limit, outcome):
+@pytest.mark.parametrize(
+    ("limit", "without_port", "outcome"),
+    [
+        ("1", (), "reported"),
+        ("0.9", (), "refused: the roster breaks rule 7"),
+        ("1", (2, 3), "reported"),
+        ("1", (2,), "reported"),
+    ],
+    ids=["with ports", "above its limit", "without a port", "beside a peer without a port"],
+)
+def test_it_checks_its_roster_and_reports_against_a_malicious_learner(
+    node, tmp_path, capsys, limit, without_port, outcome
+):
+    """Our peers have the numbers 0 to 2, and the one in JavaScript has 3."""
     assert main(["examples", "breast-cancer", "--count", "4", "--out", str(tmp_path / "people")]) == 0
     ids, example = [], tmp_path / "people" / "3.json"
     for number in range(3):
@@ -51,11 +64,14 @@ def test_it_checks_its_roster_and_reports_against_a_malicious_learner(node, tmp_
             return running.enter_context(Command(*arguments, logs=tmp_path / f"logs-{name}"))
 
         options = "--listen", f"127.0.0.1:{port}", "--json", "--out", str(tmp_path / "out"), "--set=exchange.quorum=4"
-        learner = start("learner", "learner", "by-hand", *options, *UNHURRIED)
+        learner = start("learner", "learner", "by-hand", *options, *UNHURRIED, *(MAIL if without_port else ()))
         address = learner.says(ADDRESS)[1]
         commands = [peer_command(tmp_path, number, ids=ids, places=places, learner=address) for number in range(3)]
+        if 2 in without_port:
+            commands[2] = *commands[2][: commands[2].index("--listen")], "--learner", address, "--json"
         peers = [start(number, *command, "--max-epsilon=1") for number, command in enumerate(commands)]
-        arguments = example, address, str(places[3]), limit, f"{ids[0]}@127.0.0.1:{places[0]}"
+        own = ("none", limit) if 3 in without_port else (str(places[3]), limit, f"{ids[0]}@127.0.0.1:{places[0]}")
+        arguments = example, address, *own
         ended = subprocess.run(
             [node, PROGRAMS / "peer.mjs", *arguments], capture_output=True, text=True, timeout=PATIENCE, check=False
         )

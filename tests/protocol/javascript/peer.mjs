@@ -2,6 +2,7 @@
 //
 //     node peer.mjs EXAMPLE.json LEARNER_ID@HOST:PORT PORT MAX_EPSILON [CONTACT_ID@HOST:PORT]
 //
+// If PORT is "none", it starts no server, and needs a round with mail.
 // It tests the page and is not for real labels: it keeps no ledger, and its server has no limits and no check for replays.
 import crypto from "node:crypto";
 import fs from "node:fs";
@@ -15,7 +16,10 @@ const { EMPTY, Float, hex, pack, sha256, unpack } = wire;
 const address = (text) => (([id, host, port]) => ({ id: Buffer.from(id, "hex"), host, port }))(text.split(/[@:]/));
 const [exampleFile, learnerAddress, portText, maxEpsilon, ...contacts] = process.argv.slice(2);
 const [example, learner] = [JSON.parse(fs.readFileSync(exampleFile)), address(learnerAddress)];
-const [host, port, key, sealing] = ["127.0.0.1", Number(portText), wire.signingKey(), wire.sealingKey()];
+const NOWHERE = "not-listening.invalid";
+const [host, port] = portText === "none" ? [NOWHERE, 1] : ["127.0.0.1", Number(portText)];
+const [key, sealing, hasPort] = [wire.signingKey(), wire.sealingKey(), (party) => party.host !== NOWHERE];
+const listens = hasPort({ host });
 const peer = { id: key.id, state: crypto.randomBytes(8), learner: learner.id, records: new Map(), maxEpsilon: +maxEpsilon };
 const toldBy = new Set();
 let opened, calledBack, offered, round;
@@ -80,6 +84,16 @@ const callKey = (member, purpose, sender, recipient, nonce) =>
   wire.callKey(sealing, member.sealingKey, purpose, [peer.roundId, round.digest, sender, recipient, nonce]);
 const sealed = (content, purpose, id) => wire.seal(peer.manifest.round_key, content, purpose, [peer.roundId, round.digest, id]);
 
+// Both return the nonce and the ciphertext, which are the last fields of a direct message, and together a letter.
+function encrypted(member, purpose, content, nonce = crypto.randomBytes(16)) {
+  return [nonce, wire.encrypt(callKey(member, purpose, key.id, member.id, nonce), content)];
+}
+
+function answerTo(member, nonce, wanted) {
+  const [flag] = wire.decrypt(callKey(member, "call", member.id, key.id, nonce), wanted);
+  return encrypted(member, "answer", sealed(Buffer.of((flag & 1) * round.flipped), "answer", member.id));
+}
+
 const handlers = {
   push(sender, roundId, topic, records) {
     calledBack ||= sender.equals(learner.id);
@@ -106,9 +120,7 @@ const handlers = {
     if (!roster.equals(round.digest)) return ["no", "roster_mismatch"];
     const member = round.members.find(({ id }) => id.equals(sender));
     if (!member) return ["no", "not_in_roster"];
-    const [flag] = wire.decrypt(callKey(member, "call", sender, key.id, nonce), wanted);
-    const [box, fresh] = [sealed(Buffer.of(flag === 1 ? round.flipped : 0), "answer", sender), crypto.randomBytes(16)];
-    return ["called", fresh, wire.encrypt(callKey(member, "answer", key.id, sender, fresh), box)];
+    return ["called", ...answerTo(member, nonce, wanted)];
   },
 };
 
@@ -132,12 +144,15 @@ function accept(roster, records, { early }) {
   peer.mustList = [...peer.records.values()].filter(({ since }) => since <= limit).map(({ id }) => hex(id));
   learn(records);
   const ids = wire.split(wire.verify("roster", roster).content.members, 32).map(hex);
-  if (!ids.every((id) => peer.records.has(id)) || (early && toldBy.size < Math.min(2, ids.length - 1))) return;
+  if (!ids.every((id) => peer.records.has(id))) return;
+  const others = ids.filter((id) => hasPort(peer.records.get(id))).length - 1;
+  if (early && toldBy.size < Math.min(2, others === ids.length - 1 ? others : others >> 1)) return;
   try {
     round = { ...checkRoster(roster, peer), digest: sha256(roster) };
   } catch (error) {
     end(`refused: ${error.message}`, 3);
   }
+  if (peer.limit - now() < 7 * (peer.manifest.mail ?? 0)) end("refused: the round ends too soon", 3);
   const label = peer.manifest.classes.indexOf(example.label);
   round.flipped = crypto.randomInt(2 ** 47) < round.f * 2 ** 47 ? 1 - label : label;
   round.selected = crypto.randomInt(round.s);
@@ -152,17 +167,21 @@ async function join() {
   const { classes, clustering, deadlines } = manifest;
   if (!signer.equals(learner.id) || manifest.study || manifest.masking || classes.length !== 2 || !classes.includes(example.label))
     end("refused: the manifest", 3);
+  if (!listens && !manifest.mail) end("refused: the round needs a port", 3);
   if (clustering.mean.length !== example.features.length) end("refused: the number of features", 3);
   const point = example.features.map((value, i) => (value - clustering.mean[i]) / clustering.scale[i]);
   const distances = clustering.centroids.map((centroid) => centroid.reduce((sum, c, i) => sum + (c - point[i]) ** 2, 0));
   const cluster = clustering.cluster_of_centroid[distances.indexOf(Math.min(...distances))];
   Object.assign(peer, { manifest, cluster, roundId: sha256(signed) });
   if (now() > deadlines.join - 2 * manifest.gossip_period) end("late", 3);
-  setTimeout(end, 1000 * (deadlines.report + 5 - now()), "the round has ended", 3);
+  const patience = manifest.nonce.subarray(0, 8).toString() === "patience" ? manifest.nonce.readUInt32BE(8) : 0;
+  peer.limit = deadlines.report + 5 + (manifest.mail ? patience : 0);
+  setInterval(() => now() > peer.limit && end("the round has ended", 3), 1000);
 
-  for (; !calledBack; await sleep(250)) await send(learner, ["call me", host, port]);
+  for (; listens && !calledBack; await sleep(250)) await send(learner, ["call me", host, port]);
   const record = wire.sign(key, "peer", [peer.roundId, cluster, host, port, sealing.public, 0, new Float(deadlines.report), 0]);
   learn([record]);
+  if (!listens) return joinByMail(record);
   if (manifest.quorum) await insist(learner, () => ["push", peer.roundId, 0, [record]]);
   while (!round) {
     const partners = [...contacts.map(address), ...peer.records.values()].filter(({ id }) => !id.equals(key.id));
@@ -176,24 +195,53 @@ async function join() {
   }
 }
 
+async function joinByMail(record) {
+  const [confirmed, reason] = await insist(learner, () => ["push", peer.roundId, 0, [record]]);
+  if (confirmed !== "done") end(`not joined: ${reason}`, 3);
+  const [tag, roster, , , records] = await insist(learner, () => ["roster?", peer.roundId, peer.cluster]);
+  if (tag !== "roster") end(`no roster: ${roster}`, 3);
+  accept(roster, records, { early: false });
+  if (!round) end("refused: the roster breaks rule 3", 3);
+}
+
 async function exchange() {
   const { members, s, h, place, selected, digest } = round;
   const boxes = new Map([[place, sealed(Buffer.of(round.flipped), "answer", key.id)]]);
-  let pool, endorsement = EMPTY;
-  members.forEach(async (member, i) => {
-    if (i === place) return;
-    const call = (nonce = crypto.randomBytes(16)) =>
-      ["call", digest, nonce, wire.encrypt(callKey(member, "call", key.id, member.id, nonce), Buffer.of(+(i === selected)))];
-    const [tag, nonce, box] = await insist(member, call, () => !pool);
-    if (tag !== "called" || box.length !== 65 || pool) return;
+  const others = [...members.keys()].filter((i) => i !== place);
+  const byLetter = others.filter((i) => peer.manifest.mail && !(listens && hasPort(members[i])));
+  const callTo = (i) => encrypted(members[i], "call", Buffer.of(+(i === selected)));
+  let [pool, endorsement, answers] = [null, EMPTY, new Map()];
+  let calls = new Map(byLetter.map((i) => [i, wire.cat(...callTo(i))]));
+
+  function takeAnswer(i, nonce, box) {
+    if (box.length !== 65 || pool || boxes.has(i)) return;
     try {
-      boxes.set(i, wire.decrypt(callKey(member, "answer", member.id, key.id, nonce), box));
+      boxes.set(i, wire.decrypt(callKey(members[i], "answer", members[i].id, key.id, nonce), box));
     } catch {} // a reply that does not decrypt is no answer
+  }
+
+  function takeLetters(called = EMPTY, answered = EMPTY, hasCalls = false) {
+    const lettersIn = (data, longest) => [...wire.unpackLetters(data, s, longest)].filter(([i]) => byLetter.includes(i));
+    const parts = (letter) => [letter.subarray(0, 16), letter.subarray(16)];
+    [calls, answers] = [hasCalls ? new Map() : calls, new Map()];
+    for (const [i, letter] of lettersIn(called, 33)) {
+      try {
+        answers.set(i, wire.cat(...answerTo(members[i], ...parts(letter))));
+      } catch {} // a call that does not decrypt gets no answer
+    }
+    for (const [i, letter] of lettersIn(answered, 112)) takeAnswer(i, ...parts(letter));
+  }
+
+  others.filter((i) => !byLetter.includes(i)).forEach(async (i) => {
+    const [tag, nonce, box] = await insist(members[i], () => ["call", digest, ...callTo(i)], () => !pool);
+    if (tag === "called") takeAnswer(i, nonce, box);
   });
   for (;;) {
-    const reach = wire.bitmap(boxes.keys(), s);
-    const [tag, pause, fixed = EMPTY, endorsements = []] = await insist(learner, () => ["pool?", digest, reach, endorsement]);
-    if (tag !== "pool") end(`no pool: ${pause}`, 3);
+    const fields = [digest, wire.bitmap(boxes.keys(), s), endorsement];
+    const poll = byLetter.length ? ["post", ...fields, wire.packLetters(calls), wire.packLetters(answers)] : ["pool?", ...fields];
+    const [tag, pause, fixed = EMPTY, endorsements = [], ...letters] = await insist(learner, () => poll);
+    if (tag !== "pool" && tag !== "mail") end(`no pool: ${pause}`, 3);
+    if (tag === "mail") takeLetters(...letters); // before the pool, after which no answer counts
     if (!pool && fixed.length) [pool, endorsement] = [fixed, wire.sign(key, "pool", [digest, sha256(fixed)])];
     if (pool && isCertificate(endorsements, members.map(({ id }) => hex(id)), digest, pool)) break;
     await sleep(1000 * Math.max(pause, 0.25));
@@ -208,6 +256,6 @@ async function exchange() {
   end(valid ? "reported" : "no receipt: it is not for this report", valid ? 0 : 3);
 }
 
-http.createServer(serve).listen(port, host);
+if (listens) http.createServer(serve).listen(port, host);
 await join();
 await exchange();
