@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from support.network.free_ports import free_ports
+from support.network.reverse_proxy import nginx_command
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network.http import HttpClient, HttpServer
@@ -29,13 +30,10 @@ def ports(request, tmp_path):
     text, ports, file = (SETTINGS / request.param).read_text(), free_ports(3), tmp_path / "settings"
     for address, port in zip(("192.0.2.7:7800", "127.0.0.1:7800", "127.0.0.1:7880"), ports, strict=True):
         text = text.replace(address, f"{HOST}:{port}")
-    options = ["-db", "-f", file]
-    if program == "nginx":
-        folders = "".join(f"{one}_temp_path {one};" for one in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        text = f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {folders}\n{text} }}"
-        options = ["-p", tmp_path, "-e", "stderr", "-c", file]
     file.write_text(text)
-    with subprocess.Popen([program, *options]) as proxy:
+    with subprocess.Popen(
+        nginx_command(text, tmp_path) if program == "nginx" else [program, "-db", "-f", file]
+    ) as proxy:
         while proxy.poll() is None:
             with socket.socket() as probe:
                 if probe.connect_ex((HOST, ports[0])) == 0:

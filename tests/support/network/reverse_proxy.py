@@ -1,0 +1,11 @@
+"""Runs nginx with settings from ``configs/deploy``."""
+
+
+def nginx_command(settings, folder):
+    """Returns the command for one process, with ``settings`` in its block ``http`` and its files in ``folder``."""
+    folders = "".join(f"{one}_temp_path {one};" for one in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    file = folder / "nginx.conf"
+    file.write_text(
+        f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {folders}\n{settings} }}"
+    )
+    return ["nginx", "-p", folder, "-e", "stderr", "-c", file]
