@@ -1,18 +1,28 @@
-"""Does the time of a call show whether it is the one that a peer wants? The proof assumes that it does not.
+"""Does the time that a peer takes show its selection, or that of a caller? The proof assumes that it does not.
 
-A real peer with a state file, in a roster against a malicious learner, handles wanted and unwanted calls in random
-pairs. Its flipped label is 1, so a wanted answer seals another byte than an unwanted one. These steps are timed:
+A real peer with a state file, in a roster against a malicious learner, does each step for two values of the secret, in
+random pairs. Its flipped label is 1, so a wanted answer seals another byte than an unwanted one. These steps are timed:
 
-    socket     the round trip to the peer's server on loopback, in one process, so that scheduling adds no noise
-    answer     the peer's work on a call, without the network
-    call       the caller's work to make a call
-    reply      the caller's work to take a reply
-    control    an answer with one more encryption if it is wanted; the measurement has to show this difference
+    socket           the round trip of a wanted or an unwanted call to the peer's server, on loopback in one process
+    answer           the peer's work on such a call, without the network
+    call             the caller's work to make it
+    reply            the caller's work to take its reply
+    letter answer    the same three steps for a peer without a port. It makes all its calls together, and has selected
+    letter calls     the first or the last of the other members
+    letter reply
+    start            that peer reads its state file and resumes its round; it has selected itself or another member
+    selection        the part of a start that decodes and restores the selection, which can be timed more exactly
+    pool             it stores its pool; its selected member has answered or not
+    report           it decides to report, seals the report and stores it; it has selected itself or another member
+
+Each step is also timed with one more encryption for one value of the secret. That is its control, whose difference the
+measurement has to show. The state file is written without waiting for the disk, which would only add noise. A
+start is timed by the CPU time of its thread, because it is so long that a busy computer interrupts nearly every one.
 
 Pairs in which the process was interrupted are dropped, and so is a tenth of the differences on each side. Expected: no
-step but the control differs by more than 1 microsecond, at four standard errors.
+step differs by more than 1 microsecond, at four standard errors, and every control does.
 
-    python benchmarks/call_timing.py [--on-sockets 3000] [--in-memory 20000]
+    python benchmarks/call_timing.py [--on-sockets 2000] [--in-memory 10000] [--starts 1000]
 """
 
 from __future__ import annotations
@@ -26,12 +36,14 @@ import socket
 import sys
 import tempfile
 import time
-from collections.abc import Callable
-from contextlib import closing
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
+from msgspec.structs import replace
 
 from p2p_labeldp.crypto.http_signatures import sign_request
 from p2p_labeldp.crypto.keys import Keys
@@ -41,21 +53,25 @@ from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import CONTENT_TYPE, ROUTE, HttpServer, Rate
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol import letters, pool, stored_events, wire
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Send
+from p2p_labeldp.protocol.address import NOWHERE, Address
+from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
-from p2p_labeldp.protocol.messages import CallReply, GetRoster, RosterReply
+from p2p_labeldp.protocol.messages import CallReply, Done, GetRoster, Mail, Post, Push, RosterReply
 from p2p_labeldp.protocol.peer.channel import Channel
+from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.randomness import secure
 
 LIMIT = 1.0  # microseconds
+CONTROL_PAIRS = 1000
 SIZE, HERE, END = 9, "127.0.0.1", 3e4
 LEARNER, ROUND, OWN = Keys(b"l" * 32), Keys(b"r" * 32), Keys(b"p" * 32)
 CALLER, THIRD, *_ = OTHERS = [Keys(bytes([i]) * 32) for i in range(1, SIZE)]
-Pairs = list[list[int]]  # nanoseconds for an unwanted and a wanted call
+Pairs = list[list[int]]  # nanoseconds for the two values of a secret, such as an unwanted and a wanted call
+Clock = Callable[[], int]
+Step = tuple[Callable[[bool], Any], Callable[[Any], object]]  # one prepares for a secret, and the other is timed
 
 
 class Silent:
@@ -65,7 +81,7 @@ class Silent:
         await asyncio.Event().wait()
 
 
-def opened_round() -> manifests.OpenedManifest:
+def opened_round(*, mail: int = 0) -> manifests.OpenedManifest:
     manifest = manifests.Manifest(
         classes=("0", "1"),
         clustering=Clustering(mean=[0.0], scale=[1.0], centroids=[[0.0]], cluster_of_centroid=[0]).to_payload(),
@@ -78,51 +94,65 @@ def opened_round() -> manifests.OpenedManifest:
         opened=0.0,
         deadlines=manifests.Deadlines(join=4.0, exchange=END / 3, closing=END / 2, report=END),
         round_key=ROUND.sealing_public,
-        nonce=bytes(16),
+        nonce=manifests.nonce_for(10 * mail, bytes(16)),
+        mail=mail,
     )
     return manifests.open_manifest(manifests.sign(manifest, LEARNER), keys=LEARNER, learner=LEARNER.peer_id)
 
 
-def exchanging(store: Store) -> tuple[Host, Any]:
-    """Returns a host and its peer, which has accepted its roster. Call it in an event loop."""
-    opened = opened_round()
-    setup = PeerSetup(
+def setup_of(opened: manifests.OpenedManifest, store: Store, place: tuple[str, int]) -> PeerSetup:
+    return PeerSetup(
         keys=OWN,
         coins=secure(),
         example=Example(features=(0.0,), label=1),
-        host=HERE,
-        port=1,
+        host=place[0],
+        port=place[1],
         label_space=LabelSpace(classes=opened.manifest.classes),
         learner=Address(LEARNER.peer_id, HERE, 1),
         contacts=(),
         store=store,
+        once=place == NOWHERE,  # so that it polls as soon as it starts
     )
-    members, peer = sorted(keys.peer_id for keys in (OWN, *OTHERS)), setup.peer(opened)
-    states = setup.state_id * SIZE
+
+
+def settled(peer: Any, store: Store) -> list[Send]:
+    """Stores what the peer wants to store, and returns its requests."""
+    effects = list(peer.effects())
+    for effect in effects:
+        if isinstance(effect, Persist):
+            store(effect.fact)
+    return [effect for effect in effects if isinstance(effect, Send)]
+
+
+def give_roster(peer: Any, store: Store) -> Channel:
+    """Plays the learner until a started peer has accepted its roster. Returns the channel of ``CALLER`` to it."""
+    opened, members, now = peer.opened, sorted(keys.peer_id for keys in (OWN, *OTHERS)), 0.0
+    states = peer.state_id * SIZE
     roster, _ = rosters.make(opened, cluster=0, members=members, keys=LEARNER, adversary="malicious", states=states)
-    records = [
+    records = tuple(
         sign_record(PeerRecord(opened.round_id, 0, HERE, 1, one.sealing_public, 0, END, 0), one) for one in OTHERS
-    ]
-    host = Host(key=OWN.signing_key, client=Silent(), sink=lambda _: None, store=store)
-    host.start(peer, elapsed=0.0)
-    requests: list[Send] = []
-    while not requests:
-        peer.wake(now := peer.wake_at())
-        requests = [one for one in peer.effects() if isinstance(one, Send) and isinstance(one.message, GetRoster)]
-    peer.answered(requests[0].send_id, RosterReply(roster, records=tuple(records)), now)
-    host._settle()
-    return host, peer
+    )
+    while peer.part is None:
+        for send in settled(peer, store):
+            if isinstance(send.message, Push | GetRoster):
+                reply = Done() if isinstance(send.message, Push) else RosterReply(roster, records=records)
+                peer.answered(send.send_id, reply, now)
+        if peer.part is None:
+            peer.wake(now := peer.wake_at())
+    assert peer.my.exchange.flip() == 1
+    public = peer.directory.find(OWN.peer_id).content.sealing_key
+    return Channel(keys=CALLER, roster=peer.my.roster, other=OWN.peer_id, public=public)
 
 
-def paired(count: int, prepare: Callable[[bool], Any], work: Callable[[Any], object]) -> Pairs:
-    """Times ``work`` on what ``prepare`` returns for a wanted and an unwanted call, in random order."""
+def paired(count: int, prepare: Callable[[bool], Any], work: Callable[[Any], object], clock: Clock) -> Pairs:
+    """Times ``work`` on what ``prepare`` returns for both values of a secret, in random order."""
     pairs = [[0, 0] for _ in range(count)]
     for pair in pairs:
-        for wanted in random.sample((False, True), 2):
-            given = prepare(wanted)
-            began = time.perf_counter_ns()
+        for secret in random.sample((False, True), 2):
+            given = prepare(secret)
+            began = clock()
             work(given)
-            pair[wanted] = time.perf_counter_ns() - began
+            pair[secret] = clock() - began
     return pairs
 
 
@@ -142,10 +172,17 @@ def request_of(body: bytes, authority: str) -> bytes:
     return "\r\n".join([*head, *map(": ".join, fields.items()), "", ""]).encode() + body
 
 
-async def on_sockets(count: int, host: Host, channel: Channel) -> Pairs:
+async def on_sockets(count: int, host: Host, channel: Channel, *, leaks: bool = False) -> Pairs:
     """Times each call as an observer of the link would: from its last byte to the first byte of the reply."""
     fast = Rate(per_second=1e5, burst=1e5)  # the usual limit of 10 calls a second would only make this slower
-    server = HttpServer(OWN.signing_key, host.handle, sender_rate=fast, total_rate=fast, nonce_capacity=1 << 20)
+    wanted = False
+
+    def leaking(sender: bytes, body: bytes) -> Any:
+        leak(wanted)
+        return host.handle(sender, body)
+
+    handle = leaking if leaks else host.handle
+    server = HttpServer(OWN.signing_key, handle, sender_rate=fast, total_rate=fast, nonce_capacity=1 << 20)
     port, pairs, loop = await server.start(HERE, 0), [[0, 0] for _ in range(count)], asyncio.get_running_loop()
     with socket.create_connection((HERE, port), timeout=30) as link:
         link.setblocking(False)
@@ -166,71 +203,203 @@ async def on_sockets(count: int, host: Host, channel: Channel) -> Pairs:
     return pairs
 
 
-def in_memory(count: int, host: Host, peer: Any, channel: Channel) -> dict[str, Pairs]:
-    calls, exchange = peer.rule.calls, peer.my.exchange
-    assert exchange.flip() == 1
-    # The roster's own objects, because comparing a bytes object with itself is faster than with an equal one.
-    called, third = (peer.my.roster.members[peer.my.roster.places[keys.peer_id]] for keys in (CALLER, THIRD))
+def select(peer: Any, member: bytes) -> None:
+    """Replaces the selection, as a restart with another state file would. The id is a new object, as it is then."""
+    peer.my.exchange.may_select = True
+    peer.my.exchange.resume(mate=bytes(bytearray(member)))
 
-    def call(wanted: bool) -> bytes:
-        return wire.encode(channel.call(wanted=wanted))
 
-    def select(wanted: bool) -> None:
-        exchange.selected = (third, called)[wanted]
+def sealed(channel: Channel, wanted: bool) -> CallReply:
+    return channel.reply(ROUND.seal(ROUND.sealing_public, bytes([wanted]), info=b""))
+
+
+def direct_steps(host: Host, peer: Any, channel: Channel) -> dict[str, Step]:
+    calls, called = peer.rule.calls, CALLER.peer_id
+
+    def selecting(wanted: bool) -> None:
+        select(peer, (THIRD.peer_id, called)[wanted])
+        calls._sealed_labels.pop(called, None)
 
     def reply(wanted: bool) -> CallReply:
-        select(wanted)
-        return channel.reply(ROUND.seal(ROUND.sealing_public, bytes([wanted]), info=b""))
-
-    def answer_slowly_if_wanted(given: tuple[bytes, bool]) -> None:
-        host.handle(called, given[0])
-        if given[1]:
-            exchange.seal(called, wanted=True)
+        selecting(wanted)
+        return sealed(channel, wanted)
 
     return {
-        "answer": paired(count, call, lambda body: host.handle(called, body)),
-        "call": paired(count, select, lambda _: calls._try(called)),
-        "reply": paired(count, reply, lambda given: calls._take(called, given, "", 5.0)),
-        "control": paired(300, lambda wanted: (call(wanted), wanted), answer_slowly_if_wanted),
+        "answer": (lambda wanted: wire.encode(channel.call(wanted=wanted)), partial(host.handle, called)),
+        "call": (selecting, lambda _: calls._try(called)),
+        "reply": (reply, lambda given: calls._take(called, given, "", 5.0)),
     }
 
 
-def differs(name: str, pairs: Pairs) -> bool:
-    """Prints the time of wanted minus that of unwanted calls. Returns whether it is certainly above the limit."""
+def letter_steps(peer: Any, channel: Channel) -> dict[str, Step]:
+    calls, post, place = peer.rule.calls, peer.rule._letters, peer.my.roster.places[CALLER.peer_id]
+    others = [member for member in peer.my.roster.members if member != OWN.peer_id]
+
+    def with_call(wanted: bool) -> Mail:
+        post._answers.clear()  # as after a restart; otherwise the peer repeats its answer without any work
+        call = channel.call(wanted=wanted)
+        return Mail(0.0, calls=letters.pack({place: call.nonce + call.wanted}))
+
+    def with_answer(wanted: bool) -> Mail:
+        select(peer, (THIRD.peer_id, CALLER.peer_id)[wanted])
+        calls._sealed_labels.pop(CALLER.peer_id, None)
+        reply = sealed(channel, wanted)
+        return Mail(0.0, answers=letters.pack({place: reply.nonce + reply.sealed_label}))
+
+    take = partial(post.take, now=5.0, calling=True)
+    take(with_call(True))
+    assert post.has_answers_to_post
+    take(with_answer(True))
+    assert calls.holding
+    return {
+        "letter answer": (with_call, take),
+        "letter calls": (lambda is_last: select(peer, (others[0], others[-1])[is_last]), lambda _: post.begin()),
+        "letter reply": (with_answer, take),
+    }
+
+
+def stored_selection(is_own: bool) -> bytes:
+    member = (CALLER, OWN)[is_own].peer_id
+    return stored_events.encode(stored_events.AskedFor(peer=OWN.peer_id.hex(), mate=member.hex(), mate_id=member))
+
+
+def selection_step(peer: Any) -> Step:
+    def restore(event: bytes) -> None:
+        peer.my.exchange.may_select = True
+        peer.my.exchange.resume(mate=stored_events.decode(event).mate_id)
+
+    return stored_selection, restore
+
+
+def start_step(setup: PeerSetup, opened: manifests.OpenedManifest, store: Store) -> Step:
+    def store_selection(is_own: bool) -> None:
+        store._db.execute("UPDATE log SET fact = ? WHERE kind = 'AskedFor'", (stored_selection(is_own),))
+        gc.collect(0)  # the peer of the last start
+
+    def start(_: None) -> None:
+        peer = setup.peer(opened)
+        peer.start(5.0)
+        assert any(isinstance(send.message, Post) for send in settled(peer, store))
+
+    return store_selection, start
+
+
+def pool_steps(peer: Any, store: Store) -> dict[str, Step]:
+    """Only ``CALLER`` has answered the peer by now."""
+    rule, everyone = peer.rule, pool.bitmap(pool.everyone(SIZE), SIZE)
+
+    def before_pool(has_answered: bool) -> None:
+        store.forget()
+        select(peer, (THIRD, CALLER)[has_answered].peer_id)
+        assert rule.calls.holding == has_answered
+        peer.state = PeerState.EXCHANGING
+
+    def take_pool(_: None) -> None:
+        rule._take(everyone, 5.0)
+        settled(peer, store)
+
+    def before_report(is_own: bool) -> stored_events.TookPool:
+        store.forget()
+        select(peer, (CALLER, OWN)[is_own].peer_id)
+        peer.state = PeerState.CLOSING
+        return replace(rule._took, reach=everyone, sealed_label=rule.calls.sealed_label)
+
+    def report(took: stored_events.TookPool) -> None:
+        rule._on_cleared(took, 5.0)
+        [send] = settled(peer, store)
+        assert send.message.sealed
+
+    return {"pool": (before_pool, take_pool), "report": (before_report, report)}
+
+
+def leak(secret: bool) -> None:
+    """The planted difference of every control."""
+    if secret:
+        ROUND.seal(ROUND.sealing_public, b"0", info=b"")
+
+
+def with_control(
+    count: int, prepare: Callable[[bool], Any], work: Callable[[Any], object], clock: Clock = time.perf_counter_ns
+) -> tuple[Pairs, Pairs]:
+    """Returns the times of a step, and those of the same step with a leak."""
+    leaking = (lambda secret: (prepare(secret), secret)), (lambda two: (work(two[0]), leak(two[1])))
+    return paired(count, prepare, work, clock), paired(min(count, CONTROL_PAIRS), *leaking, clock)
+
+
+def difference(pairs: Pairs) -> tuple[int, float, float, float]:
+    """Returns the number of undisturbed pairs, their median time, their difference and its standard error, in us."""
     times = np.array(pairs, dtype=float) / 1000
-    times = times[times.max(axis=1) <= (4 if name == "control" else 2) * np.quantile(times, 0.1)]
+    times = times[(times <= 2 * np.quantile(times, 0.1, axis=0).max()).all(axis=1)]
     gaps = np.sort(times[:, 1] - times[:, 0])
     cut = max(len(gaps) // 10, 1)
-    mean = gaps[cut:-cut].mean()
     error = np.clip(gaps, gaps[cut], gaps[-cut - 1]).std() / 0.8 / len(gaps) ** 0.5  # that of a trimmed mean
-    print(f"{name:8}{len(gaps):7,} pairs, median {np.median(times):8.2f} us, difference {mean:+9.3f} +- {error:.3f} us")
-    return bool(abs(mean) - 4 * error > LIMIT)
+    return len(gaps), float(np.median(times)), float(gaps[cut:-cut].mean()), float(error)
 
 
-async def measured(store: Store, *, sockets: int, memory: int) -> dict[str, Pairs]:
-    host, peer = exchanging(store)
-    channel = Channel(keys=CALLER, roster=peer.my.roster, other=OWN.peer_id, public=OWN.sealing_public)
-    gc.disable()
-    found = {"socket": await on_sockets(sockets, host, channel), **in_memory(memory, host, peer, channel)}
+def is_as_expected(name: str, pairs: Pairs, control: Pairs) -> bool:
+    """Prints a step's row. Returns whether only its control certainly differs by more than the limit."""
+    (count, median, mean, error), (_, _, planted, planted_error) = difference(pairs), difference(control)
+    print(
+        f"{name:14}{count:7,} pairs, median {median:8.1f} us, difference {mean:+8.3f} +- {error:.3f} us,"
+        f" control {planted:+6.1f} +- {planted_error:.1f} us",
+        flush=True,
+    )
+    return abs(mean) - 4 * error <= LIMIT < planted - 4 * planted_error
+
+
+async def with_a_port(store: Store, *, sockets: int, memory: int) -> dict[str, tuple[Pairs, Pairs]]:
+    opened = opened_round()
+    setup = setup_of(opened, store, (HERE, 1))
+    peer, host = setup.peer(opened), Host(key=OWN.signing_key, client=Silent(), sink=lambda _: None, store=store)
+    host.start(peer, elapsed=0.0)
+    channel = give_roster(peer, store)
+    host._settle()
+    control = await on_sockets(CONTROL_PAIRS, host, channel, leaks=True)
+    found = {"socket": (await on_sockets(sockets, host, channel), control)}
+    found |= {name: with_control(memory, *step) for name, step in direct_steps(host, peer, channel).items()}
     await host.close()
     return found
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--on-sockets", type=int, default=3000, help="pairs of calls, 100 or more")
-    parser.add_argument("--in-memory", type=int, default=20_000, help="pairs for each other step, 100 or more")
-    given = parser.parse_args()
-    if min(given.on_sockets, given.in_memory) < 100:
-        parser.error("at least 100 pairs are needed")
+def without_a_port(store: Store, *, memory: int, starts: int) -> dict[str, tuple[Pairs, Pairs]]:
+    opened = opened_round(mail=120)
+    setup = setup_of(opened, store, NOWHERE)
+    peer = setup.peer(opened)
+    peer.start(0.0)
+    channel = give_roster(peer, store)
+    settled(peer, store)
+    found = {name: with_control(memory, *step) for name, step in letter_steps(peer, channel).items()}
+    found["start"] = with_control(starts, *start_step(setup, opened, store), clock=time.thread_time_ns)
+    found["selection"] = with_control(memory, *selection_step(peer))
+    return found | {name: with_control(memory // 4, *step) for name, step in pool_steps(peer, store).items()}
+
+
+@contextmanager
+def state_file() -> Iterator[Store]:
     with (
         tempfile.TemporaryDirectory() as folder,
         closing(Store(Path(folder, "peer.state"), peer_id=OWN.peer_id.hex())) as store,
     ):
-        found = asyncio.run(measured(store, sockets=given.on_sockets, memory=given.in_memory))
-    differing = [name for name, pairs in found.items() if differs(name, pairs)]
-    print(f"differ by more than {LIMIT:g} us: {', '.join(differing) or 'none'}; expected: only the control")
-    return int(differing != ["control"])
+        store._db.execute("PRAGMA synchronous=OFF")
+        yield store
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--on-sockets", type=int, default=2000, help="pairs of calls, 100 or more")
+    parser.add_argument("--in-memory", type=int, default=10_000, help="pairs of a call's steps; 1/4 for pool, report")
+    parser.add_argument("--starts", type=int, default=1000, help="pairs of starts")
+    given = parser.parse_args()
+    if min(given.on_sockets, given.in_memory // 4, given.starts) < 100:
+        parser.error("each step needs at least 100 pairs")
+    gc.disable()
+    with state_file() as store:
+        found = asyncio.run(with_a_port(store, sockets=given.on_sockets, memory=given.in_memory))
+    with state_file() as store:
+        found |= without_a_port(store, memory=given.in_memory, starts=given.starts)
+    wrong = [name for name, times in found.items() if not is_as_expected(name, *times)]
+    print(f"steps that differ by more than {LIMIT:g} us, or whose control does not: {', '.join(wrong) or 'none'}")
+    return int(bool(wrong))
 
 
 if __name__ == "__main__":
