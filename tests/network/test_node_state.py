@@ -47,6 +47,13 @@ def test_the_state_outlives_a_process_that_dies_right_after_saving(alone, tmp_pa
     assert serve_node(Counting, None, **arguments) == (2, 2)
 
 
+def test_a_tilde_in_the_path_is_the_home_directory(alone, tmp_path, monkeypatch):
+    for variable in ("HOME", "USERPROFILE"):
+        monkeypatch.setenv(variable, str(tmp_path))
+    serve_node(Counting, None, **alone, state="~/state")
+    assert serve_node(Counting, None, **alone, state=tmp_path / "state") == (2, 2)
+
+
 def test_saving_without_a_state_file_gets_a_warning(alone):
     with pytest.warns(UserWarning, match="save keeps nothing across a crash here; give serve_node a file as state"):
         assert serve_node(Counting, None, **alone) == (1, 1)
