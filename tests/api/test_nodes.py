@@ -230,14 +230,14 @@ def test_a_bad_call_of_a_node_gets_one_line(mistake, line):
     ("nodes", "line"),
     [
         (["127.0.0.1:7400"], "nodes: "),
-        ("ID@127.0.0.1:7400", "nodes: .* given; list id@host:port of each node"),
+        ({"ID@127.0.0.1:7400"}, "nodes: .* given; list id@host:port of each node"),  # a set has no order
         (["ID@127.0.0.1:7400", "ID@127.0.0.1:7401"], "nodes: an id is listed twice"),
         ([f"{'0' * 64}@127.0.0.1:7400"], "nodes: none has the id of the key; add"),
     ],
 )
 def test_a_bad_list_of_nodes_gets_one_line(tmp_path, nodes, line):
     own = new_key(tmp_path / "key")
-    nodes = nodes if isinstance(nodes, str) else [one.replace("ID", own) for one in nodes]
+    nodes = type(nodes)(one.replace("ID", own) for one in nodes)
     with pytest.raises(ConfigurationError, match=f"^{line}.*$"):
         serve_node(Asking, [0], key=tmp_path / "key", nodes=nodes)
 
