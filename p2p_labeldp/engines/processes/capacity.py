@@ -1,7 +1,7 @@
 """Computes how many peers a computer can run, if they are divided among processes as ``sharing`` does by default.
 
-The needs of one peer were measured. A test compares them with a round of real processes. The number of cores sets no
-limit: with more peers the phases are longer (``phase_lengths``).
+The needs of a forked peer were measured. A test compares them with a round of real processes. The number of cores sets
+no limit: with more peers the phases are longer (``phase_lengths``).
 """
 
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ SHARED_PROCESSES = 16  # launcher, learner and zygote, with the threads of their
 PEER_DESCRIPTORS = 32  # open files of a peer process: its listener, event loop, log and a few connections
 SHARED_DESCRIPTORS = 64  # open files of the learner, besides one connection for each peer
 SPAWNED_THREADS = 4  # the main one, and those for orders, CPU time and looking up addresses
-SHARING_PEER_BYTES = 1_000_000  # a peer in a process that it shares
+SHARING_PEER_BYTES = 1_000_000  # an estimate for a peer in a process that it shares
 LEAST_PEERS = 3
 
 
