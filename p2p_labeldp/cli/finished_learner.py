@@ -4,6 +4,7 @@ The learner opens no new round then. It listens for a while, so that peers which
 """
 
 import asyncio
+import base64
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -36,9 +37,9 @@ SUPERVISED_SECONDS = 2 * waiting.QUIET_SECONDS
 
 
 class _Evidence(msgspec.Struct):
-    """What the evidence of both pipelines has."""
+    """What the evidence of both pipelines has. Private updates write it in hex, and rounds of labels in base64."""
 
-    manifest: bytes
+    manifest: str
 
 
 class _Result(msgspec.Struct):
@@ -61,7 +62,7 @@ def end_if_over(
 
     The status is that of the result with ``exit_status``, and otherwise 0.
     """
-    if setup.store is None or (manifest := _manifest_in(out)) is None:
+    if setup.store is None or (manifest := _manifest_in(out, is_hex=isinstance(chosen, PublicRun))) is None:
         return
     if setup.proposal is not None and setup.proposal.envelope != manifest:
         return
@@ -73,10 +74,11 @@ def end_if_over(
         raise ending if exit_status else typer.Exit() from None
 
 
-def _manifest_in(out: str) -> bytes | None:
+def _manifest_in(out: str, *, is_hex: bool) -> bytes | None:
     """Returns the signed manifest of the result in ``out``, or None."""
     try:
-        return msgspec.json.decode((Path(out) / evidence_checks.NAME).read_bytes(), type=_Evidence).manifest
+        text = msgspec.json.decode((Path(out) / evidence_checks.NAME).read_bytes(), type=_Evidence).manifest
+        return bytes.fromhex(text) if is_hex else base64.b64decode(text, validate=True)
     except (OSError, ValueError):
         return None
 
