@@ -32,6 +32,11 @@ class PollingPeer(ABC):
     patience: float | None = None
     columns: tuple[str, ...] = ()
 
+    @property
+    def is_in_a_run(self) -> bool:
+        """Whether the peer has taken part in a run, and has not seen its end."""
+        return False
+
     def in_order(self, names: tuple[str, ...]) -> Self:
         """Returns the peer with its features in the order of ``names``. A peer with ``columns`` defines it."""
         raise NotImplementedError  # not abstract, because a peer without ``columns`` has no names to match

@@ -75,6 +75,10 @@ class UpdatePeer(PollingPeer):
         """Whether the peer has answered any round. Unlike ``spent``, this does not show whether it was sampled."""
         return self.store is not None and bool(self.store.contributions())
 
+    @property
+    def is_in_a_run(self) -> bool:
+        return self.has_answered and self.last_outcome() is None
+
     def in_order(self, names: tuple[str, ...]) -> Self:
         return replace(self, example=column_names.ordered(self.example, self.columns, names))
 

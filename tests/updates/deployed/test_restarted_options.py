@@ -10,8 +10,9 @@ from support import public_names
 
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
+from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.events import Contributed
-from p2p_labeldp.network import options
+from p2p_labeldp.network import options, peers
 from p2p_labeldp.network.store import Store
 
 CLASSES, SETTINGS = ["no", "yes"], {"updates.rounds": 2, "updates.poll_seconds": 0.15, "updates.round_seconds": 300}
@@ -107,4 +108,27 @@ async def test_a_peer_keeps_its_place_in_the_run_if_an_option_does_not_fit():
             assert await asyncio.to_thread(main, ["peer", *words]) == 2, changes
             assert ledger() == before, changes
         outcomes = await asyncio.gather(peer("0", run.address), peer("1", run.address))
+    assert [one.outcome for one in outcomes] == ["reported"] * 2
+
+
+@pytest.mark.slow
+async def test_only_a_peer_in_a_run_waits_for_its_clock_to_be_set(monkeypatch):
+    fetch, wrong = peers.fetch_manifest, []
+
+    async def with_the_clock(*arguments, **more):
+        if wrong:
+            raise wrong.pop()
+        return await fetch(*arguments, **more)
+
+    monkeypatch.setattr(peers, "fetch_manifest", with_the_clock)
+    monkeypatch.setattr(peers, "CLOCK_SECONDS", 0.0)
+    async with learner() as run:
+        await answer_once_and_stop(run.address)
+        wrong += [ClockSkew(theirs=300.0, ours=0.0, allowed_seconds=60.0)] * 3
+        assert (await peer("1", run.address)).reason == "clock_skew"
+        returned = asyncio.create_task(peer("0", run.address))
+        while wrong and not returned.done():  # noqa: ASYNC110  a list sets no event
+            await asyncio.sleep(0.01)
+        assert not returned.done()
+        outcomes = await asyncio.gather(returned, peer("1", run.address))
     assert [one.outcome for one in outcomes] == ["reported"] * 2
