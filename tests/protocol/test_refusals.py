@@ -29,10 +29,11 @@ from support.rounds.hand_driven_round import roster as signed
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.legacy import exchange_phase
-from p2p_labeldp.protocol import admission, roster
+from p2p_labeldp.protocol import admission, letters, roster
+from p2p_labeldp.protocol.address import NOWHERE, Address
 from p2p_labeldp.protocol.admission import Admission, enrol
-from p2p_labeldp.protocol.manifest import Deadlines, Masking
-from p2p_labeldp.protocol.messages import Contradiction
+from p2p_labeldp.protocol.manifest import Deadlines, Masking, nonce_for
+from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Push, RosterReply
 from p2p_labeldp.protocol.peer import join_phase, label_ledger, peer, policy, roster_check
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -43,6 +44,7 @@ ENROLMENT, OTHER = keys(700), keys(701)
 LISTED = {"admission": Admission.ALLOWLIST, "enrolment_key": ENROLMENT.peer_id}
 MASKED = open_round(masking=Masking(colluding_share=0.05, one_group=True))
 HURRIED = open_round(study=False, deadlines=Deadlines(join=16.0, exchange=17.0, closing=32.0, report=40.0))
+MAIL = open_round(mail=10, nonce=nonce_for(80, bytes(16)))
 PINNED = Policy(enrolment_key=ENROLMENT.peer_id)
 
 
@@ -114,6 +116,21 @@ def summed(label, opened):
         return joins(label, opened=opened, ledger=Ledger([entry]))
 
 
+def with_mail(label, *, adversary="malicious", now=DEADLINES.join + 3.2):
+    """A peer gets the roster of a round with mail, in which member 2 has no port."""
+    hand = joins(label, opened=MAIL)
+    hand.answer(hand.sent(Push)[0], Done(), 0.1)
+    hand.run(DEADLINES.join + 3.2)
+    records = record(2, opened=MAIL, host=NOWHERE[0]), *(record(i, opened=MAIL) for i in MEMBERS[2:])
+    hand.answer(hand.sent(GetRoster)[0], RosterReply(signed(opened=MAIL, adversary=adversary), records=records), now)
+    return hand
+
+
+def too_many_for_letters(label):
+    with mock.patch.object(letters, "MAX_MEMBERS", len(MEMBERS) - 1):
+        return with_mail(label)
+
+
 # Each function runs a peer with the given label until it refuses.
 REFUSED = {
     **{
@@ -165,6 +182,10 @@ REFUSED = {
     "a holding minimum that is not its size's": lambda label: given(
         signed(opened=FIXED, holding_minimum=4), hand=gathered(opened=FIXED, label=label)
     ),
+    "no port in a round without mail": lambda label: joins(label, address=Address(keys(1).peer_id, *NOWHERE)),
+    "mail with a curious learner": lambda label: with_mail(label, adversary="curious"),
+    "too little time for visits": lambda label: with_mail(label, now=60.0),
+    "too many members for letters": too_many_for_letters,
     "a record that never comes": lacks_a_record,
     "two rosters of one cluster": two_rosters,
 }
