@@ -2,6 +2,7 @@
 
 import functools
 import importlib.util
+import inspect
 import pkgutil
 import re
 import subprocess
@@ -93,6 +94,8 @@ def test_every_public_name_is_found_by_its_old_path_and_takes_its_old_arguments(
             *owners, last = path.split(".")
             owner = functools.reduce(getattr, owners, home)
             fields = {*getattr(owner, "__struct_fields__", ()), *getattr(owner, "__dataclass_fields__", ())}
+            if inspect.isclass(owner):  # an attribute that only its objects have, such as the index of a node
+                fields |= {name for base in owner.__mro__ for name in inspect.get_annotations(base)} - set(dir(owner))
             value = None if owners and last in fields else getattr(owner, last)
         except (ImportError, AttributeError) as exc:
             lost.append(f"{line}: {exc}")

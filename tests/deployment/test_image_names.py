@@ -17,9 +17,12 @@ def test_a_name_can_have_a_registry_a_tag_and_a_digest(image):
     assert image_names.check(image, field="--image") is None
 
 
-@pytest.mark.parametrize(
-    "image", ["", " a", "a\n", "Labels", "a:", ":1", "a/", "a//b", "a:1:2", "a@sha256:1", "$IMAGE"]
-)
+@pytest.mark.parametrize("image", ["$IMAGE", "registry.example/a:${TAG:-1}"])
+def test_a_variable_is_left_for_compose_to_replace(image):
+    assert image_names.check(image, field="--image") is None
+
+
+@pytest.mark.parametrize("image", ["", " a", "a\n", "Labels", "a:", ":1", "a/", "a//b", "a:1:2", "a@sha256:1", "$"])
 def test_any_other_text_is_refused(image):
     with pytest.raises(ConfigurationError, match=r"^--image: .* given; an image such as"):
         image_names.check(image, field="--image")
