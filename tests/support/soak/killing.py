@@ -223,9 +223,9 @@ class Round:
         wanting: set[Call] = set()  # on the network, nobody but the called member can tell them from the others
         send = Host._send_request
 
-        def called(self_: Channel, *, wanted: bool) -> Call:
+        def called(self_: Channel, *, wanted: bytearray) -> Call:
             made = call(self_, wanted=wanted)
-            wanting.update([made] * wanted)
+            wanting.update([made] * wanted[0])
             return made
 
         async def sent(self_: Host, machine: StateMachine, request: Send) -> None:
