@@ -67,7 +67,7 @@ class Exchange:
         round_key: bytes,
         flipped: int | None = None,
     ) -> None:
-        self.selected: bytes | None = None
+        self._selected: bytes | None = None
         self.may_select = True  # unlike ``selected``, it is not reset at the end of the round
         self.roster = roster
         self._example = example
@@ -79,6 +79,18 @@ class Exchange:
         self._flipped_byte: npt.NDArray[np.uint8] | None = None
         self._selection = np.zeros(len(roster.members), np.uint8)
         self._requests: LabelRequests | None = None
+
+    @property
+    def selected(self) -> bytes | None:
+        """The id of the selected member. Setting it also sets the array from which the calls are made."""
+        return self._selected
+
+    @selected.setter
+    def selected(self, member: bytes | None) -> None:
+        self._selected, self._selection[:] = member, 0
+        if member is not None:
+            differences = _rows(self.roster.members) ^ np.frombuffer(member, np.uint8)
+            self._selection = (np.bitwise_or.reduce(differences, axis=1) == 0).view(np.uint8)
 
     @property
     def requests(self) -> LabelRequests:
@@ -154,8 +166,6 @@ class Exchange:
         if not self.may_select:
             raise LocalProtocolError("a peer selects only one member in a round")
         self.may_select, self.selected = False, member
-        differences = _rows(self.roster.members) ^ np.frombuffer(member, np.uint8)
-        self._selection = (np.bitwise_or.reduce(differences, axis=1) == 0).view(np.uint8)
 
     def wants(self, member: bytes) -> bytearray:
         """Returns the content of the call to a member: one byte, which is 1 if it is selected and otherwise 0."""
@@ -178,7 +188,6 @@ class Exchange:
     def erase(self) -> None:
         """Erases the selected member's id, the flipped label and all sealed labels at the end of the round."""
         self.selected = self._flipped = self._flipped_byte = None
-        self._selection[:] = 0
         if self._requests is not None:
             self._requests.erase()
 
