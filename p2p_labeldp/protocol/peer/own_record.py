@@ -63,6 +63,7 @@ class OwnRecord:
         self._push = Push(self.content.round_id, Topic.DIRECTORY, (self.envelope,))
         self._announced_to = {context.keys.peer_id}
         self._announcements: Retries | None = None
+        self._on_registered: Callable[[bool, float], None] | None = None
         peer.directory.add_own(self.envelope)
 
     def store(self, now: float) -> None:
@@ -88,28 +89,34 @@ class OwnRecord:
         """Sends the record to the learner until it replies. ``then`` gets whether that was in time, and ``now``."""
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
-            if is_final(reply) and not self._peer.over:
-                then(reply != Refusal("too_late"), now)
+            if is_final(reply):
+                self.confirm(now, in_time=reply != Refusal("too_late"))
 
-        request = self._context.learner, self._push, on_reply
-        self._retries(_REGISTER_ALARM, kinds=1).add(lambda: request, now)
+        request, self._on_registered = (self._context.learner, self._push, on_reply), then
+        retries = self._peer.schedule.learner_retries(
+            self._peer, _REGISTER_ALARM, now, self._context.opened.manifest.limit
+        )
+        retries.add(lambda: None if self._on_registered is None else request, now)
+
+    def confirm(self, now: float, *, in_time: bool = True) -> None:
+        """Ends the registration, if one is open, because the learner has shown whether it has the record."""
+        then, self._on_registered = self._on_registered, None
+        if then is not None and not self._peer.over:
+            then(in_time, now)
 
     def announce(self, others: Iterable[Address], now: float) -> None:
         """If the peer has moved, sends the record to each of ``others`` that has not been sent it."""
         if not self.moved:
             return
-        self._announcements = self._announcements or self._retries(_ANNOUNCE_ALARM, kinds=2)
+        self._announcements = self._announcements or self._new_announcements()
         for address in others:
             if address.peer_id not in self._announced_to and has_port(address.host):
                 self._announced_to.add(address.peer_id)
                 self._announcements.add(partial(self._announcement, address), now)
 
-    def _retries(self, alarm: str, *, kinds: int) -> Retries:
-        schedule = self._peer.schedule
-        beat, slowest = waiting.FIRST_PAUSE_SECONDS, waiting.PAUSE_SECONDS
-        return Retries(
-            self._peer, alarm, beat=beat, patience=slowest, slowest=slowest, kinds=kinds * schedule.is_patient
-        )
+    def _new_announcements(self) -> Retries:
+        beat, slowest, kinds = waiting.FIRST_PAUSE_SECONDS, waiting.PAUSE_SECONDS, 2 * self._peer.schedule.is_patient
+        return Retries(self._peer, _ANNOUNCE_ALARM, beat=beat, patience=slowest, slowest=slowest, kinds=kinds)
 
     def _announcement(self, to: Address) -> Try | None:
         """Returns the next try, unless it is of no more use. The recipient can have moved too."""
