@@ -34,4 +34,6 @@ class SleepCounter:
 
 def _slept() -> float:
     """Returns the seconds asleep since the computer started, or fewer if the process pauses between its readings."""
-    return 0.0 if _CLOCKS is None else time.clock_gettime(_CLOCKS[0]) - time.clock_gettime(_CLOCKS[1])
+    if sys.platform == "win32" or _CLOCKS is None:
+        return 0.0
+    return time.clock_gettime(_CLOCKS[0]) - time.clock_gettime(_CLOCKS[1])

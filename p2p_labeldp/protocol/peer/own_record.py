@@ -17,15 +17,17 @@ from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, sign_record
+from p2p_labeldp.protocol.machine import MAX_SECONDS_A_SEND
 from p2p_labeldp.protocol.messages import AnyMessage, Push, Refusal, Topic
 from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.phase import PeerPhase, PeerState
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
-from p2p_labeldp.protocol.retries import Retries, Try, is_final
+from p2p_labeldp.protocol.retries import WAIT_SECONDS, Retries, Try, is_final
 from p2p_labeldp.protocol.stored_events import JoinedAs
 
 _REGISTER_ALARM, _ANNOUNCE_ALARM = "register", "announce"
+_AGAIN_SECONDS = 1.0  # after a learner that is down or starting has refused the record
 
 
 class RecordOwner(Outbox, Protocol):
@@ -86,21 +88,31 @@ class OwnRecord:
         )
 
     def register(self, now: float, *, then: Callable[[bool, float], None]) -> None:
-        """Sends the record to the learner until it replies. ``then`` gets whether that was in time, and ``now``."""
+        """Sends the record to the learner until it replies. ``then`` gets whether that was in time, and ``now``.
 
-        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+        All peers register at about the same time, so silence mostly means that the learner has a long queue. The pauses
+        after silence are therefore long. If the record was lost, the learner also fetches it by itself.
+        """
+        began, silence, self._on_registered = now, MAX_SECONDS_A_SEND, then
+
+        def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
             if is_final(reply):
                 self.confirm(now, in_time=reply != Refusal("too_late"))
+            elif reason != "timeout":
+                self._peer.hasten_alarm(_REGISTER_ALARM, now + max(_AGAIN_SECONDS, waiting.pause_after(now - began)))
 
-        request, self._on_registered = (self._context.learner, self._push, on_reply), then
-        retries = self._peer.schedule.learner_retries(
-            self._peer, _REGISTER_ALARM, now, self._context.opened.manifest.limit
-        )
-        retries.add(lambda: None if self._on_registered is None else request, now)
+        def send(now: float) -> None:
+            nonlocal silence
+            self._peer.set_alarm(_REGISTER_ALARM, now + silence, send)
+            silence = min(2 * silence, waiting.QUIET_SECONDS)
+            self._peer.send(self._context.learner, self._push, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+
+        send(now)
 
     def confirm(self, now: float, *, in_time: bool = True) -> None:
         """Ends the registration, if one is open, because the learner has shown whether it has the record."""
         then, self._on_registered = self._on_registered, None
+        self._peer.clear_alarm(_REGISTER_ALARM)
         if then is not None and not self._peer.over:
             then(in_time, now)
 
