@@ -141,7 +141,8 @@ class Exchange:
         ``wanted`` can be the decrypted byte of a call, of which only the lowest bit counts. Refusing other values would
         need a look at it. The caller must persist the flip before it sends the result.
         """
-        if self._flipped_byte is None:
+        # Programs plant errors by replacing ``flip``, to try the audit. Such a function is asked for every answer.
+        if self._flipped_byte is None or type(self).flip is not _OWN_FLIP:
             self._flipped_byte = np.array([self.flip()], np.uint8)
         byte = np.frombuffer(bytes([wanted]) if isinstance(wanted, bool) else wanted, np.uint8)
         info = answer_info(self.roster.roster.round_id, self.roster.digest, asker)
@@ -190,6 +191,9 @@ class Exchange:
         self.selected = self._flipped = self._flipped_byte = None
         if self._requests is not None:
             self._requests.erase()
+
+
+_OWN_FLIP = Exchange.flip
 
 
 def _rows(items: Sequence[bytes]) -> npt.NDArray[np.uint8]:
