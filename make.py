@@ -41,6 +41,7 @@ def run(*command, settings=None, quiet=False):
     words = [str(word) for word in command]
     print(subprocess.list2cmdline(words), flush=True)
     output = subprocess.PIPE if quiet else None
+    # The words come from this file or from the Makefile, and no shell reads them.
     done = subprocess.run(words, env={**os.environ, **(settings or {})}, stdout=output, check=False)  # noqa: S603
     if done.returncode:
         sys.stdout.buffer.write(done.stdout or b"")
