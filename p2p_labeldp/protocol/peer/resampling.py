@@ -88,7 +88,7 @@ class Exchange:
     @selected.setter
     def selected(self, member: bytes | None) -> None:
         self._selected, self._selection[:] = member, 0
-        if member is not None:
+        if member is not None and len(member) == len(self.roster.members[0]):  # programs may set any bytes
             differences = _rows(self.roster.members) ^ np.frombuffer(member, np.uint8)
             self._selection = (np.bitwise_or.reduce(differences, axis=1) == 0).view(np.uint8)
 
