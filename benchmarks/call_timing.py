@@ -49,20 +49,20 @@ from p2p_labeldp.crypto.http_signatures import sign_request
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http import CONTENT_TYPE, ROUTE, HttpServer, Rate
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import letters, pool, stored_events, wire
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.address import NOWHERE, Address
-from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.messages import CallReply, Done, GetRoster, Mail, Post, Push, RosterReply
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.randomness import secure
+from p2p_labeldp.runtime.address import NOWHERE, Address
+from p2p_labeldp.runtime.effects import Persist, Send
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpServer, Rate
 
 LIMIT = 1.0  # microseconds
 CONTROL_PAIRS = 1000

@@ -22,7 +22,7 @@ from aiohttp import web
 from p2p_labeldp.crypto import KeyRing, Keys, SigningKey, box_info, envelope
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_request, verify_response
 from p2p_labeldp.crypto.identity import verify
-from p2p_labeldp.network.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer, Rate
 
 BODY = os.urandom(300)  # a label request has about 150 bytes, a gossip digest about 1,000
 ROUNDS = 5  # the best round counts

@@ -35,14 +35,14 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto import Keys, SigningKey
 from p2p_labeldp.crypto.identity import verify
 from p2p_labeldp.engines.interface import LocalRound, of_study, peer_specs
-from p2p_labeldp.engines.processes import loopback_addresses, parent_death
 from p2p_labeldp.events import Accepted, Ended, Event, Opened
 from p2p_labeldp.legacy.exchange_phase import ASK_SHARES
 from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.processes import loopback_addresses, parent_death
 
 PEERS = 200
 DEADLINES = Deadlines(join=16.0, exchange=26.0, closing=36.0, report=40.0)

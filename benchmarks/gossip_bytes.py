@@ -43,13 +43,13 @@ from p2p_labeldp.engines.interface import LocalRound, PeerSpec, of_study, peer_s
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.protocol import manifest, wire
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import AnyMessage, Digest, GetManifest, Message, Offer, Push, Topic
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import StateMachine
 
 PERIOD = 1.0
 JOIN_SPREAD_SECONDS = 1.0

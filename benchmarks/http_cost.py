@@ -15,9 +15,9 @@ import time
 from collections.abc import Awaitable, Callable
 
 from p2p_labeldp.crypto.identity import SigningKey
-from p2p_labeldp.network.event_loop import run
-from p2p_labeldp.network.http import HttpClient, HttpServer, Rate
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.event_loop import run
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate
 
 UNLIMITED = Rate(per_second=1e9, burst=1e9)
 BODY = os.urandom(300)

@@ -18,10 +18,10 @@ from unittest import mock
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Digest, Message, Offer, Push, RosterReply
 from p2p_labeldp.results import gossip_spread
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 LEARNER = virtual.transparent_keys(b"learner").peer_id
 WITH_RECORDS = "roster with records"

@@ -32,17 +32,17 @@ import numpy as np
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.engines.interface import LocalRound, of_study
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Away, Ended, Event
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import stored_events, wire
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Effect
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import ManifestReply, Message
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Effect
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 HOUR = 3600
 MOST_MESSAGES, MOST_VISITS, MOST_GROWTH = 30, 6, 12

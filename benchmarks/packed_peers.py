@@ -28,9 +28,9 @@ from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.events import Ended
-from p2p_labeldp.network import event_loop
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.sockets import event_loop
 
 CLUSTER_SIZE = 100
 DEGREE = 4

@@ -30,11 +30,11 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import AnyMessage, Message
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import StateMachine
 
 PERIOD = 1.0
 JOIN_PERIODS = 16

@@ -52,15 +52,15 @@ import p2p_labeldp
 from lib.frame import Simulation
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.faults import Loss
 from p2p_labeldp.engines.interface import LocalRound, of_study
 from p2p_labeldp.engines.virtual import cast
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Exchanged
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.virtual.faults import Loss
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 SEEDS = range(50, 54)
 ROUND_SECONDS = 8.0

@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, settings
 from support.inputs import tiny_images
 from support.rounds.synthetic_round import make_round
 
-from p2p_labeldp.network import event_loop
+from p2p_labeldp.runtime.sockets import event_loop
 
 # The time of an example depends on the computer's load, so only the number of examples limits a test.
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -20,7 +20,7 @@ gc.set_threshold(50_000)  # allocations between garbage collections; the default
 # No test needs a public certificate authority. Loading them would cost each started process 80 ms.
 os.environ["SSL_CERT_FILE"] = os.devnull
 
-ON_BOTH_LOOPS = re.compile(r"(^|\.)network\.(http\.|test_host$)")
+ON_BOTH_LOOPS = re.compile(r"(^|\.)sockets\.(http\.|test_host$)")
 
 
 def pytest_asyncio_loop_factories(config, item):

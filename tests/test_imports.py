@@ -6,7 +6,7 @@ import sys
 import pytest
 
 pytestmark = pytest.mark.slow
-OPTIONAL = ("updates", "sites", "protocol.sites", "protocol.summing", "engines.fault_simulation")
+OPTIONAL = ("updates", "sites", "protocol.summing", "fault_search")
 
 
 def loaded_by(program):

@@ -26,7 +26,7 @@ from p2p_labeldp.results import verdict
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
 ONLY_FOR_COMMANDS = (
-    *("cli/", "deployment/", "legacy/", "sites/", "engines/fault_simulation/", "reports/", "results/statement/"),
+    *("cli/", "deployment/", "legacy/", "sites/", "fault_search/", "reports/", "results/statement/"),
     *("data/user_tables/", "updates/attack_summary.py", "updates/table_comparison.py"),
 )
 """Code that no Python function reaches. ``data/user_tables`` puts its options together, so its notes are tested."""

@@ -49,4 +49,4 @@ jobs:
           cache-dependency-path: tests/versions.txt
       - run: ${{ matrix.make }} demo
       - run: ${{ matrix.make }} test
-      - run: ${{ matrix.python }} -m pytest tests/systems/tour.py tests/engines/processes/test_spawned_processes.py
+      - run: ${{ matrix.python }} -m pytest tests/systems/tour.py tests/runtime/processes/test_spawned_processes.py

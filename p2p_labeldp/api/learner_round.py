@@ -35,10 +35,10 @@ from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.learner import LearnerSetup, stored_round
 from p2p_labeldp.plain_values import plain_arguments
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates import deployed_learner as update_learner
 from p2p_labeldp.updates import public_run
 from p2p_labeldp.updates.public_rows import PublicRows

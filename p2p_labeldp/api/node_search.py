@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
-from p2p_labeldp.engines.fault_simulation import node_faults
-from p2p_labeldp.engines.fault_simulation.shrinking import needed_faults
 from p2p_labeldp.engines.virtual_nodes import DRAWN_FAULTS
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
+from p2p_labeldp.fault_search import node_faults
+from p2p_labeldp.fault_search.shrinking import needed_faults
 from p2p_labeldp.plain_values import plain_arguments
-from p2p_labeldp.protocol.node_checks import Callback
 from p2p_labeldp.randomness import MAX_SEED, Stream, node_generator
+from p2p_labeldp.runtime.node_checks import Callback
 
 Faults: TypeAlias = list[dict[str, Any]]
 _Trial: TypeAlias = Callable[[int, Faults], object]

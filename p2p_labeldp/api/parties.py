@@ -20,10 +20,10 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Event
 from p2p_labeldp.network import column_names, options
-from p2p_labeldp.network.stop_signals import first_of
-from p2p_labeldp.protocol.address import parse_place
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.remedies import for_python
+from p2p_labeldp.runtime.address import parse_place
+from p2p_labeldp.runtime.sockets.stop_signals import first_of
 
 _T = TypeVar("_T")
 _ARGUMENTS = {

@@ -35,12 +35,12 @@ from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.plain_values import plain, plain_arguments
-from p2p_labeldp.protocol.address import parse_place
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.remedies import for_python, with_options
 from p2p_labeldp.reports import epsilon_scale
 from p2p_labeldp.results import peer_guarantee
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
+from p2p_labeldp.runtime.address import parse_place
 
 if TYPE_CHECKING:
     from p2p_labeldp.updates.protocol.manifest import OpenedFederation

@@ -34,7 +34,7 @@ def command(
 ) -> None:
     import asyncio
 
-    from p2p_labeldp.protocol.address import format_place
+    from p2p_labeldp.runtime.address import format_place
     from p2p_labeldp.sites import codes, invitation, office
     from p2p_labeldp.sites.services import ServiceClient
     from p2p_labeldp.sites.site_list import SiteList

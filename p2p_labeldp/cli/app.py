@@ -20,8 +20,8 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.options import paths
 from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
-from p2p_labeldp.network import open_files
 from p2p_labeldp.plain_values import plain
+from p2p_labeldp.runtime.sockets import open_files
 from p2p_labeldp.wording import printable
 
 NAME = "p2p-labeldp"

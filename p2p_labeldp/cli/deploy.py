@@ -21,8 +21,8 @@ from p2p_labeldp.config import Config, locate, text_files
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.deployment import image_names, needs
 from p2p_labeldp.deployment.shard import ShardContent, read_content
-from p2p_labeldp.engines.processes import machine_limits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.runtime.processes import machine_limits
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan

@@ -14,7 +14,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.processes.capacity import Capacity
-    from p2p_labeldp.engines.processes.machine_limits import MachineLimits
+    from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
 HELP = """\
 On Linux each peer counts as one process. On Windows and macOS the peers share a few, as they do in a run.
@@ -51,7 +51,8 @@ def command(
     if state is not None:
         raise ConfigurationError("given without an invitation; add the invitation file to the command", field="--state")
 
-    from p2p_labeldp.engines.processes import capacity, machine_limits
+    from p2p_labeldp.engines.processes import capacity
+    from p2p_labeldp.runtime.processes import machine_limits
 
     limits = machine_limits.read()
     fits = capacity.of(limits)
@@ -93,7 +94,7 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
 
 def _sharing_lines(processes: int | None) -> list[str]:
     from p2p_labeldp.engines.processes.capacity import SHARING_PEER_BYTES
-    from p2p_labeldp.engines.processes.sharing import SPAWNED_BYTES
+    from p2p_labeldp.runtime.processes import SPAWNED_BYTES
 
     costs = f"a process needs {SPAWNED_BYTES / 1e6:.0f} MB here, and each of its peers {SHARING_PEER_BYTES / 1e6:g} MB"
     return [] if processes is None else [f"sharing      the peers share {processes} processes; {costs}"]

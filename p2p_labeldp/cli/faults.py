@@ -11,9 +11,9 @@ from p2p_labeldp.errors import ConfigurationError, check_integer, renaming_field
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
-    from p2p_labeldp.engines.fault_simulation.scenario import ScenarioResult
-    from p2p_labeldp.engines.fault_simulation.search import Failure, Summary
-    from p2p_labeldp.engines.faults import AnyFault
+    from p2p_labeldp.fault_search.scenario import ScenarioResult
+    from p2p_labeldp.fault_search.search import Failure, Summary
+    from p2p_labeldp.runtime.virtual.faults import AnyFault
 
 _PLAIN_WORDS = {"lie": "malicious", "how": "attack", "law": "distribution", "skew": "wrong clock", "stop": "suspended"}
 """Printed words for the tags and fields of faults that ``--json`` has."""
@@ -109,8 +109,8 @@ def command(
     import msgspec
 
     from p2p_labeldp.cli.output import progress
-    from p2p_labeldp.engines.fault_simulation import search
-    from p2p_labeldp.engines.fault_simulation.scenario import PRESETS, with_all_outcomes
+    from p2p_labeldp.fault_search import search
+    from p2p_labeldp.fault_search.scenario import PRESETS, with_all_outcomes
     from p2p_labeldp.randomness import MAX_SEED
 
     if not 0 <= seed <= MAX_SEED + 1 - scenarios:
@@ -170,7 +170,7 @@ def _described(fault: AnyFault) -> str:
     """Returns the kind of a fault and its values, such as ``malicious: the learner, attack other_votes``."""
     import msgspec
 
-    from p2p_labeldp.engines import faults
+    from p2p_labeldp.runtime.virtual import faults
 
     values = msgspec.to_builtins(fault)
     kind, parts = values.pop("fault"), []

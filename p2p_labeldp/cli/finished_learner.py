@@ -20,14 +20,15 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.experiment import public_round
 from p2p_labeldp.experiment.public_round import PublicRound
-from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.learner import LearnerSetup, hosting
-from p2p_labeldp.network.stop_signals import Stopping, first_of
 from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol import roster, waiting
+from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.learner.round_over import RoundOver
 from p2p_labeldp.results.statement import evidence_checks
 from p2p_labeldp.results.turnout import UNKNOWN, Turnout
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping, first_of
 from p2p_labeldp.updates.protocol.manifest import open_federation
 from p2p_labeldp.updates.public_run import PublicRun
 from p2p_labeldp.wording import clock_time

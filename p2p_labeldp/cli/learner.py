@@ -118,14 +118,14 @@ def command(
     from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
-    from p2p_labeldp.network import event_loop
     from p2p_labeldp.network.learner import LearnerSetup, stored_round
-    from p2p_labeldp.network.stop_signals import Stopping
-    from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports import summary
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result, run_directory
+    from p2p_labeldp.runtime.address import parse_place
+    from p2p_labeldp.runtime.sockets import event_loop
+    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
     from p2p_labeldp.updates.public_run import PublicRun
 
     if isinstance(chosen, PublicRun):

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.network.polling_peer import PollingPeer
-    from p2p_labeldp.network.stop_signals import Stopping
-    from p2p_labeldp.network.tls import Tls
+    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+    from p2p_labeldp.runtime.sockets.tls import Tls
     from p2p_labeldp.sites.endings import Exit
     from p2p_labeldp.updates.peer import UpdatePeer
     from p2p_labeldp.updates.protocol.policy import UpdatePolicy
@@ -157,8 +157,8 @@ def command(
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.output.visits import Returns
     from p2p_labeldp.network import deployed_peers
-    from p2p_labeldp.network.stop_signals import Stopping
-    from p2p_labeldp.protocol.address import parse_place
+    from p2p_labeldp.runtime.address import parse_place
+    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
     if label_budget is not None:
         check_number(label_budget, "--label-budget", above=0)
@@ -243,7 +243,7 @@ def _send_updates(
 ) -> Exit:
     """Runs a peer of private updates to its outcome."""
     from p2p_labeldp.cli.output import update_peer as output
-    from p2p_labeldp.network.stop_signals import Stopping
+    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
     from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT
 
     log, as_text = serving.open_log(), not (serving.quiet or serving.log_json)
@@ -281,7 +281,8 @@ def take_part(
     Ctrl-C they leave their round. If ``resumable``, Ctrl-C only interrupts them too, and ``ended`` gets only final
     outcomes.
     """
-    from p2p_labeldp.network import deployed_peers, event_loop
+    from p2p_labeldp.network import deployed_peers
+    from p2p_labeldp.runtime.sockets import event_loop
 
     waiting = {party.name: party for party in parties}
 

@@ -31,8 +31,8 @@ def command(
     tls_certificate: TlsCertificate = None,
     tls_key: TlsKey = None,
 ) -> None:
-    from p2p_labeldp.network import event_loop
-    from p2p_labeldp.network.stop_signals import Stopping
+    from p2p_labeldp.runtime.sockets import event_loop
+    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
     from p2p_labeldp.sites import invitation
     from p2p_labeldp.sites.relay import Relay
 

@@ -71,8 +71,8 @@ def command(
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.output.visits import Returns
     from p2p_labeldp.cli.peer import take_part, tell_outcome
-    from p2p_labeldp.engines.processes.parent_death import raise_descriptor_limit
-    from p2p_labeldp.network.stop_signals import Stopping
+    from p2p_labeldp.runtime.processes.parent_death import raise_descriptor_limit
+    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
     shard = read(file)
     limits = asdict(replace(shard.limits, trust_learner=True) if trust_learner else shard.limits)
@@ -127,7 +127,7 @@ def command(
 
 def _for_labels(shard: Shard, policy: Policy, bind: str | None, once: bool) -> _OpenPeer:
     from p2p_labeldp.network import deployed_peers
-    from p2p_labeldp.protocol.address import parse_place
+    from p2p_labeldp.runtime.address import parse_place
 
     has_port = any(member.port for member in shard.peers)
 

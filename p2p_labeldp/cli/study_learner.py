@@ -13,14 +13,14 @@ from p2p_labeldp.cli.options.study import Lines, keys_in, listener
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import save_run
-from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.learner import stored_round
-from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.reports import summary
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import evidence_checks
+from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.sites import guarantee
 from p2p_labeldp.sites.ended_study import EndedStudy
 from p2p_labeldp.sites.endings import Ending, Exit, first_of

@@ -9,12 +9,12 @@ import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.output import next_commands
-from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.learner import LearnerSetup
-from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.reports import updates_summary
 from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.updates import deployed_learner, learner, saved_run, shared_result, statement
 from p2p_labeldp.updates.public_run import PublicRun

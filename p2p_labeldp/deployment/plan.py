@@ -32,9 +32,9 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks, public_round, tolerated_colluders
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_parameters import LONGEST_JOIN_SECONDS
 from p2p_labeldp.randomness import Secret, secure
+from p2p_labeldp.runtime.address import Address
 
 LEARNER_PORT, FIRST_PORT, OPERATOR_PORT = 7800, 10_000, 7900
 IMAGE, SHARD_IMAGE = "p2p-labeldp", "p2p-labeldp-shard"  # the names that configs/deploy/build-image gives

@@ -19,9 +19,9 @@ from p2p_labeldp.deployment.plan import LEARNER_PORT, Plan, check_examples, id_o
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates import public_run
 from p2p_labeldp.updates.experiment import Prepared
 from p2p_labeldp.updates.guarantees import compared_rows

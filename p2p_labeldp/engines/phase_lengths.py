@@ -21,7 +21,7 @@ from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.protocol.learner import gossip_survey
 from p2p_labeldp.protocol.learner.pools import POLLS_A_SECOND
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.waiting import POLLS_LEFT
+from p2p_labeldp.runtime.waiting import POLLS_LEFT
 
 VIRTUAL_PERIOD_SECONDS = 1.0
 LEAST_PERIOD_SECONDS = 0.5  # with a shorter period, waking up a process costs more than its gossip

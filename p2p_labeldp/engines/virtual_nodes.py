@@ -12,12 +12,13 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from p2p_labeldp.engines.faults import Down, Duplication, NodeFault, Stop, faults_of
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.codec import Message
-from p2p_labeldp.protocol.node import Group, Kept, Node, NodeMachine
+from p2p_labeldp.engines.link_faults import faults_of
 from p2p_labeldp.randomness import Stream, node_generator
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.codec import Message
+from p2p_labeldp.runtime.node import Group, Kept, Node, NodeMachine
+from p2p_labeldp.runtime.virtual.faults import Down, Duplication, NodeFault, Stop
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 if TYPE_CHECKING:
     from p2p_labeldp.config.conditions import Conditions

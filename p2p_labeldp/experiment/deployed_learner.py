@@ -30,10 +30,10 @@ from p2p_labeldp.experiment.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.wording import duration
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ async def lead(
         OSError: The state file or ``out`` can't be written.
     """
     from p2p_labeldp.network import learner
-    from p2p_labeldp.network.http.limited_log import LimitedLog
+    from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 
     began, progress = time.monotonic() - prepared.seconds, progress or NoProgress()
     prepared = tolerated_colluders.as_signed(prepared, learner.signed_manifest(setup))

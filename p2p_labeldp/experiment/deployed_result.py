@@ -23,7 +23,7 @@ from p2p_labeldp.results.result import Accuracy, Result
 from p2p_labeldp.results.statement import Engine, StatementInputs
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.http.client import TrafficCount
+    from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 
 
 def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event], keys: Keys, began: float) -> Run:

@@ -12,15 +12,15 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
-from p2p_labeldp.protocol import waiting
-from p2p_labeldp.protocol.address import NOWHERE, Address, authority
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import NOWHERE, Address, authority
 from p2p_labeldp.wording import MOST_SILENT_SECONDS, SECONDS_BETWEEN_LOOKS, StatusLine, clock_time, counted, duration
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.host import Host
     from p2p_labeldp.network.peers import HostWatcher
+    from p2p_labeldp.runtime.sockets.host import Host
 
 _NAMED = 10  # clusters with a line of their own, and hosts in such a line
 _number = partial(counted, separators=True)

@@ -12,10 +12,10 @@ import msgspec
 
 from p2p_labeldp.events import Event
 from p2p_labeldp.experiment.run_experiment import Run, save_run
-from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.round_outcome import Collected, collected, evidence_of
 from p2p_labeldp.results.run_directory import SO_FAR, RunDirectory
+from p2p_labeldp.runtime import waiting
 
 _log = logging.getLogger(__name__)
 

@@ -77,7 +77,8 @@ def starting(engine: str) -> AbstractContextManager[None]:
     """Starts what the engine can start before the round is prepared, for one ``play`` in the block."""
     if not table.named(engine).has_processes:
         return nullcontext()
-    from p2p_labeldp.engines.processes import launcher, supervisor
+    from p2p_labeldp.engines.processes import launcher
+    from p2p_labeldp.runtime.processes import supervisor
 
     return supervisor.started_early(launcher.LEARNER, launcher.ZYGOTE)
 

@@ -16,7 +16,6 @@ from collections.abc import Callable
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.legacy.unused_methods import if_small
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, address_of
 from p2p_labeldp.protocol.gossip.dissemination import MAX_OPEN_EXCHANGES, PeerGossip
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
@@ -34,7 +33,8 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.outbox import Outbox
 
 HUB_VISITS = {Topic.DIRECTORY: 6, Topic.CLOSING: 2}  # most exchanges of a peer that go to hubs
 FIRST_VISIT_PERIODS = 2  # pause after the first visit to a hub, until all members have visited the hubs

@@ -46,6 +46,7 @@ for _old, _new in MODULES.items():  # a package comes before its modules
 _definitions = {_current(module): moved for module, moved in DEFINITIONS.items()}
 _replaced = {_current(package): module for package, module in REPLACED.items()}
 _with_old_names = {
+    *(old.rpartition(".")[0] for old in _moves if "." in old),  # packages that a module has left
     *_definitions,
     *_replaced,
     *METHODS,
@@ -149,6 +150,8 @@ class _WithOldNames(Loader):
             if name == "__all__" and short in _definitions:  # `import *` asks for it, if the module has no such list
                 return [one for one in {**vars(module), **_definitions[short]} if not one.startswith("_")]
             home = _definitions.get(short, {}).get(name)
+            if home is None and f"{short}.{name}" in _moves:  # it was an attribute as soon as anything had imported it
+                return importlib.import_module(f"{module.__name__}.{name}")
             # A module of the package is imported by its own name. Asking another module for it can be circular.
             if home is None and short in _replaced and not name.startswith("__"):
                 in_package = PathFinder.find_spec(f"{module.__name__}.{name}", module.__path__)

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Literal, Protocol
 
-from p2p_labeldp.protocol.machine import after
 from p2p_labeldp.protocol.messages import Answer, Ask, Refusal
 from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.runtime.machine import after
 
 
 class Asking(Enum):

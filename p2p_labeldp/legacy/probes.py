@@ -27,10 +27,10 @@ from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Probe
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.peer.state import Participant
-from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import AskedFor, HeldBox
 from p2p_labeldp.randomness import Randomness, probes
+from p2p_labeldp.runtime.retries import Retries, Try, is_final
 
 ALARM = "calls"
 # Number of moments in an exchange phase at which calls can be repeated. At 20 % loss, the last call to begin has to be

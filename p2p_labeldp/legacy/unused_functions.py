@@ -35,17 +35,17 @@ from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
-from p2p_labeldp.network import event_loop
-from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.learner import LearnerSetup
-from p2p_labeldp.network.shared_clock import SharedClock
-from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import RoundRandomness, Secret
 from p2p_labeldp.reports.rounding import digits_up
 from p2p_labeldp.results.central_mechanisms import of_labels
 from p2p_labeldp.results.statement.content import Statement, _canonical, _plain
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.host import Host, Sink
+from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.updates.engines.interface import FederationTerms, TrainedModel, trained
 from p2p_labeldp.updates.engines.learner import Order, _as_ordered
 from p2p_labeldp.updates.learner import served

@@ -9,9 +9,9 @@ from dataclasses import replace
 from typing import Any
 
 from p2p_labeldp.network.learner import LINGER_SECONDS, LearnerSetup, run_learner, signed_manifest
-from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
 
 async def serve_until_told(terms: RoundParameters, *, stopping: Stopping, **setup: Any) -> Collected:

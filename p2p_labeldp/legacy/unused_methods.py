@@ -14,11 +14,7 @@ from p2p_labeldp.protocol.stored_events import ReadyWith
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from p2p_labeldp.engines.virtual_network import VirtualNetwork, VirtualParty
     from p2p_labeldp.events import Event, Name
-    from p2p_labeldp.network.host import Host
-    from p2p_labeldp.protocol.address import Address
-    from p2p_labeldp.protocol.codec import Message
     from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
     from p2p_labeldp.protocol.gossip.record_set import GossipSet
     from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
@@ -28,8 +24,12 @@ if TYPE_CHECKING:
     from p2p_labeldp.protocol.peer.restart import Past
     from p2p_labeldp.protocol.peer.state import Participant
     from p2p_labeldp.protocol.peer.timeouts import RetryingMachine
-    from p2p_labeldp.protocol.retries import Try
     from p2p_labeldp.protocol.roster import OpenedRoster
+    from p2p_labeldp.runtime.address import Address
+    from p2p_labeldp.runtime.codec import Message
+    from p2p_labeldp.runtime.retries import Try
+    from p2p_labeldp.runtime.sockets.host import Host
+    from p2p_labeldp.runtime.virtual.network import VirtualNetwork, VirtualParty
 
 # Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
 FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
@@ -51,7 +51,7 @@ def add(
     disk_seconds: float = 0.0,
 ) -> None:
     """Does the same as ``begin``."""
-    from p2p_labeldp.engines.virtual_network import VirtualNetwork
+    from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
     VirtualNetwork.begin(self, machine, address, store=store, skew=skew, disk_seconds=disk_seconds)
 

@@ -1,13 +1,10 @@
-"""Runs the state machines of ``protocol`` on a real network.
+"""Runs the peers and the learner of ``protocol`` on the real host (``runtime.sockets``), with their state files.
 
-host.py                  connects one state machine to the network, the clock and the disk
 peers.py, learner.py     run the peers of a process, or a learner
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 manifest_request.py      asks the learner for the manifest, and for the names of its features
 column_names.py          matches a peer's named features with those of the round
-peer_causes.py           says why a peer did not report
-http/                    sends messages as signed HTTP requests
+peer_causes.py           says why a peer did not report; visits.py says when it must come back
 store.py                 state files; key_state.py opens the one of a key
-node_host.py             the host of a user's own node; node_state.py has its state file
-tls.py, monitoring.py    optional TLS, health checks and metrics
+monitoring.py            health checks and metrics
 """

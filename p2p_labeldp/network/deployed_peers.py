@@ -20,12 +20,12 @@ from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
-from p2p_labeldp.network.tls import Tls
-from p2p_labeldp.protocol.address import NOWHERE, Address
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.remedies import with_options
+from p2p_labeldp.runtime.address import NOWHERE, Address
+from p2p_labeldp.runtime.sockets.tls import Tls
 
 
 @contextmanager

@@ -18,12 +18,13 @@ from p2p_labeldp.errors import (
     ProtocolError,
     TransportError,
 )
-from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.network.http.client import Refused
-from p2p_labeldp.protocol import retries, wire
-from p2p_labeldp.protocol.address import Address, format_address
+from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Columns, GetColumns, GetManifest, ManifestReply
-from p2p_labeldp.protocol.waiting import GONE_SECONDS, QUIET_SECONDS, pause_after
+from p2p_labeldp.runtime import retries
+from p2p_labeldp.runtime.address import Address, format_address
+from p2p_labeldp.runtime.sockets.http import HttpClient
+from p2p_labeldp.runtime.sockets.http.client import Refused
+from p2p_labeldp.runtime.waiting import GONE_SECONDS, QUIET_SECONDS, pause_after
 
 RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
 RETRY_GROWTH = 2.0
@@ -33,7 +34,7 @@ _NO_ROUND = "it has no round open"
 
 
 async def first_reply(post: Callable[..., Coroutine[Any, Any, bytes]], end: float, silent: Callable[[], None]) -> bytes:
-    """Repeats a silent request by the rule of ``protocol.retries``, and calls ``silent`` after each pause.
+    """Repeats a silent request by the rule of ``runtime.retries``, and calls ``silent`` after each pause.
 
     Returns the first reply, or raises the first error. A timeout counts only if no other try is open. No try leaves
     after ``end``, by the loop's clock.

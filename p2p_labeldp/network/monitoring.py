@@ -16,10 +16,10 @@ from prometheus_client import CollectorRegistry, Counter, Gauge, generate_latest
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Answered, Ended, Event, Rejected, Traffic
-from p2p_labeldp.network import listening
-from p2p_labeldp.network.host import Host, Sink
-from p2p_labeldp.network.http.client import TrafficCount
-from p2p_labeldp.protocol.address import format_place
+from p2p_labeldp.runtime.address import format_place
+from p2p_labeldp.runtime.sockets import listening
+from p2p_labeldp.runtime.sockets.host import Host, Sink
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 SHUTDOWN_SECONDS = 0.2  # for unfinished responses; then open connections are closed

@@ -12,9 +12,9 @@ from p2p_labeldp.errors import ConfigurationError, ProtocolError, refusing_path,
 from p2p_labeldp.remedies import with_options
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.tls import Tls
-    from p2p_labeldp.protocol.address import Address
     from p2p_labeldp.protocol.peer.policy import Policy
+    from p2p_labeldp.runtime.address import Address
+    from p2p_labeldp.runtime.sockets.tls import Tls
 
 SECRET_BYTES = 32
 _FLAGS = {
@@ -114,7 +114,7 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
     if certificate is None or key is None or authority is None:
         problem = "works only together with {} and {}; give all three or none"
         raise ConfigurationError(with_options(problem, "--tls-key", "--tls-authority"), field="--tls-certificate")
-    from p2p_labeldp.network import tls
+    from p2p_labeldp.runtime.sockets import tls
 
     return tls.load(certificate=certificate, key=key, authority=authority)
 
@@ -136,7 +136,7 @@ def peer_tls_of(
     A peer without a port needs no certificate, and no authority either if the system knows that of the learner.
     """
     if not has_port and certificate is None and key is None and (is_secure or authority is not None):
-        from p2p_labeldp.network import tls
+        from p2p_labeldp.runtime.sockets import tls
 
         return tls.for_requests(authority)
     found = tls_of(certificate, key, authority)
@@ -150,7 +150,7 @@ def bind_of(address: str | None) -> str | None:
     """Returns the option ``--bind``, which must be a host name or an IP address."""
     if address is None:
         return None
-    from p2p_labeldp.protocol.address import parse_host
+    from p2p_labeldp.runtime.address import parse_host
 
     with renaming_field({"address": "--bind"}):
         return parse_host(address)
@@ -166,7 +166,7 @@ def peer_id(text: str, *, field: str) -> bytes:
 
 def address_of(text: str, field: str) -> Address:
     """Parses an option of the form ``id@host:port``."""
-    from p2p_labeldp.protocol.address import Address
+    from p2p_labeldp.runtime.address import Address
 
     with renaming_field({"address": field}):
         return Address.parse(text)

@@ -11,7 +11,6 @@ from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network import column_names
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, GetManifest
 from p2p_labeldp.protocol.parties import masking_peer
@@ -21,6 +20,7 @@ from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn, SteppedOut
 from p2p_labeldp.randomness import Randomness
+from p2p_labeldp.runtime.address import Address, has_port
 
 A_MOMENT_SECONDS = 0.1  # after the end of a round, so that rounding of clock readings does not matter
 

@@ -7,8 +7,8 @@ from typing import Self
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Name
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import StateMachine
 
 NOWHERE = "not-listening", 1
 """The address that such a peer gives. Its learner never calls it, and programs rely on this value."""

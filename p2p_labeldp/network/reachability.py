@@ -11,12 +11,13 @@ from contextlib import suppress
 
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import PeerUnreachable, ProtocolError, TransportError
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http.client import HttpClient, Refused, fault_in
-from p2p_labeldp.network.http.limited_log import LimitedLog
-from p2p_labeldp.protocol import waiting, wire
-from p2p_labeldp.protocol.address import Address, authority
+from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import CallBack, Done
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address, authority
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused, fault_in
+from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 
 PAUSE_SECONDS = 1.0, 4.0  # first and longest pause between two requests for a call
 REPLY_SECONDS = 5.0

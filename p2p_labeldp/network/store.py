@@ -26,7 +26,6 @@ import msgspec
 from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.events import Event, Flipped
-from p2p_labeldp.network import open_files
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
@@ -46,6 +45,7 @@ from p2p_labeldp.protocol.stored_events import (
     TookPool,
     Voted,
 )
+from p2p_labeldp.runtime.sockets import open_files
 
 APPLICATION_ID = 0x70326C64  # "p2ld"
 

@@ -13,10 +13,10 @@ import asyncio
 from collections.abc import Awaitable
 
 from p2p_labeldp.events import Away, Ended, Event, Name, Outcome
-from p2p_labeldp.network.host import Host, Sink
-from p2p_labeldp.network.stop_signals import first_of
-from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.sockets.host import Host, Sink
+from p2p_labeldp.runtime.sockets.stop_signals import first_of
 
 FIRST_ANSWER_SECONDS = 5.0  # for which a visit asks for the manifest
 LONGEST_SECONDS = 30.0  # of a visit whose later requests get no reply; a visit usually takes less than a second

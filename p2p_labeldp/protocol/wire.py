@@ -5,9 +5,9 @@ from typing import TypeVar
 import msgspec
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.protocol.codec import Codec, explained
-from p2p_labeldp.protocol.codec import encode as encode
 from p2p_labeldp.protocol.messages import AnyMessage
+from p2p_labeldp.runtime.codec import Codec, explained
+from p2p_labeldp.runtime.codec import encode as encode
 
 CODEC = Codec(AnyMessage)
 decode, kind_of = CODEC.decode, CODEC.kind_of

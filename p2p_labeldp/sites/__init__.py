@@ -3,7 +3,7 @@
 ``docs/optional/sites.md`` shows its use.
 
 An office signs an invitation and admits sites. Sites wait in the learner's lobby and call each other. When enough of
-them reach each other, the learner opens a round. The state machines of ``protocol.sites`` run it: the sites agree on a
+them reach each other, the learner opens a round. The state machines of ``sites.protocol`` run it: the sites agree on a
 pool and report, or vote to repeat the round.
 
     signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, messages

@@ -10,10 +10,10 @@ import time
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.network.http import HttpServer
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import PoolReply, SiteReceipts, SiteReports
 from p2p_labeldp.protocol.round_outcome import Evidence
+from p2p_labeldp.runtime.sockets.http import HttpServer
 from p2p_labeldp.sites import messages, opening, relay
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.learner import Progress

@@ -18,12 +18,12 @@ from p2p_labeldp.errors import ConfigurationError, MalformedMessage
 from p2p_labeldp.events import Accepted, Event
 from p2p_labeldp.experiment.deployed_result import learn_from_sites
 from p2p_labeldp.experiment.run_experiment import Run
-from p2p_labeldp.network.http import HttpServer
-from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import PoolReply
 from p2p_labeldp.protocol.round_outcome import Collected
+from p2p_labeldp.runtime.sockets.http import HttpServer
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 from p2p_labeldp.sites import guarantee, learner_round, messages, opening, relay, saved, table
 from p2p_labeldp.sites.endings import Changes, Say
 from p2p_labeldp.sites.invitation import Invitation

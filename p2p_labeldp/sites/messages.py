@@ -5,7 +5,7 @@
     Find        Found           office -> learner
     Listed      Listed          office or site -> learner or relay; both then have the newer list
     Hello       Status          site -> learner, in the lobby
-    InRound     Data            site -> site or learner, with a message of ``protocol.sites``
+    InRound     Data            site -> site or learner, with a message of ``sites.protocol``
     Leave       Data            site -> learner
     Ping        Pong            site -> site
     Forward     Data            site -> relay, with a letter

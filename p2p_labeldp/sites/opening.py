@@ -16,9 +16,9 @@ from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, OpenedManifest
 from p2p_labeldp.protocol.messages import STATE_BYTES
 from p2p_labeldp.protocol.roster import Roster
-from p2p_labeldp.protocol.sites.rosters import SiteRosters
 from p2p_labeldp.sites import messages, roll_call
 from p2p_labeldp.sites.messages import Opening
+from p2p_labeldp.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.sites.roll_call import LineUp, Reach
 from p2p_labeldp.sites.site_list import SiteList
 

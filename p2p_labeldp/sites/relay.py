@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network.http import HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import HttpServer, Rate
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.messages import MAX_BATCH, Data, Fetch, Forward, Listed, Mail, No, Record

@@ -21,8 +21,8 @@ from typing import Annotated
 from msgspec import Meta
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.protocol.address import format_place
 from p2p_labeldp.protocol.messages import STATE_BYTES, Hash
+from p2p_labeldp.runtime.address import format_place
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.limits import MAX_SITES
 from p2p_labeldp.sites.messages import Nonce, Record, Time

@@ -17,9 +17,9 @@ from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS, ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.nonces import NonceCache
 from p2p_labeldp.errors import AuthenticationFailed, PeerUnreachable, RemoteProtocolError, TransportError
-from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import Place
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.sites import messages, relay
 from p2p_labeldp.sites.messages import Data, Declined, Fetch, Forward, Letter, Listed, Mail, R, Record
 from p2p_labeldp.sites.roll_call import Direct

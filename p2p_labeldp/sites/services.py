@@ -14,10 +14,10 @@ from p2p_labeldp.errors import (
     RemoteProtocolError,
     TransportError,
 )
-from p2p_labeldp.network.http import proxy as proxies
-from p2p_labeldp.network.http.client import HttpClient, Refused
-from p2p_labeldp.network.tls import trusting_the_system
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http import proxy as proxies
+from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused
+from p2p_labeldp.runtime.sockets.tls import trusting_the_system
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.messages import R, Record
 from p2p_labeldp.sites.study import Service

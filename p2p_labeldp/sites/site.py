@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased, PrivacyError
-from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.protocol.address import authority
 from p2p_labeldp.protocol.messages import Place
+from p2p_labeldp.runtime.address import authority
+from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.sites import opening
 from p2p_labeldp.sites.endings import Ending, Exit, RoundEnd, Say, first_of
 from p2p_labeldp.sites.messages import Data, Leave, No, Ping, Record

@@ -15,7 +15,7 @@ from msgspec import Meta
 from p2p_labeldp.config.sections import LearnerMethod, ModelName
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.protocol.address import parse_place
+from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_FEATURES, MAX_ROWS, MAX_SITES
 
 PULSES_A_PHASE = 10

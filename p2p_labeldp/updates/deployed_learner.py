@@ -14,12 +14,12 @@ from scipy.special import bdtr
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
-from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.learner import LearnerSetup, hosting
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import Checkpoint
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import Engine
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.updates import learner, saved_run, shared_result
 from p2p_labeldp.updates.engines.interface import FederationTerms, trained
 from p2p_labeldp.updates.protocol.aggregator import Aggregator

@@ -14,11 +14,11 @@ from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import Event
-from p2p_labeldp.network.host import Host, Sink
-from p2p_labeldp.network.stop_signals import first_of
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
 from p2p_labeldp.randomness import RoundRandomness
+from p2p_labeldp.runtime.sockets.host import Host, Sink
+from p2p_labeldp.runtime.sockets.stop_signals import first_of
 from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, FederationTerms, model_of
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.updates.protocol.manifest import open_federation, open_round, sign_manifest

@@ -20,19 +20,19 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
 from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
 from p2p_labeldp.network import column_names, key_state, options
-from p2p_labeldp.network.host import Sink
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
-from p2p_labeldp.network.shared_clock import SharedClock
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import RunClosed
-from p2p_labeldp.protocol.waiting import PATIENCE_SECONDS
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.remedies import with_options
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.sockets.host import Sink
+from p2p_labeldp.runtime.sockets.shared_clock import SharedClock
+from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS
 from p2p_labeldp.updates.engines.interface import ContributorSpec, computes_of
 from p2p_labeldp.updates.protocol.contributor import Contributor, PeerRandomness
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_federation

@@ -16,7 +16,7 @@ from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.protocol.waiting import PATIENCE_SECONDS
+from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS
 from p2p_labeldp.updates import experiment, table_settings
 from p2p_labeldp.updates.engines.interface import FederationTerms
 from p2p_labeldp.updates.protocol.policy import MOST_LOCAL_STEPS, exceeds

@@ -9,9 +9,9 @@ from support.network.free_ports import free_ports
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.events import Joined
-from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Confirmations, Dealers, GetDeal, Summands
+from p2p_labeldp.runtime.sockets.http import HttpClient
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.api.parties import listening
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.network import column_names, manifest_request
-from p2p_labeldp.network.http.client import Refused
 from p2p_labeldp.protocol import timetable
+from p2p_labeldp.runtime.sockets.http.client import Refused
 
 TABLE = pd.DataFrame({"age": [41.0, 52, 63], "cholesterol": [210.0, 250, 190]})
 LABELS = {"clusters.minimum_size": 3, "exchange.deadlines.join": 300, "exchange.deadlines.closing": 60}

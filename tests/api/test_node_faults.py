@@ -12,7 +12,7 @@ from support.rounds.own_nodes import Beating, Doubling, Flooding, Note, Restless
 
 from p2p_labeldp import Node, run_nodes
 from p2p_labeldp.data import topology
-from p2p_labeldp.protocol.codec import encode
+from p2p_labeldp.runtime.codec import encode
 
 ON_PROCESSES = [pytest.mark.slow, pytest.mark.processes]
 on_both_engines = pytest.mark.parametrize("engine", ["virtual", pytest.param("processes", marks=ON_PROCESSES)])

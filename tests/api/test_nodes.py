@@ -21,12 +21,12 @@ from support.rounds.own_nodes import Asking, Failing, Note
 from p2p_labeldp import ConfigurationError, Message, Node, run_nodes, serve_node
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import TransportError
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http import HttpClient, client
 from p2p_labeldp.network.options import keys_of
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.codec import MAX_MESSAGE_BYTES, encode
-from p2p_labeldp.protocol.node import NodeMachine
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.codec import MAX_MESSAGE_BYTES, encode
+from p2p_labeldp.runtime.node import NodeMachine
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http import HttpClient, client
 
 PAGE = Path(__file__).parents[2] / "docs" / "optional" / "nodes.md"
 ON_PROCESSES = [pytest.mark.slow, pytest.mark.processes]

@@ -12,9 +12,9 @@ from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.events import Committed, Patient
-from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Call
+from p2p_labeldp.runtime.sockets.http import HttpClient
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,9 @@ from p2p_labeldp import open_round, take_part
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
 from p2p_labeldp.events import Committed
-from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import GetManifest, Post
+from p2p_labeldp.runtime.sockets.http import HttpClient
 
 ROWS, HERE = [[0.0], [1.0], [2.0], [3.0]], "127.0.0.1:0"
 ALL = range(len(ROWS))

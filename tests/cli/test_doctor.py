@@ -5,17 +5,16 @@ import json
 import pytest
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.engines.processes import machine_limits, sharing
+from p2p_labeldp.engines.processes import sharing
 from p2p_labeldp.engines.processes.capacity import PEER_BYTES, SHARED_BYTES, SHARING_PEER_BYTES
+from p2p_labeldp.runtime.processes import SPAWNED_BYTES, machine_limits, spawns
 
 
 @pytest.fixture(params=["forked", "spawned"])
 def room_for_fifty(request, monkeypatch):
     spawned = request.param == "spawned"
     monkeypatch.setattr(sharing, "spawns", lambda: spawned)
-    needed = (
-        sharing.default_processes() * sharing.SPAWNED_BYTES + 50 * SHARING_PEER_BYTES if spawned else 50 * PEER_BYTES
-    )
+    needed = sharing.default_processes() * SPAWNED_BYTES + 50 * SHARING_PEER_BYTES if spawned else 50 * PEER_BYTES
     found = machine_limits.read()
     values = {name: getattr(found, name) for name in found.__dataclass_fields__}
     small = machine_limits.MachineLimits(**{**values, "memory": SHARED_BYTES + needed, "memory_of": "memory.max"})
@@ -42,7 +41,7 @@ def test_exit_status_says_whether_so_many_peers_can_run(room_for_fifty, capsys, 
 def test_every_resource_has_a_line(capsys):
     assert main(["doctor"]) == 0
     words = [line.split()[0] for line in capsys.readouterr().out.splitlines()]
-    shared = ["sharing"] * sharing.spawns()
+    shared = ["sharing"] * spawns()
     assert words == ["memory", "processes", "descriptors", "addresses", "clock", "cores", *shared, "largest", "deploy"]
 
 

@@ -14,9 +14,9 @@ from support.network.free_ports import free_ports
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.experiment import deployed_learner, public_round
-from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.results import run_directory
+from p2p_labeldp.runtime.sockets.host import Host
 
 TABLE = ["features.csv", "--classes", "no,yes", "--epsilon", "1"]
 SHORT = [f"--set=exchange.deadlines.{one}" for one in ("join=0.1", "exchange=1.6", "closing=0.1", "report=0.1")]

@@ -17,15 +17,15 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.deployment.shard import Member, Shard, ShardLimits
 from p2p_labeldp.events import Flipped
 from p2p_labeldp.network import peers, reachability
-from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import admission, manifest, roster
-from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.messages import ManifestReply, RosterReply
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.effects import Persist
+from p2p_labeldp.runtime.sockets.host import Host
 
 LEARNER, OFFICE, STRANGER, *OTHERS = (Keys(bytes([number]) * 32) for number in range(1, 8))
 SECRET = bytes(32)

@@ -3,6 +3,7 @@
 import functools
 import importlib.util
 import inspect
+import pickle
 import pkgutil
 import re
 import subprocess
@@ -17,6 +18,8 @@ from support.features import needs
 import p2p_labeldp
 from p2p_labeldp import config
 from p2p_labeldp.legacy import import_hook
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.processes import round_processes
 
 RELEASED = [line for path in sorted(Path(__file__).parent.glob("released-*")) for line in path.read_text().splitlines()]
 
@@ -177,3 +180,42 @@ def test_importing_everything_from_a_module_gives_its_moved_names_too():
     exec("from p2p_labeldp.protocol.peer.resampling import *", names)
     assert {"Exchange", "Asking", "TRANSITIONS"} <= set(names)
     assert not [name for name in names if name.startswith("_") and name != "__builtins__"]
+
+
+OLD_ATTRIBUTES = """
+import p2p_labeldp.network
+from p2p_labeldp.runtime import address
+from p2p_labeldp.runtime.sockets import tls
+from p2p_labeldp.runtime.virtual import faults
+
+assert p2p_labeldp.network.tls is tls and p2p_labeldp.protocol.address is address
+assert p2p_labeldp.engines.faults is faults and callable(faults.faults_of)
+assert not hasattr(p2p_labeldp.network, "nothing")
+"""
+
+
+@pytest.mark.slow
+def test_a_moved_module_is_an_attribute_of_its_old_package():
+    subprocess.run([sys.executable, "-W", "error", "-c", OLD_ATTRIBUTES], check=True)
+
+
+@pytest.mark.parametrize(
+    "old",
+    [
+        "network.host",
+        "network.http.server",
+        "network.open_files",
+        "network.event_loop",
+        "engines.processes.local_round_clock",
+    ],
+)
+def test_a_moved_module_logs_under_its_released_name(old):
+    assert importlib.import_module(f"p2p_labeldp.{old}")._log.name == f"p2p_labeldp.{old}"
+
+
+def test_the_fate_of_a_process_is_logged_under_its_released_name():
+    assert round_processes._log.name == "p2p_labeldp.engines.processes.supervisor"
+
+
+def test_a_pickle_that_names_an_old_module_loads():
+    assert pickle.loads(b"cp2p_labeldp.protocol.address\nAddress\n.") is Address  # as protocol 0 writes a class

@@ -14,7 +14,7 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp import experiment
 from p2p_labeldp.cli import main
-from p2p_labeldp.network.stop_signals import Stopping
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
 WARNING = "depend on the order of the rows in 'table.csv'"
 

@@ -1,4 +1,4 @@
-"""``network.host`` keeps the contract of a driver, over real sockets."""
+"""``runtime.sockets.host`` keeps the contract of a driver, over real sockets."""
 
 import asyncio
 import contextlib
@@ -10,10 +10,10 @@ from support.network.raw_http import until as until_true
 from support.suites.driver_contract import DriverContract, StoreFailed
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network import event_loop
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http import HttpClient
 
 
 class HostDriver:

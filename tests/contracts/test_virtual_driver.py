@@ -7,8 +7,8 @@ import pytest
 from support.suites.driver_contract import DriverContract, StoreFailed
 
 from p2p_labeldp.engines.virtual import VirtualNetwork
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Persist
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Persist
 
 
 class Silent:

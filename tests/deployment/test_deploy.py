@@ -20,7 +20,7 @@ from p2p_labeldp.deployment.plan import id_of
 from p2p_labeldp.deployment.shard import read
 from p2p_labeldp.experiment import public_round
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.address import parse_address
+from p2p_labeldp.runtime.address import parse_address
 
 SMALL = ("breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=2", "--set", "policy.epsilon=2")
 

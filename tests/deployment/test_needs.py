@@ -13,7 +13,7 @@ from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.deployment import needs
 from p2p_labeldp.deployment.shard import read
-from p2p_labeldp.engines.processes import machine_limits
+from p2p_labeldp.runtime.processes import machine_limits
 
 SMALL = ("breast-cancer", "--peers", "40", "--clusters", "1")
 TABLE = ("t.csv", "--label", "diagnosis", "--clusters", "2")

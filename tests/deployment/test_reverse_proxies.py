@@ -13,9 +13,9 @@ from support.network.free_ports import free_ports
 from support.network.reverse_proxy import nginx_command
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network.http import HttpClient, HttpServer
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.reports.dashboard import Dashboard, Kind, serving
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
 
 SETTINGS = Path(__file__).parents[2] / "configs/deploy"
 HOST = "127.0.0.1"

@@ -24,13 +24,14 @@ from p2p_labeldp.crypto.identity import peer_id
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import population
-from p2p_labeldp.engines.processes import launcher, round_processes
+from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import SHORT_ID, Accepted, Asked, Exchanged, Flipped
 from p2p_labeldp.protocol import report, wire
 from p2p_labeldp.protocol.messages import Answer, Ask, Call, CallReply, Report
 from p2p_labeldp.protocol.peer.channel import Channel
 from p2p_labeldp.protocol.report import answer_info
+from p2p_labeldp.runtime.processes import round_processes
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

@@ -16,8 +16,8 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import draw_secrets, peer_specs
 from p2p_labeldp.events import Listening
-from p2p_labeldp.protocol.address import Address, parse_address
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.runtime.address import Address, parse_address
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 

@@ -6,8 +6,8 @@ import msgspec
 
 from p2p_labeldp.engines.interface import PeerSpec, draw_secrets, of_study, peer_specs
 from p2p_labeldp.engines.virtual import transparent_keys
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.runtime.address import Address
 
 
 def test_a_policy_reaches_every_peer_unchanged(round_of):

@@ -20,9 +20,9 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
 from p2p_labeldp.errors import AuthenticationFailed, LabelDPError, MalformedMessage
 from p2p_labeldp.events import Accepted, Asked, Ended, Flipped, Outcome, Reported
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Observed, Persist, Send
 from p2p_labeldp.protocol.messages import Done, GetRoster, Refusal
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Observed, Persist, Send
 
 PACKAGE = Path(p2p_labeldp.__file__).parent
 
@@ -116,10 +116,10 @@ def test_only_in_memory_networks_create_transparent_keys():
             if watched & set(names):
                 uses.add(path.relative_to(PACKAGE).as_posix())
     assert uses == {
-        "engines/fault_simulation/false_pools.py",
-        "engines/fault_simulation/made_up_members.py",
+        "fault_search/false_pools.py",
+        "fault_search/made_up_members.py",
         "engines/virtual.py",
-        "engines/fault_simulation/studies/rounds.py",
+        "fault_search/studies/rounds.py",
         "updates/engines/virtual.py",
         "updates/engines/masked.py",
     }

@@ -16,14 +16,14 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.faults import LEARNER, Links, Outages, Regions
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Ended, Joined, Outcome
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.reports import losses, privacy_answer, result_warnings
 from p2p_labeldp.reports.dashboard.page import closing_of
 from p2p_labeldp.reports.terminal import result_table
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.virtual.faults import LEARNER, Links, Outages, Regions
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 SMALL = ["data.peers=60", "clusters.count=2", "clusters.minimum_size=10"]
 

@@ -15,11 +15,12 @@ from p2p_labeldp.accounting import shuffle
 from p2p_labeldp.accounting.planning import holding_minimum, plan_roster, roster_epsilon
 from p2p_labeldp.data import clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.processes import launcher, supervisor
+from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended, Joined, Outcome, Reason, transcript
 from p2p_labeldp.experiment import preparation, prepare, run
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+from p2p_labeldp.runtime.processes import supervisor
 
 SMALL = {"data": {"name": "breast-cancer", "peers": 60}, "clusters": {"count": 6, "minimum_size": 8}}
 

@@ -8,10 +8,10 @@ from support.rounds.hand_driven_round import DEADLINES, OPENED, address, committ
 
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Held, Outcome, Reason
-from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Probe, Refusal
 from p2p_labeldp.protocol.peer.peer import PeerState
 from p2p_labeldp.protocol.stored_events import exported
+from p2p_labeldp.runtime.effects import Persist, Send
 
 NOW = DEADLINES.join + 3.5
 

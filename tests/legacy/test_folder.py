@@ -16,8 +16,8 @@ import p2p_labeldp
 from p2p_labeldp.legacy import unused_methods
 from p2p_labeldp.legacy.state_files import MIGRATIONS
 from p2p_labeldp.network.store import SCHEMA_VERSION, Store
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.runtime.address import Address
 
 
 def legacy_modules_after(program, directory):

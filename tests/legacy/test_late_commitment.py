@@ -23,12 +23,12 @@ from support.rounds.hand_driven_round import (
     roster,
 )
 
-from p2p_labeldp.engines.fault_simulation import scenario, scenario_run
-from p2p_labeldp.engines.faults import Stop
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Ready, Reason
+from p2p_labeldp.fault_search import scenario, scenario_run
 from p2p_labeldp.legacy import probes
 from p2p_labeldp.legacy.part import Part
 from p2p_labeldp.protocol.messages import Ask, GetRoster, Refusal
+from p2p_labeldp.runtime.virtual.faults import Stop
 
 REPORTED = (Outcome.REPORTED, None)
 LAST = DEADLINES.exchange - 1.5  # calls are repeated each second, and none starts in the last half second

@@ -16,9 +16,9 @@ from support.network.raw_http import ask, listening, until
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network import event_loop, http, open_files
-from p2p_labeldp.network.event_loop import Complaints
 from p2p_labeldp.network.store import Store
+from p2p_labeldp.runtime.sockets import event_loop, http, open_files
+from p2p_labeldp.runtime.sockets.event_loop import Complaints
 
 if not WINDOWS:
     import resource

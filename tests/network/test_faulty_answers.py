@@ -15,10 +15,10 @@ from support.rounds.socket_round import REPORTED, play, terms
 from p2p_labeldp.crypto import http_signatures as signatures
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Asked, Outcome, Reason
-from p2p_labeldp.network.http import HttpServer, posting
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Answer, CallReply
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.runtime.sockets.http import HttpServer, posting
 
 # Without answers, no two members reach each other. A curious learner does not know that, and names all in its pool.
 WITHOUT_ANSWERS = {"malicious": Reason.NO_POOL, "curious": Reason.NOT_IN_POOL, None: Reason.NOT_READY}

@@ -14,7 +14,7 @@ import pytest
 from support.network.raw_http import ADA, BEN, Place, parsed, request
 
 import p2p_labeldp
-from p2p_labeldp.network.http import HttpClient
+from p2p_labeldp.runtime.sockets.http import HttpClient
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
@@ -22,7 +22,7 @@ SERVER = """
 import asyncio, sys
 sys.path.insert(0, ROOT)
 from p2p_labeldp.crypto.identity import SigningKey
-from p2p_labeldp.network.http import HttpServer, connection, server
+from p2p_labeldp.runtime.sockets.http import HttpServer, connection, server
 
 async def main():
     TWEAK

@@ -14,13 +14,13 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network import manifest_request
-from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.learner import Proposal
 from p2p_labeldp.network.manifest_request import FIRST_ANSWER_SECONDS, fetch_manifest
 from p2p_labeldp.network.peers import ASKING_AT_ONCE, Scout
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import GetManifest, ManifestReply, Refusal
 from p2p_labeldp.protocol.wire import encode
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http import HttpClient
 
 LEARNER, ROUND_SECRET = Keys(b"L" * 32), b"R" * 32
 
@@ -76,7 +76,7 @@ async def test_after_a_lost_request_a_peer_gives_the_reason_that_holds_now(monke
 
 @pytest.mark.parametrize(("named", "connections"), [(True, 1), (False, 3)])
 async def test_a_client_keeps_connections_only_to_the_named_addresses(named, connections, monkeypatch):
-    monkeypatch.setattr("p2p_labeldp.network.http.posting.IDLE_SECONDS", 60.0)
+    monkeypatch.setattr("p2p_labeldp.runtime.sockets.http.posting.IDLE_SECONDS", 60.0)
     async with raw_http.listening() as (server, place):
         admitted, admit = [], server.admit
         server.admit = lambda connection: admitted.append(connection) or admit(connection)

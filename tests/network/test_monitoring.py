@@ -10,10 +10,10 @@ from support.rounds.hand_driven_round import collector, keys, peer, record
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Joined, Outcome, Reason, Rejected
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.monitoring import Metrics, operating
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http import HttpClient
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 
 PLACE = ("127.0.0.1", 0)
 

@@ -7,9 +7,9 @@ from support.rounds.hand_driven_round import CLASSES, LEARNER_ADDRESS, OPENED, H
 
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.stored_events import EndedIn, ReportedAs
 

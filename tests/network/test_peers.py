@@ -37,18 +37,18 @@ from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason,
 from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network import learner as learner_process
 from p2p_labeldp.network import manifest_request, peers
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import report as reports
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import JoinedAs
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http import HttpClient
 
 ROUND_KEY = Keys(b"R" * 32).sealing_public
 NOT_ADMITTED, TOO_SMALL = (Outcome.REFUSED, Reason.NOT_ADMITTED), (Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL)

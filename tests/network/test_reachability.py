@@ -16,14 +16,14 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Ended, Joined, Outcome, Reason, Rejected
 from p2p_labeldp.legacy.unused_learner_functions import serve
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.key_state import open_beside
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http import HttpClient
 
 REPORTED, NOT_CALLED = (Outcome.REPORTED, None), (Outcome.UNREACHABLE, Reason.NOT_CALLED)
 DEADLINES = Deadlines(join=9.0, exchange=13.0, closing=17.0, report=19.0)

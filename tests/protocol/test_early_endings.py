@@ -14,10 +14,10 @@ from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import timetable
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Begin, GetManifest, Refusal, RosterReply
+from p2p_labeldp.runtime.address import Address
 
 TIMED = "curious", None  # the rules with a timetable; against a malicious learner, calls begin with the roster
 # Time before which a round does not end if it follows the manifest.

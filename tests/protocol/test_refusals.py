@@ -30,7 +30,6 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.legacy import exchange_phase
 from p2p_labeldp.protocol import admission, letters, roster
-from p2p_labeldp.protocol.address import NOWHERE, Address
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Deadlines, Masking, nonce_for
 from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Push, RosterReply
@@ -39,6 +38,7 @@ from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing.peer import SummingPeer
+from p2p_labeldp.runtime.address import NOWHERE, Address
 
 ENROLMENT, OTHER = keys(700), keys(701)
 LISTED = {"admission": Admission.ALLOWLIST, "enrolment_key": ENROLMENT.peer_id}

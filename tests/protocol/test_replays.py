@@ -6,10 +6,10 @@ from support.rounds.faulty_peers import RULES, Scene
 from support.rounds.replayed_messages import BOUND, REPORTED, VICTIM, replayed
 
 from p2p_labeldp.events import Accepted, Outcome, Reason, transcript
-from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import Answer, Ask, Call, Digest, GetPool, GetRoster, Receipt, Refusal, Report
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.runtime.effects import Send
 
 BEFORE_ROSTERS = 15.0
 NEXT_ROUND = b"\1" * 16

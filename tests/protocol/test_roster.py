@@ -29,9 +29,9 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ClusterTooSmall, MalformedMessage, PrivacyError, RosterMismatch
 from p2p_labeldp.events import Committed, Ended, Gathered, Outcome, Reason, Rejected
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.messages import Ask, Digest, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.peer import PeerState
+from p2p_labeldp.runtime.effects import Send
 
 TOO_SMALL = (Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL)
 

@@ -19,8 +19,6 @@ from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.protocol import letters, manifest, pool, report, roster, wire
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.record_set import GossipSet
 from p2p_labeldp.protocol.learner.mailbox import Mailbox
@@ -30,6 +28,8 @@ from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Posted
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Send
 
 FILE = Path(__file__).parents[2] / "docs/reference/protocol-vectors.json"
 

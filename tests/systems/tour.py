@@ -29,10 +29,10 @@ from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli.app import COMMANDS, main
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.data.user_tables.findings import quoted
-from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import key_state
 from p2p_labeldp.results import run_directory
+from p2p_labeldp.runtime.processes import parent_death
 from p2p_labeldp.sites import codes, invitation
 
 SYSTEM = os.environ.get("STAND_IN", sys.platform)

@@ -68,8 +68,8 @@ def dashboard_at(
     """
     if place is None:
         return nullcontext()
-    from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.reports.dashboard import Kind, serving
+    from p2p_labeldp.runtime.address import parse_place
 
     where = None if place == ANYWHERE else parse_place(place, field=OPTION)
     return serving(where, title=Path(title).name, kind=Kind(kind), say=say)

@@ -15,7 +15,7 @@ from p2p_labeldp.network.options import tls_of as tls_of
 from p2p_labeldp.wording import printable
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.tls import Tls
+    from p2p_labeldp.runtime.sockets.tls import Tls
 
 TlsCertificate: TypeAlias = Annotated[
     str | None,
@@ -51,7 +51,7 @@ class Serving:
 
     def operator_place(self) -> tuple[str, int] | None:
         """Returns host and port of ``--operator``."""
-        from p2p_labeldp.protocol.address import parse_place
+        from p2p_labeldp.runtime.address import parse_place
 
         return None if self.operator is None else parse_place(self.operator, field="--operator")
 

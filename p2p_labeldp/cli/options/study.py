@@ -39,8 +39,8 @@ def listener(
     service: Service, listen: str | None, certificate: str | None, key: str | None
 ) -> tuple[str, int, ssl.SSLContext | None]:
     """Returns host, port and TLS settings with which the learner or a relay listens."""
-    from p2p_labeldp.network import tls
-    from p2p_labeldp.protocol.address import parse_place
+    from p2p_labeldp.runtime.address import parse_place
+    from p2p_labeldp.runtime.sockets import tls
 
     host, port = service.place() if listen is None else parse_place(listen, field="--listen")
     if certificate is not None and key is not None and service.secure:

@@ -1,8 +1,7 @@
 """Engine ``processes``: runs the peers in processes of the operating system. The entry point is ``launcher.play``.
 
-``supervisor`` runs a round. ``sharing`` decides whether its processes are forked or spawned. ``round_processes`` is the
-launcher's side of them, and ``peer_process`` and ``learner`` are their own. ``local_round_clock`` is their simulated
-clock. ``capacity`` computes how many peers a computer can run.
+``runtime.processes`` starts the processes, in which ``zygote`` runs the peers and ``learner`` the learner. ``sharing``
+decides how many peers share a process, and ``capacity`` computes how many a computer can run.
 """
 
 from p2p_labeldp.engines import table

@@ -8,8 +8,9 @@ from dataclasses import dataclass
 
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.processes import sharing
-from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
+from p2p_labeldp.runtime.processes import SPAWNED_BYTES, spawns
+from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
 PEER_BYTES = 11_600_000  # private memory and page tables (up to 11.1 MB, at the root of a cluster), and kernel data
 SHARED_BYTES = 300_000_000  # launcher, learner and zygote with all they import: 205 MB for 80 peers
@@ -44,9 +45,9 @@ class Capacity:
 def of(limits: MachineLimits) -> Capacity:
     """Computes the maximum number of peers within these limits."""
     by = {"addresses": max(limits.addresses, 0)}
-    shared = sharing.default_processes() if sharing.spawns() else None
+    shared = sharing.default_processes() if spawns() else None
     if limits.memory is not None:
-        left = limits.memory - SHARED_BYTES - (shared or 0) * sharing.SPAWNED_BYTES
+        left = limits.memory - SHARED_BYTES - (shared or 0) * SPAWNED_BYTES
         by["memory"] = max(left // (SHARING_PEER_BYTES if shared else PEER_BYTES), 0)
     if limits.processes is not None and shared is None:
         by["processes"] = max((limits.processes - SHARED_PROCESSES) // PEER_PROCESSES, 0)

@@ -1,25 +1,16 @@
-"""Decides whether processes are forked or spawned, and how many peers share one.
+"""Decides how many peers share a process.
 
-Linux forks its processes. A fork is cheap, so each peer gets its own. Windows cannot fork, and the system libraries of
-macOS are not safe after a fork. There each process is *spawned*: it is a new interpreter, which takes seconds to import
-its code and ten times the memory of a fork. So the peers share a few processes there, unless the user says otherwise.
+A fork is cheap, so each peer gets its own. A spawned process takes seconds to import its code and ten times the memory
+of a fork. So where processes are spawned, the peers share a few of them, unless the user says otherwise.
 """
 
 import math
 import os
-import sys
 
 from p2p_labeldp.config.fields import Default
+from p2p_labeldp.runtime.processes import spawns
 
-VARIABLE = "P2P_LABELDP_SPAWN"
-"""If this variable of the environment is 1, Linux spawns too. That is how the ordinary tests cover both ways."""
-SPAWNED_BYTES = 130_000_000  # memory of a new interpreter with its imports, before it has peers
 _FEWEST, _MOST = 2, 8  # shared processes. With one, no message would leave its process; more than eight gain little.
-
-
-def spawns() -> bool:
-    """Whether the launcher spawns the processes of a round, instead of forking them."""
-    return sys.platform != "linux" or os.environ.get(VARIABLE, "") not in ("", "0")
 
 
 def default_processes() -> int:

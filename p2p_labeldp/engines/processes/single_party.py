@@ -21,12 +21,12 @@ import msgspec
 from p2p_labeldp import events, randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.interface import PeerSpec, of_study
-from p2p_labeldp.engines.processes.event_pipe import write_output
 from p2p_labeldp.engines.processes.learner import print_address
 from p2p_labeldp.events import Event
 from p2p_labeldp.network.learner import LearnerSetup, run_learner
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.processes.event_pipe import write_output
 
 if sys.platform == "win32":
     raise ImportError("a single party needs signals, which Windows lacks")

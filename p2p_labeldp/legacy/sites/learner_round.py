@@ -11,9 +11,9 @@ from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.legacy.sites.votes import Vote
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.round_outcome import Collected, collected, evidence_of
+from p2p_labeldp.runtime.effects import Persist
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.learner_round import stored
 from p2p_labeldp.sites.messages import Carry, Cast, Data, Decision, No, Opening, Record

@@ -21,16 +21,16 @@ from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.legacy.part import part_of
 from p2p_labeldp.legacy.unused_methods import hasten
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, RosterReply
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.phase import PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Persist, Send
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 from p2p_labeldp.sites.endings import first_of
 from p2p_labeldp.sites.lobby import call_seconds
 from p2p_labeldp.sites.messages import Carry, Data, Declined, GetPeers, No, Peers

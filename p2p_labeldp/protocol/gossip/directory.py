@@ -30,11 +30,11 @@ from msgspec import Meta
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError, cause
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.admission import MAX_ENROLMENT_BYTES
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
 from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest
 from p2p_labeldp.protocol.messages import Cluster, Contact, Digest, Hash, Host, Offer, Place, Port
+from p2p_labeldp.runtime.address import Address
 
 KIND = "peer"
 OWN = 2  # members of the asker's cluster that a reply names: the nearest to its rendezvous point, and a random one

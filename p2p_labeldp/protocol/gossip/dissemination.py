@@ -31,7 +31,6 @@ import random
 from collections.abc import Callable
 
 from p2p_labeldp.errors import MalformedMessage
-from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerEntry, address_of
 from p2p_labeldp.protocol.gossip.exchanges import Exchanges
 from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
@@ -40,8 +39,9 @@ from p2p_labeldp.protocol.gossip.record_set import bounded
 from p2p_labeldp.protocol.gossip.rendezvous import meeting_point
 from p2p_labeldp.protocol.gossip.tree import Tree
 from p2p_labeldp.protocol.messages import AnyMessage, Digest, Done, Message, Offer, Push, Refusal
-from p2p_labeldp.protocol.outbox import Outbox
-from p2p_labeldp.protocol.retries import is_final
+from p2p_labeldp.runtime.address import Address, has_port
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import is_final
 
 # Periods without news after which a root hands its records down unasked, and after which a member stops waiting for
 # that. A learner tells the root when to do it, so both can wait much longer in a round whose learner awaits gossip.

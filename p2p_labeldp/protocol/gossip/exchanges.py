@@ -19,13 +19,13 @@ from collections.abc import Callable
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import SHORT_ID, Rejected
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerEntry, contact_of
 from p2p_labeldp.protocol.gossip.pace import Pace
 from p2p_labeldp.protocol.gossip.record_set import Content, GossipSet, draw_salt
-from p2p_labeldp.protocol.machine import Continuation
 from p2p_labeldp.protocol.messages import ROUND_START_BYTES, AnyMessage, Digest, Message, Offer, Push, Topic
-from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import Continuation
+from p2p_labeldp.runtime.outbox import Outbox
 
 PATIENCE_PERIODS = 3  # timeout of an exchange; a suspended member must not delay the others
 MIN_PATIENCE_SECONDS = 1.0

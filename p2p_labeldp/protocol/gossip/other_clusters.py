@@ -18,10 +18,10 @@ A named peer is only an address to try. It counts as a member only when its own 
 import random
 from collections.abc import Collection
 
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, address_at
 from p2p_labeldp.protocol.gossip.rendezvous import distance
 from p2p_labeldp.protocol.messages import Contact, Offer, Place
+from p2p_labeldp.runtime.address import Address
 
 MAX_LEADS = 16  # named peers that were not asked yet; above it, those farthest from the rendezvous point are dropped
 MEETING = 3  # known peers nearest to the rendezvous point, which are asked repeatedly

@@ -14,7 +14,7 @@ import random
 from dataclasses import dataclass
 
 from p2p_labeldp.protocol.manifest import Manifest
-from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.runtime.outbox import Outbox
 
 SLOWEST = 3  # longest pause between exchanges without new records, in periods
 JITTER = 0.75, 1.25  # random factor of each pause

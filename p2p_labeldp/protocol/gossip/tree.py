@@ -24,13 +24,13 @@ import random
 from collections.abc import Callable
 from functools import partial
 
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, PeerRecord, address_of
 from p2p_labeldp.protocol.gossip.exchanges import Exchanges
 from p2p_labeldp.protocol.gossip.record_set import GossipSet, bounded
 from p2p_labeldp.protocol.gossip.rendezvous import distance, nearest, nearest_first, rank
 from p2p_labeldp.protocol.messages import AnyMessage, Digest, Offer
-from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.outbox import Outbox
 
 CHILDREN = 16  # so that records reach 273 members in two steps, and no member sends them more often than this
 MOST_UNASKED = 200  # records that are handed down unasked; a child has about half, so above it a request is cheaper

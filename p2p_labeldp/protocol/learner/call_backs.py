@@ -9,10 +9,10 @@ import random
 from collections.abc import Callable
 from functools import partial
 
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.first_contacts import IDS_A_PLACE, FirstContacts
 from p2p_labeldp.protocol.messages import AnyMessage, Push, Topic
-from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.outbox import Outbox
 
 AT_ONCE = 16  # a quarter of the learner's connections
 CALL_SECONDS = 5.0

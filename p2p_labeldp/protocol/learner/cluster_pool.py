@@ -18,7 +18,7 @@ The learner therefore asks for less as time goes on:
 In both cases it goes on waiting while reaches still grow, because the peers are then only slow, but not beyond the
 closing deadline of the manifest.
 
-In a patient round (``protocol.waiting``), the roster's minimum decides instead of these deadlines. The learner goes on
+In a patient round (``runtime.waiting``), the roster's minimum decides instead of these deadlines. The learner goes on
 without the missing members if they are no more than the tolerated loss, and if nothing has happened for a while. If
 more are missing, it waits for them: for a pool, and later for their reports. Only when they seem to be gone does it
 take a pool with fewer reports, and only if enough members are there to certify it. It gives up early if so many members
@@ -33,12 +33,13 @@ from dataclasses import dataclass
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import AuthenticationFailed, ProtocolError, cause
 from p2p_labeldp.events import Pooled, Settled
-from p2p_labeldp.protocol import pool, waiting
+from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Certified, GaveUp
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.outbox import Outbox
 
 _RETURNS = 4  # requests of one member that count as news; a member that always crashes must not delay the pool forever
 

@@ -15,7 +15,7 @@ repeated and peers can be malicious. So when the report of a peer arrives, ``_ta
 A member that abstains sends an empty report, so that the learner need not wait for it. When the round is over,
 ``reports`` has the examples for the training, and the learner drops the key that opens reports.
 
-The class has no I/O: messages and the time come in, and effects go out (``protocol.machine``). ``state`` lists which
+The class has no I/O: messages and the time come in, and effects go out (``runtime.machine``). ``state`` lists which
 messages it answers in which state. After a restart, it restores the rosters, pools, certificates, reports and receipts
 from its log, and in a patient round also the peer records, the leavers and the clusters that it has given up. It does
 not store whom the members have reached, because their next polls say that again, except in a round with mail
@@ -31,8 +31,7 @@ from typing import Any
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Opened, Pooled, Settled
-from p2p_labeldp.protocol import report, waiting
-from p2p_labeldp.protocol.address import Address, has_port
+from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.leavers import Leavers
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
@@ -74,6 +73,8 @@ from p2p_labeldp.protocol.stored_events import (
     exported,
 )
 from p2p_labeldp.protocol.timetable import open_timetable
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address, has_port
 
 
 class Collector(RosterSigner):

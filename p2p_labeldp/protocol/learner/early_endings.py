@@ -13,7 +13,7 @@ members would otherwise depend on their own requests, which they repeat only rar
 
 Against a malicious learner, calls begin with the roster. The members of such a roster need no timetable and get none.
 
-In a patient round (``protocol.waiting``), the learner goes on sending the rosters until the round ends. It also waits
+In a patient round (``runtime.waiting``), the learner goes on sending the rosters until the round ends. It also waits
 with the timetable while members still accept their rosters, and while a cluster lacks too many that may come back.
 """
 
@@ -26,15 +26,16 @@ from functools import partial
 import msgspec
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.protocol import timetable, waiting
-from p2p_labeldp.protocol.address import Address, has_port, is_loopback
+from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.peer_discovery import records_of
 from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, Begin, Done, Message, Refusal, RosterReply
-from p2p_labeldp.protocol.outbox import Outbox
-from p2p_labeldp.protocol.retries import Retries, Try, is_final
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address, has_port, is_loopback
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import Retries, Try, is_final
 
 SEND_SECONDS = 10.0
 # Beat on which messages are repeated, in gossip periods. A roster must list every member that a peer has known for half

@@ -7,7 +7,7 @@ them out of the round.
 
 import random
 
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.runtime.address import Address
 
 CAPACITY = 10_000  # above it, a new entry replaces a random one; its record can also arrive through other peers
 IDS_A_PLACE = 4  # ids per address, so that attackers cannot make the learner flood a host that is not in the round

@@ -33,7 +33,7 @@ from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import ROUND_START_BYTES, AnyMessage, Digest, Offer, Topic
-from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.runtime.outbox import Outbox
 
 MAX_PERIODS = 30  # that the learner waits for gossip after the quorum; then it hands out the missing records
 SAMPLE = 3

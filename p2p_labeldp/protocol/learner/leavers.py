@@ -8,8 +8,8 @@ leaver.
 from collections import Counter
 from collections.abc import Callable
 
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Departed
+from p2p_labeldp.runtime.outbox import Outbox
 
 MAX_STORED = 32  # changes of one peer, which could otherwise fill the disk; later ones are lost in a restart
 

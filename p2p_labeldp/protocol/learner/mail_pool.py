@@ -18,15 +18,16 @@ from msgspec.structs import replace
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Pooled
-from p2p_labeldp.protocol import pool, waiting
+from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mailbox import Mailbox
 from p2p_labeldp.protocol.learner.silence import Silence
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Post
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Certified, GaveUp, Posted, Waited
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.outbox import Outbox
 
 VISITS_AFTER_POOL = 3  # one to endorse the pool, one to report, and one in reserve
 

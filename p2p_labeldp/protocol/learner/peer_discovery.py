@@ -21,8 +21,7 @@ from msgspec import structs
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
-from p2p_labeldp.protocol import roster, waiting
-from p2p_labeldp.protocol.address import Address, has_port
+from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
@@ -41,8 +40,10 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     Topic,
 )
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Heard, Recorded
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address, has_port
+from p2p_labeldp.runtime.outbox import Outbox
 
 FIRST_CONTACTS_A_TICK = 8  # minimum number of first contacts to ask in a gossip period
 ASKED_A_CLUSTER = 3  # first contacts per cluster to ask in a period, until there is a record of every cluster

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
-from p2p_labeldp.protocol.address import has_port
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, PeerRecord
 from p2p_labeldp.protocol.gossip.record_set import MAX_PROOFS, GossipSet
 from p2p_labeldp.protocol.letters import MAX_MEMBERS
+from p2p_labeldp.runtime.address import has_port
 
 
 class PeerRecords:

@@ -6,12 +6,12 @@ from functools import partial
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Settled
-from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, Manifest
-from p2p_labeldp.protocol.outbox import Outbox
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.outbox import Outbox
 
 ALARM = "pools"
 TICK_SECONDS = 0.5

@@ -28,8 +28,6 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError
 from p2p_labeldp.events import Adversary, Name
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol import waiting
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner import early_endings, gossip_survey
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
@@ -39,7 +37,6 @@ from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.learner.rule_choice import RuleChoice
 from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState
-from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     GetManifest,
@@ -50,6 +47,9 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
 )
 from p2p_labeldp.protocol.stored_events import Heard, Rostered, SignedRoster
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import StateMachine, after
 
 RECOVERY_PERIODS = 3  # gossip periods after a restart in which the learner collects the peer records again
 

@@ -17,9 +17,7 @@ from collections.abc import Collection, Mapping
 from functools import partial
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.protocol import report, waiting
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     GetManifest,
@@ -30,7 +28,10 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     Report,
 )
-from p2p_labeldp.protocol.retries import Retries, Try
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.retries import Retries, Try
 
 LAST_SECONDS = 10.0  # after the last missing member has asked; enough for its further requests, and for lost receipts
 _END = "end"

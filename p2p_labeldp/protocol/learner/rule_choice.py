@@ -18,8 +18,8 @@ from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import STATE_BYTES, GetManifest
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Introduced
+from p2p_labeldp.runtime.outbox import Outbox
 
 # Anyone can request the manifest, and each request is stored. A round has far fewer peers, and at the server's rate a
 # stranger needs over ten minutes to fill this.

@@ -6,8 +6,8 @@ visit then. But if each restart began the count anew, a learner that restarts ev
 stores the count now and then, and continues from there.
 """
 
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.stored_events import Waited
+from p2p_labeldp.runtime.outbox import Outbox
 
 STEPS = 16  # events that are stored in one silence; a restart loses at most one step
 

@@ -33,16 +33,17 @@ from functools import partial
 
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Answered, Held
-from p2p_labeldp.protocol import pool, waiting
+from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.messages import AnyMessage, Call, CallReply, Message, Refusal
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.channel import Channel, ChannelKeys
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
-from p2p_labeldp.protocol.retries import Retries, Try
 from p2p_labeldp.randomness import Randomness, probes
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import Retries, Try
 
 ALARM = "calls"
 # A peer waits for an eighth of its calls at a time. If all peers of a busy computer sent all calls at once, the last

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Name
-from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.gossip.directory import PeerEntry
 from p2p_labeldp.protocol.manifest import OpenedManifest
+from p2p_labeldp.runtime.address import Address, has_port
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -15,9 +15,9 @@ a learner could deliver the victim's answer last, and would know that any readab
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import letters
 from p2p_labeldp.protocol.messages import NONCE_BYTES, Call, CallReply, GetPool, Mail, Post
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.calls import Calls
 from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.runtime.outbox import Outbox
 
 
 class Correspondence:

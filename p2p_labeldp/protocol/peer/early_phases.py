@@ -18,8 +18,7 @@ from typing import Protocol
 
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Reason
-from p2p_labeldp.protocol import timetable, waiting
-from p2p_labeldp.protocol.address import has_port
+from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -41,9 +40,11 @@ from p2p_labeldp.protocol.peer.join_phase import JoinPhase, Newcomer
 from p2p_labeldp.protocol.peer.phase import PeerState, Timer
 from p2p_labeldp.protocol.peer.rule import Membership, Rule
 from p2p_labeldp.protocol.peer.timeouts import LEAST_TIMED_SECONDS, exchange_is_shorter
-from p2p_labeldp.protocol.retries import Try
 from p2p_labeldp.protocol.roster import open_roster
 from p2p_labeldp.protocol.stored_events import TimedBy
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import has_port
+from p2p_labeldp.runtime.retries import Try
 
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
 LEAST_SECONDS = 0.5  # a peer refuses a timetable if less of its exchange phase remains

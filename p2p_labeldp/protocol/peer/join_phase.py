@@ -13,19 +13,19 @@ from typing import Protocol
 
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Met, Outcome, Reason
-from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.letters import VISITS
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.phase import PeerPhase, PeerState, Timer, Transition
 from p2p_labeldp.protocol.peer.roster_check import Approval, RosterCheck
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
-from p2p_labeldp.protocol.retries import Try
 from p2p_labeldp.protocol.roster import OpenedRoster, open_roster
 from p2p_labeldp.protocol.stored_events import GatheredThese
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import Try
 
 ROSTER_SHARE = 0.4  # first part of the exchange phase, over which the requests for rosters are spread
 

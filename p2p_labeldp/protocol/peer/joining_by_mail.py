@@ -10,11 +10,11 @@ on that check, because the peer computes its epsilon for the roster that it gets
 from collections.abc import Callable
 
 from p2p_labeldp.events import Outcome, Reason
-from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.messages import AnyMessage, Done, GetRoster, Message, Push, Refusal, RosterReply, Topic
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase, Newcomer
 from p2p_labeldp.protocol.peer.phase import PeerState
-from p2p_labeldp.protocol.retries import WAIT_SECONDS, is_final
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.retries import WAIT_SECONDS, is_final
 
 ALARM = "joining by mail"
 

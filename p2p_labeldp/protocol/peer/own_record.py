@@ -14,17 +14,17 @@ from typing import Protocol
 
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.events import SHORT_ID
-from p2p_labeldp.protocol import waiting
-from p2p_labeldp.protocol.address import Address, has_port
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, sign_record
-from p2p_labeldp.protocol.machine import MAX_SECONDS_A_SEND
 from p2p_labeldp.protocol.messages import AnyMessage, Push, Refusal, Topic
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.phase import PeerPhase, PeerState
 from p2p_labeldp.protocol.peer.timeouts import PeerSchedule
-from p2p_labeldp.protocol.retries import WAIT_SECONDS, Retries, Try, is_final
 from p2p_labeldp.protocol.stored_events import JoinedAs
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address, has_port
+from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import WAIT_SECONDS, Retries, Try, is_final
 
 _REGISTER_ALARM, _ANNOUNCE_ALARM = "register", "announce"
 _AGAIN_SECONDS = 1.0  # after a learner that is down or starting has refused the record

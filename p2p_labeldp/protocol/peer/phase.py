@@ -1,7 +1,7 @@
 """The states of a peer, the table of their transitions, and the names of its timers.
 
 A round has four phases, and the manifest contains their deadlines. ``early_phases`` explains how they can end sooner.
-In a patient round (``protocol.waiting``), the states after JOINING can last until the manifest's limit.
+In a patient round (``runtime.waiting``), the states after JOINING can last until the manifest's limit.
 
     state       until             what the peer does
     JOINING     join deadline     gossips records of its cluster
@@ -22,7 +22,7 @@ from typing import Protocol
 
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol.gossip import pace
-from p2p_labeldp.protocol.machine import after
+from p2p_labeldp.runtime.machine import after
 
 
 class PeerState(Enum):

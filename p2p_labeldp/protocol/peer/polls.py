@@ -7,20 +7,20 @@ A poll without a reply is lost, or waits in the learner's queue. Repeating it in
 longer for everyone, until no report gets through. So both the pauses and the wait for a reply grow with the time that
 the learner took for its last reply.
 
-In a patient round, the pauses grow further while nothing happens (``protocol.waiting``).
+In a patient round, the pauses grow further while nothing happens (``runtime.waiting``).
 """
 
 import math
 from collections.abc import Callable
 from functools import partial
 
-from p2p_labeldp.protocol import waiting
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import AnyMessage, GetPool, PoolReply, Refusal
-from p2p_labeldp.protocol.outbox import Outbox
-from p2p_labeldp.protocol.retries import GROWTH, WAIT_SECONDS
-from p2p_labeldp.protocol.waiting import FIRST_PAUSE_SECONDS
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import GROWTH, WAIT_SECONDS
+from p2p_labeldp.runtime.waiting import FIRST_PAUSE_SECONDS
 
 ALARM = "poll"
 OVERDUE = 3.0  # multiple of the time of the last reply, after which a poll is probably lost

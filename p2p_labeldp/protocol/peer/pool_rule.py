@@ -38,7 +38,7 @@ from msgspec.structs import replace
 from p2p_labeldp.crypto.keys import MemberKeys
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Ready, Reason, Tallied
-from p2p_labeldp.protocol import pool, waiting
+from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Ask,
@@ -53,7 +53,6 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     Report,
 )
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer import report_delivery
 from p2p_labeldp.protocol.peer.calls import Calls
 from p2p_labeldp.protocol.peer.channel import ChannelKeys
@@ -65,9 +64,11 @@ from p2p_labeldp.protocol.peer.report_delivery import ReportDelivery
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
-from p2p_labeldp.protocol.retries import is_final
 from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
 from p2p_labeldp.randomness import Randomness
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import is_final
 
 # Parts of the exchange phase in which peers begin to call against a curious learner. Without a timetable, the members
 # fetch their rosters in its first half. A timetable is signed when they have them.

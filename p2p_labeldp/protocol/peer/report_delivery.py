@@ -17,12 +17,12 @@ from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal, Report
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.phase import EndRound
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import ReportedAs
+from p2p_labeldp.runtime.outbox import Outbox
 
 ALARM = "report again"
 

@@ -34,7 +34,6 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Outcome, Ready, Reason
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.address import has_port
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import (
@@ -55,6 +54,7 @@ from p2p_labeldp.protocol.stored_events import (
     TookPool,
 )
 from p2p_labeldp.randomness import Randomness
+from p2p_labeldp.runtime.address import has_port
 
 
 @dataclass(slots=True, kw_only=True)

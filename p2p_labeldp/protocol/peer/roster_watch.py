@@ -16,13 +16,13 @@ import math
 from collections.abc import Callable
 
 from p2p_labeldp.events import Outcome
-from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Message, Refusal, RosterReply
-from p2p_labeldp.protocol.outbox import Outbox
 from p2p_labeldp.protocol.peer.context import PeerContext
 from p2p_labeldp.protocol.peer.phase import EndRound, PeerPhase, PeerState
 from p2p_labeldp.protocol.peer.timeouts import Timeouts
-from p2p_labeldp.protocol.retries import WAIT_SECONDS, Try
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import WAIT_SECONDS, Try
 
 ALARM = "roster watch"
 

@@ -1,11 +1,11 @@
-"""The times of a peer's requests, as shares of the exchange phase. ``protocol.retries`` has the rule for repeating."""
+"""The times of a peer's requests, as shares of the exchange phase. ``runtime.retries`` has the rule for repeating."""
 
 import random
 
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest
-from p2p_labeldp.protocol.outbox import Outbox
-from p2p_labeldp.protocol.retries import Retries
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import Retries
 
 ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
@@ -32,7 +32,7 @@ class Timeouts:
     deadlines: Deadlines
     timetable: bytes  # the learner's signed earlier deadlines; empty if those of the manifest apply
     period: float  # seconds between gossip exchanges
-    is_patient = False  # whether the round can outlast its deadlines (``protocol.waiting``)
+    is_patient = False  # whether the round can outlast its deadlines (``runtime.waiting``)
 
     @property
     def repeat_seconds(self) -> float:

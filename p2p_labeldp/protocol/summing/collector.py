@@ -20,17 +20,17 @@ import numpy as np
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.events import Counted, Event, Reason, Rejected, SumEnded
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.state import CollectorState
 from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, GetRoster, Message, NoSum, Receipt, Refusal, Report
 from p2p_labeldp.protocol.report import AcceptedReport
-from p2p_labeldp.protocol.retries import Retries, Try
 from p2p_labeldp.protocol.stored_events import Replied, SignedRoster, StepEnded
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.adder import Adder
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.retries import Retries, Try
 
 ALARM = "sums"
 TICK_PERIODS = 0.5  # gossip periods between two beats on which requests are repeated

@@ -3,7 +3,7 @@
 A step ends when all members have replied, at the latest at its deadline. Replies and ends of steps are stored before
 the next request, so that a restarted learner signs the same lists.
 
-In a patient round (``protocol.waiting``), a step has no deadline. It ends without the missing members once enough
+In a patient round (``runtime.waiting``), a step has no deadline. It ends without the missing members once enough
 others have replied and nothing has happened for a while. Otherwise it waits, because ending it would fail the sum.
 """
 
@@ -14,13 +14,14 @@ from functools import partial
 from itertools import pairwise
 
 from p2p_labeldp.errors import ProtocolError, cause
-from p2p_labeldp.protocol import waiting, wire
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import AnyMessage, Refusal
-from p2p_labeldp.protocol.outbox import Outbox
-from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing.adder import Adder, Step
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import Retries, Try, is_final
 
 # Requests of one group that wait for a reply. Members of a local run share a few cores, and with hundreds of them at
 # work at once, each would need longer than a request may take.

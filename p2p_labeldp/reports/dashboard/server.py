@@ -31,16 +31,16 @@ from aiohttp import web
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
-from p2p_labeldp.network import listening
-from p2p_labeldp.protocol.address import authority, format_place, is_loopback
 from p2p_labeldp.reports.dashboard.board import Board, Kind
 from p2p_labeldp.reports.dashboard.page import closing_of, page
 from p2p_labeldp.reports.dashboard.resources import look
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.runtime.address import authority, format_place, is_loopback
+from p2p_labeldp.runtime.sockets import listening
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.phase_lengths import Pace
-    from p2p_labeldp.network.host import Host
+    from p2p_labeldp.runtime.sockets.host import Host
 
 LOOPBACK = "127.0.0.1"
 PORT = 7880

@@ -23,11 +23,11 @@ from p2p_labeldp.crypto.keys import KeyRing, Keys
 from p2p_labeldp.engines.interface import coins_of
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
-from p2p_labeldp.protocol.waiting import PATIENCE_SECONDS
 from p2p_labeldp.randomness import Replay, Secret
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS
 from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.local_update import LocalUpdate
 from p2p_labeldp.updates.models.regression import Model

@@ -9,8 +9,9 @@ import time
 import msgspec
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.processes import loopback_addresses, sharing
-from p2p_labeldp.engines.processes.supervisor import OnFact, conduct, handed_over
+from p2p_labeldp.engines.processes import sharing
+from p2p_labeldp.runtime.processes import loopback_addresses
+from p2p_labeldp.runtime.processes.supervisor import OnFact, conduct, handed_over
 from p2p_labeldp.updates.engines.interface import Trained, TrainedModel, UpdateStudy, specs_of
 from p2p_labeldp.updates.engines.learner import HandedOver, Order
 

@@ -25,8 +25,8 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
 from p2p_labeldp.network.learner import LearnerSetup, hosting
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Replay
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates.engines.interface import FederationTerms, TrainedModel, trained
 from p2p_labeldp.updates.learner import served
 from p2p_labeldp.updates.protocol.aggregator import Aggregator

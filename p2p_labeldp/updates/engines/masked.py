@@ -8,13 +8,13 @@ from functools import partial
 import msgspec
 
 from p2p_labeldp.engines.virtual import transparent_keys
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.mechanisms.rounded_gaussian import Integers
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.summing.lists import SumTerms, digest
 from p2p_labeldp.protocol.summing.member import channel_key
 from p2p_labeldp.randomness import Replay, ShareWords
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy
 from p2p_labeldp.updates.engines.population import SeededPeers
 from p2p_labeldp.updates.engines.virtual import LEARNER

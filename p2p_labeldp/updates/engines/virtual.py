@@ -7,9 +7,9 @@ from functools import partial
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.engines.virtual import joins_at, transparent_keys
-from p2p_labeldp.engines.virtual_network import DEFAULT_LATENCY, VirtualNetwork
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Replay, Stream
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.virtual.network import DEFAULT_LATENCY, VirtualNetwork
 from p2p_labeldp.updates.engines.interface import (
     PUBLIC_SEED,
     ContributorSpec,

@@ -44,7 +44,6 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LocalProtocolError, ProtocolError, RemoteProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Averaged, Event, Name, Opened
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Contribute,
@@ -58,6 +57,7 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.stored_events import Admitted, Checkpoint, RunClosed
 from p2p_labeldp.randomness import RoundRandomness
+from p2p_labeldp.runtime.machine import StateMachine, after
 from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.protocol.contributor import SEND_SECONDS, WAITING_PAUSE_SECONDS, answer_delay
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_contribution, open_round, sign_round

@@ -41,13 +41,13 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError, ProtocolError, cause
 from p2p_labeldp.events import Ended, Name, Outcome, Reason
 from p2p_labeldp.protocol import admission
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import AnyMessage, Contribute, GetRound, Message, Refusal, RoundReply
 from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Randomness, RoundRandomness, Secret, secure
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import StateMachine, after
 from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.protocol.manifest import (
     FederationManifest,

@@ -25,8 +25,8 @@ from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
 from p2p_labeldp.protocol.manifest import UPDATES_KIND
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
-from p2p_labeldp.protocol.waiting import PATIENCE_SECONDS
 from p2p_labeldp.protocol.wire import decode_payload
+from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS
 from p2p_labeldp.updates.accounting.epsilon import Rounds
 from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
 from p2p_labeldp.updates.mechanisms.norms import Vector

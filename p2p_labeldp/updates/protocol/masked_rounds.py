@@ -16,8 +16,6 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError
 from p2p_labeldp.events import Averaged, Name
 from p2p_labeldp.mechanisms.rounded_gaussian import Integers
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Confirmations, Dealers, Message, Refusal, RoundReply, Summands
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
@@ -25,6 +23,8 @@ from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.protocol.summing.lists import SumTerms
 from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 from p2p_labeldp.protocol.wire import decode_payload
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.updates.mechanisms.masked_average import MaskedAverage
 from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.protocol.manifest import FederationManifest, RoundOpening

@@ -9,8 +9,9 @@ from support.features import needs
 from support.rounds.launched_round import EARLY, SIZES, held_still, processes_of, simulated
 
 from p2p_labeldp.engines.processes import capacity, launcher, sharing
-from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.events import Held
+from p2p_labeldp.runtime.processes import SPAWNED_BYTES
+from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
 PLENTY = {
     "memory": 10**12,
@@ -47,7 +48,7 @@ def test_the_scarcest_resource_limits_the_number_of_peers_and_is_named(limits, p
 
 def test_peers_that_share_spawned_processes_are_limited_by_the_cost_of_those(spawning, monkeypatch):
     monkeypatch.setattr(sharing, "default_processes", lambda: 4)
-    found = fits(memory=capacity.SHARED_BYTES + 4 * sharing.SPAWNED_BYTES + 900 * capacity.SHARING_PEER_BYTES)
+    found = fits(memory=capacity.SHARED_BYTES + 4 * SPAWNED_BYTES + 900 * capacity.SHARING_PEER_BYTES)
     assert (found.peers, found.bound_by, found.shared_processes) == (900, "memory", 4)
     assert "processes" not in fits(processes=100).by
 

@@ -8,6 +8,7 @@ import pytest
 
 from p2p_labeldp import config
 from p2p_labeldp.engines.processes import sharing
+from p2p_labeldp.runtime.processes import SPAWN_VARIABLE
 
 pytestmark = pytest.mark.usefixtures("spawning")
 
@@ -21,10 +22,10 @@ def setting(*overrides):
     [("linux", "", False), ("linux", "0", False), ("linux", "1", True), ("darwin", "", True), ("win32", "0", True)],
 )
 def test_only_linux_forks_and_only_without_the_variable(monkeypatch, system, variable, spawns):
-    monkeypatch.setenv(sharing.VARIABLE, variable)
+    monkeypatch.setenv(SPAWN_VARIABLE, variable)
     with monkeypatch.context() as patch:
         patch.setattr(sys, "platform", system)
-        assert sharing.spawns() == spawns
+        assert spawns() == spawns
         assert (sharing.processes(455, setting()) == 455) != spawns
 
 

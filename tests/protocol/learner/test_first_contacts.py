@@ -5,9 +5,9 @@ import random
 from hypothesis import given
 from hypothesis import strategies as st
 
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import first_contacts
 from p2p_labeldp.protocol.learner.first_contacts import IDS_A_PLACE, TRIES, FirstContacts
+from p2p_labeldp.runtime.address import Address
 
 
 def place(number, *, host=None, port=7000):

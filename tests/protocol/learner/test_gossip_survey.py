@@ -12,7 +12,6 @@ from p2p_labeldp import events
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import peer_discovery
 from p2p_labeldp.protocol.learner.gossip_survey import MAX_PERIODS, SAMPLE
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -28,6 +27,7 @@ from p2p_labeldp.protocol.messages import (
     Topic,
 )
 from p2p_labeldp.results import gossip_spread
+from p2p_labeldp.runtime.address import Address
 
 SIZES = 24, 16
 PEERS = sum(SIZES)

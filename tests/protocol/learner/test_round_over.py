@@ -6,9 +6,9 @@ import pytest
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.round_over import LAST_SECONDS, RoundOver
 from p2p_labeldp.protocol.messages import GetManifest, GetRound, Receipt, Refusal, Report
+from p2p_labeldp.runtime.effects import Send
 
 KEYS, REPORTED, MISSING, STRANGER = Keys(bytes(32)), b"r" * 32, b"m" * 32, b"s" * 32
 SENT, RETURN = Report(bytes(32), bytes(32), b"sealed"), GetManifest("127.0.0.1", 1)

@@ -10,12 +10,12 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Guaranteed, Outcome, Reason, Rejected
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import letters
-from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.learner import peer_records
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import Call, Digest, Mail, Post, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.stored_events import Closed, Posted, Recorded, TookPool, Waited
+from p2p_labeldp.runtime.effects import Persist
 
 
 def endings(played, peers=None):

@@ -7,11 +7,11 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import SHORT_ID, Away, Ended, Flipped, Outcome, Pooled, Reason
 from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.address import NOWHERE
 from p2p_labeldp.protocol.learner import mail_pool, silence
 from p2p_labeldp.protocol.messages import Mail, Post
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Certified, Posted, TookPool
+from p2p_labeldp.runtime.address import NOWHERE
 
 pytestmark = pytest.mark.slow
 

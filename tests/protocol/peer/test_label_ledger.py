@@ -26,7 +26,6 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.events import Answered, Asked, Flipped, Outcome, Reason, Rejected
 from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Refusal, Topic
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import PeerState
@@ -34,6 +33,7 @@ from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.stored_events import AnsweredWith
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.effects import Persist
 
 NOW = DEADLINES.join + 3.5
 SPENT = (Outcome.REFUSED, Reason.LABEL_SPENT)

@@ -7,7 +7,6 @@ from msgspec.structs import replace
 from support.rounds.one_cluster import ENDS, IDS, NEXT, ROUND, SELF, SIZE, Cluster, crash_once, leaving, published
 
 from p2p_labeldp.crypto import pair_masks
-from p2p_labeldp.engines.faults import Loss, Partition, Stop
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Exchanged, Held, Reason, Rejected
 from p2p_labeldp.protocol import wire
@@ -18,6 +17,7 @@ from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.stored_events import AskedFor
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.virtual.faults import Loss, Partition, Stop
 
 ALL_LAST = [SIZE - 1] * SIZE
 CUT = Partition(start=ENDS.join, seconds=100.0, sources=(0,), targets=(1, SIZE - 1), one_way=False)

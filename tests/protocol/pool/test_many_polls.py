@@ -11,12 +11,9 @@ from support.rounds.one_cluster import TERMS
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
-from p2p_labeldp.network.http.rate_limit import Limiter
 from p2p_labeldp.network.learner import TOTAL_RATE
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner import pools
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -25,6 +22,9 @@ from p2p_labeldp.protocol.messages import STATE_BYTES
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, Rostered, SignedRoster
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http.rate_limit import Limiter
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 pytestmark = pytest.mark.slow
 

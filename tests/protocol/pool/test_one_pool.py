@@ -7,15 +7,15 @@ import pytest
 from support.rounds.one_cluster import ADDRESSES, ENDS, IDS, KEYS, LEARNER, MINIMUM, SELF, SIZE, Cluster, crash_once
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Committed, Ended, Flipped, Outcome, Pooled, Reason, Rejected
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import pool, roster
-from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.messages import Call, CallReply, GetPool, PoolReply, Report, RosterReply
 from p2p_labeldp.protocol.peer import channel, resampling
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.stored_events import Certified, TookPool
+from p2p_labeldp.runtime.effects import Persist
 
 ALL, WITHOUT_LAST = b"\xff", b"\x7f"
 OUTSIDER = Keys(b"o" * 32)

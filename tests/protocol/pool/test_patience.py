@@ -3,13 +3,13 @@
 import pytest
 from support.rounds.one_cluster import ENDS, IDS, LEARNER, NEXT, SELF, SIZE, Cluster, crash_once, leaving
 
-from p2p_labeldp.engines.faults import Partition
 from p2p_labeldp.events import Committed, Ended, Flipped, Outcome, Patient, Pooled, Reason
-from p2p_labeldp.protocol import waiting
 from p2p_labeldp.protocol.messages import Call, Digest, GetPool, GetRoster, Push, Report
 from p2p_labeldp.protocol.peer import calls, roster_watch
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Certified, CommittedTo, Rostered, TookPool
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.virtual.faults import Partition
 
 DAY, AWAY = 86_400, 420.0
 MANY = 5, 6, 7  # more than the two that the roster tolerates

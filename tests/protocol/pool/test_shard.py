@@ -13,14 +13,14 @@ from support.rounds.one_cluster import IDS, KEYS, LEARNER, NEXT, SIZE, TERMS, Ch
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Committed, Traffic
 from p2p_labeldp.legacy.unused_learner_functions import serve
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import Call
 from p2p_labeldp.protocol.peer.state import Participant
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
 
 
 async def play(adversary, hear, selections=NEXT):

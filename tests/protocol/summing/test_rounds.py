@@ -10,14 +10,13 @@ import pytest
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.fault_simulation import search, sum_scenario
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
-from p2p_labeldp.engines.faults import LEARNER, Crash
 from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.events import Ended, Exchanged, Flipped, Reported
 from p2p_labeldp.experiment import central_release
+from p2p_labeldp.fault_search import search, sum_scenario
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
@@ -29,6 +28,7 @@ from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.randomness import Secret, own_share_words
+from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash
 
 
 @pytest.fixture

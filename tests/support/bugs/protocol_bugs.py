@@ -17,7 +17,6 @@ from p2p_labeldp.legacy.probes import Calls
 from p2p_labeldp.legacy.ready_records import ReadyRecords
 from p2p_labeldp.legacy.report_phase import ReportPhase
 from p2p_labeldp.protocol import pool, report, roster
-from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import PoolReply
@@ -31,6 +30,7 @@ from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.state import PeerState
 from p2p_labeldp.protocol.stored_events import AcceptedFrom, TookPool
 from p2p_labeldp.randomness import Replay
+from p2p_labeldp.runtime.effects import Persist
 
 BUGS = {}
 SHOWN_BY = {

@@ -17,7 +17,8 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp.network import event_loop, learner
+from p2p_labeldp.network import learner
+from p2p_labeldp.runtime.sockets import event_loop
 
 SABOTAGES = {}
 

@@ -13,7 +13,6 @@ from p2p_labeldp.api.measuring import row
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_request, verify_response
 from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.engines import interface
-from p2p_labeldp.engines.processes import supervisor
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, TransportError
 from p2p_labeldp.legacy import ready_records
 from p2p_labeldp.legacy.sites.votes import Vote
@@ -26,6 +25,7 @@ from p2p_labeldp.protocol.summing import counts, lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.statement import content, evidence_checks
+from p2p_labeldp.runtime.processes import supervisor
 from p2p_labeldp.sites import messages as site_messages
 from p2p_labeldp.updates.engines.interface import TrainedModel
 from p2p_labeldp.updates.protocol import manifest as federation

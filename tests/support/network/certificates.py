@@ -10,7 +10,7 @@ from cryptography.x509.oid import NameOID
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network import tls
+from p2p_labeldp.runtime.sockets import tls
 
 SERVER, CLIENT = (Keys(randomness.replay(0, i).identity()) for i in range(2))
 HOST = "127.0.0.1"

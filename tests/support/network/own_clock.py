@@ -7,7 +7,7 @@ import time
 from datetime import UTC, datetime
 from unittest import mock
 
-from p2p_labeldp.network.http import HttpClient, HttpServer
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer
 
 NOON = datetime(2100, 1, 1, 12, tzinfo=UTC).timestamp()
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_response
 from p2p_labeldp.crypto.identity import SigningKey
-from p2p_labeldp.network.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer, Rate
 
 ADA, BEN, EVE = (SigningKey(bytes([i]) * 32) for i in (1, 2, 3))
 NOW = 1_700_000_000

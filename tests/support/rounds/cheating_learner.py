@@ -10,16 +10,13 @@ import random
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Flipped
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import pool, report, stored_events, wire
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.messages import (
     Call,
@@ -34,10 +31,13 @@ from p2p_labeldp.protocol.messages import (
     SiteCallReply,
     SiteReports,
 )
-from p2p_labeldp.protocol.sites.rosters import SiteRosters
-from p2p_labeldp.protocol.sites.rows import RowSetup
-from p2p_labeldp.protocol.sites.site import SiteMachine
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Send
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
+from p2p_labeldp.sites.protocol.rosters import SiteRosters
+from p2p_labeldp.sites.protocol.rows import RowSetup
+from p2p_labeldp.sites.protocol.site import SiteMachine
 from support.rounds.one_cluster import published
 
 PARTIES, CLASSES, END = 5, ("0", "1", "2"), 30.0

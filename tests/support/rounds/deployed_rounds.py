@@ -14,17 +14,17 @@ from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.events import Accepted, Ended, Listed
 from p2p_labeldp.experiment.deployed_result import learn_from_sites
-from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.parties import collector_for
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.results.run_directory import claimed
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount
 
 CLASSES = ("no", "yes")
 LEARNER, ROUND_KEYS = Keys(b"l" * 32), Keys(b"r" * 32)

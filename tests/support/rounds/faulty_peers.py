@@ -11,12 +11,12 @@ from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, Call
 from p2p_labeldp.randomness import Stream
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Send
 
 ADVERSARIES = "curious", "malicious"
 RULES = *ADVERSARIES, None  # None selects the rule of 0.2.0

@@ -15,9 +15,9 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.legacy.sites import votes
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.address import bracketed
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.address import bracketed
 from p2p_labeldp.sites import invitation, messages, office, site_state
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.relay import Relay

@@ -12,8 +12,6 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Answered, Ended, Flipped
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest
@@ -32,6 +30,8 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Persist, Send
 
 LEARNER, ROUND = Keys(b"L" * 32), Keys(b"R" * 32)
 LEARNER_ADDRESS = Address(LEARNER.peer_id, "learner", 1)

@@ -9,10 +9,10 @@ from p2p_labeldp import randomness
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import stored_events
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Observed, Persist
 from p2p_labeldp.protocol.messages import Contribute
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Observed, Persist
 from p2p_labeldp.updates.protocol import manifest as federation
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.updates.protocol.contributor import Contributor

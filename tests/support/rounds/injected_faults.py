@@ -3,7 +3,7 @@
 _SITECUSTOMIZE = """
 import os, signal, sys, time
 if "p2p_labeldp.engines.processes.zygote" in sys.orig_argv:
-    from p2p_labeldp.engines.processes.event_pipe import EventPipe
+    from p2p_labeldp.runtime.processes.event_pipe import EventPipe
     write = EventPipe.__call__
     def faulty(pipe, event):
         if type(event).__name__ == {event!r}:

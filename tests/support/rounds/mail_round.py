@@ -10,18 +10,18 @@ import numpy as np
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Away, Ended, Flipped
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import admission, manifest, pool, wire
-from p2p_labeldp.protocol.address import NOWHERE, Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
 from p2p_labeldp.randomness import Replay
+from p2p_labeldp.runtime.address import NOWHERE, Address
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 HOUR = 3600
 LEARNER, ROUND, OFFICE = Keys(b"l" * 32), Keys(b"r" * 32), Keys(b"o" * 32)

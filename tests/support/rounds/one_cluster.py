@@ -9,20 +9,20 @@ import msgspec
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Ended
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import stored_events, wire
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import GetManifest, Report
 from p2p_labeldp.protocol.peer import public_events
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Persist, Send
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 SIZE, MINIMUM = 8, 6
 LEARNER, ROUND = Keys(b"l" * 32), Keys(b"r" * 32)

@@ -12,13 +12,13 @@ from p2p_labeldp.engines.interface import of_study, peer_specs
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork, transparent_keys
 from p2p_labeldp.events import Ended, Flipped
 from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, GetPool
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.round_outcome import collected
 from p2p_labeldp.randomness import Stream
+from p2p_labeldp.runtime.address import Address
 
 LEARNER = "learner"
 

@@ -14,10 +14,10 @@ from p2p_labeldp.legacy.unused_learner_functions import serve
 from p2p_labeldp.network.key_state import open_beside
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.admission import enrol
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.address import Address
 from support.network.free_ports import free_ports
 
 LEARNER, ENROLMENT = Keys(b"L" * 32), Keys(b"E" * 32)

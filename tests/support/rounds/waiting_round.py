@@ -10,15 +10,15 @@ import msgspec
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
-from p2p_labeldp.engines.faults import LEARNER
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Ended
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.virtual.faults import LEARNER
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 from support.rounds import one_cluster
 from support.rounds.one_cluster import NEXT, SIZE, Chosen
 

@@ -44,7 +44,7 @@ from p2p_labeldp.engines.interface import draw_secrets, peer_specs
 from p2p_labeldp.events import Accepted, Asked, Ended, Event, Flipped, Listed, Listening, Outcome, Reason, Signed
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.protocol import stored_events
-from p2p_labeldp.protocol.address import Address, parse_address
+from p2p_labeldp.runtime.address import Address, parse_address
 
 PORT = 7741
 PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; two busy cores start 21 containers

@@ -37,11 +37,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Ended, Event
 from p2p_labeldp.network import key_state, learner, store
-from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol import stored_events, timetable
-from p2p_labeldp.protocol.effects import Send
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Call
 from p2p_labeldp.protocol.peer.channel import Channel
@@ -49,6 +45,10 @@ from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import TookPool
 from p2p_labeldp.randomness import Secret
+from p2p_labeldp.runtime.effects import Send
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
 PEERS, LEARNER = 7, 7  # the learner's index among the parties
 DEADLINES = Deadlines(join=6.0, exchange=12.0, closing=15.0, report=18.0)

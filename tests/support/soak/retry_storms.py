@@ -23,12 +23,12 @@ from types import SimpleNamespace
 from p2p_labeldp import config, experiment
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import of_study
-from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.messages import GetManifest
 from p2p_labeldp.protocol.parties import collector_for
+from p2p_labeldp.runtime.effects import Send
 
 try:
-    from p2p_labeldp.protocol import retries
+    from p2p_labeldp.runtime import retries
 except ImportError:  # a release, which repeats a request for the manifest shortly after its timeout
     retries = SimpleNamespace(silence=lambda _tries: 10.5, timeout=lambda _pause: 10.0)
 

@@ -21,16 +21,16 @@ import numpy as np
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.engines.interface import LocalRound, of_study
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Asked, Reported, Tallied
+from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import roster, timetable
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Ask, Begin, Probe, Push, RosterReply, Topic
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Replay
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 KINDS = ("manifest", "timetable", "restart", "older members", "short closing")
 TARGET, PARTNER, REST = 0, 1, 2  # groups of peers; the target is also peer 0

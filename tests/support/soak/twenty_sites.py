@@ -130,7 +130,7 @@ class Consortium:
 
 def signal_on_entering(number):
     """Makes this site signal itself when it has stored its rosters and spent its labels, before it answers a call."""
-    host = importlib.import_module("p2p_labeldp.network.host").Host
+    host = importlib.import_module("p2p_labeldp.runtime.sockets.host").Host
     start = host.start
 
     def signalled(*arguments, **options):

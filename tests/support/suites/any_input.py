@@ -18,8 +18,8 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.effects import Observed, Persist, Send
-from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.runtime.effects import Observed, Persist, Send
+from p2p_labeldp.runtime.machine import StateMachine
 from support.rounds.hand_driven_round import keys
 
 PLAIN = (bytes, int, float, types.NoneType, str, Enum)

@@ -11,9 +11,9 @@ from typing import Protocol
 import pytest
 
 from p2p_labeldp.events import Answered, Asked, Event, Held, Joined, Ready
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Observed, Persist, Send
 from p2p_labeldp.protocol.messages import Done, GetRoster, Refusal
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.effects import Observed, Persist, Send
 
 ASK, REPLY = GetRoster(bytes(32), 7), Refusal("any reply")
 

@@ -14,7 +14,7 @@ from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.cli import main
 from p2p_labeldp.events import Averaged, Contributed, Joined, Rejected
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.http import HttpServer
+from p2p_labeldp.runtime.sockets.http import HttpServer
 
 CLASSES, ANY_PORT = ["no", "yes"], "127.0.0.1:0"
 PUBLIC = np.array([[0.0, 1.0], [1.0, 0.5], [2.0, 4.0]])
@@ -220,7 +220,7 @@ def test_the_commands_peer_and_learner_with_a_public_table(capsys):
     settings = "--set data.peers=2 --set updates.rounds=2 --set updates.round_seconds=300"
     own = f"peer own.json --updates --key own.key --classes no,yes --learner {address} --max-local-epsilon 6"
     with ThreadPoolExecutor() as threads, pytest.MonkeyPatch.context() as patch:
-        patch.setattr("p2p_labeldp.network.stop_signals._SIGNALS", [])  # only the main thread may handle them
+        patch.setattr("p2p_labeldp.runtime.sockets.stop_signals._SIGNALS", [])  # only the main thread may handle them
         others = threads.submit(main, f"{leading} {settings}".split()), threads.submit(asyncio.run, peer(0, address))
         assert main([*own.split(), "--exit-status"]) == 0
         assert (others[0].result(), others[1].result().outcome) == (0, "reported")

@@ -51,7 +51,7 @@ FREE_TO_CHANGE = {
 @pytest.fixture(autouse=True)
 def _folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("p2p_labeldp.network.stop_signals._SIGNALS", [])  # only the main thread may handle them
+    monkeypatch.setattr("p2p_labeldp.runtime.sockets.stop_signals._SIGNALS", [])  # only the main thread may handle them
     for name in ("office", "0", "1"):
         main(["keygen", f"{name}.key"])
     for name in "01":

@@ -73,7 +73,7 @@ async def test_on_event_and_the_log_get_the_same_in_a_first_and_a_second_run(mon
 
 @pytest.mark.parametrize("breaks_off", [False, True])
 async def test_the_command_prints_the_same_and_ends_with_the_same_status(monkeypatch, capsys, breaks_off):
-    monkeypatch.setattr("p2p_labeldp.network.stop_signals._SIGNALS", [])  # only the main thread may handle them
+    monkeypatch.setattr("p2p_labeldp.runtime.sockets.stop_signals._SIGNALS", [])  # only the main thread may handle them
     if breaks_off:
         usual = Aggregator._on_get_round
         monkeypatch.setattr(

@@ -14,7 +14,7 @@ from support.network.free_ports import free_ports
 from p2p_labeldp import events
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Averaged, Contributed, Ended, Outcome
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates.engines import launcher, virtual
 from p2p_labeldp.updates.engines.interface import TrainedModel, specs_of
 from p2p_labeldp.updates.engines.learner import Order

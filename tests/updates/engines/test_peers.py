@@ -9,8 +9,8 @@ from support.inputs.twelve_peers import TERMS, local_run
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended, Outcome, Reason, Rejected
 from p2p_labeldp.network import peers
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import ManifestReply
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates.engines.interface import specs_of
 from p2p_labeldp.updates.peer import run_contributors
 from p2p_labeldp.updates.protocol.manifest import sign_manifest

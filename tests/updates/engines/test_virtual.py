@@ -14,8 +14,8 @@ from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Contributed, Ended, Outcome, Rejected
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import ContributedAs
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.updates.engines import population, virtual
 from p2p_labeldp.updates.engines.interface import compute_of, model_of, specs_of, standardised, trained
 

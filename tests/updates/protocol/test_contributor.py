@@ -23,10 +23,10 @@ from support.rounds.hand_driven_updates import (
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import LocalProtocolError, MalformedMessage
 from p2p_labeldp.events import Ended, Outcome, Reason, Rejected
-from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contribute, Done, GetRound, Refusal, RoundReply
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
+from p2p_labeldp.runtime.effects import Persist, Send
 from p2p_labeldp.updates.protocol import manifest as federation
 from p2p_labeldp.updates.protocol.contributor import TRANSITIONS, ContributorState
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy

@@ -10,8 +10,8 @@ from support.rounds.hand_driven_updates import Disk, aggregator, contributor, fa
 
 from p2p_labeldp import config
 from p2p_labeldp.events import Averaged, Outcome
-from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import Refusal, RoundReply
+from p2p_labeldp.runtime.effects import Persist, Send
 from p2p_labeldp.updates import public_run
 from p2p_labeldp.updates.public_rows import PublicRows
 

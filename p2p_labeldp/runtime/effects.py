@@ -1,0 +1,41 @@
+"""Effects that a state machine asks its host to carry out, in order.
+
+An event to persist is on disk before any later message is sent, including the reply to the current request.
+"""
+
+from typing import TypeAlias
+
+import msgspec
+
+from p2p_labeldp.events import Event
+from p2p_labeldp.runtime.address import Address as Address  # programs import it from here
+from p2p_labeldp.runtime.codec import Message
+
+
+class Persist(msgspec.Struct, frozen=True):
+    """Write this event to disk before the next effect. Its public form is also published, if it has one."""
+
+    fact: Event
+
+
+class Observed(msgspec.Struct, frozen=True):
+    """Publish this event. A restart does not need it."""
+
+    fact: Event
+
+
+class Send(msgspec.Struct, frozen=True):
+    """Asks the host to send ``message``.
+
+    Within ``timeout`` seconds, the host must call the state machine's ``answered`` or ``failed`` with ``send_id``.
+    Unless it is ``counted``, the request and its reply must not appear in any count of traffic.
+    """
+
+    send_id: int
+    to: Address
+    message: Message
+    timeout: float
+    counted: bool = True
+
+
+Effect: TypeAlias = Persist | Observed | Send

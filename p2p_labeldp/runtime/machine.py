@@ -1,0 +1,219 @@
+"""Base of the protocol state machines: timers, effects and pending requests.
+
+A state machine has no I/O. Its host (``sockets.host`` for asyncio, ``virtual.network`` for the virtual clock) calls
+``start``, ``receive``, ``answered``, ``failed``, ``wake`` and ``close``. The last argument, ``now``, is the time in
+seconds since the round opened. After each call the host carries out ``effects`` in order, and sets a timer for
+``wake_at``.
+"""
+
+import math
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping
+from enum import Enum
+from typing import Any, TypeAlias, TypeVar
+
+from p2p_labeldp.errors import LocalProtocolError
+from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.codec import Message, Refusal, encode
+from p2p_labeldp.runtime.effects import Effect, Observed, Persist, Send
+
+MAX_SECONDS_A_SEND = 10.0  # longest timeout of a request that is sent once
+MIN_SECONDS_A_SEND = 0.05
+NEVER = (math.inf, "")  # time and name of the next timer if there is none
+
+Continuation: TypeAlias = Callable[[Any, str, float], None]
+"""Called with the reply, an empty reason and ``now``; or with None, the reason ``timeout`` or ``unreachable``, and
+``now``."""
+
+
+class StateMachine(ABC):
+    """Base class of the state machines of peers and learners."""
+
+    name: Name  # of the peer or learner, in events
+    refusal_detail = ""  # what was wrong with the request that ``receive`` has just refused, for its sender and the log
+
+    def __init__(self) -> None:
+        self._effects: list[Effect] = []
+        self._sent: dict[int, tuple[Continuation, Address, Message, float]] = {}
+        self._next_send = 0
+        self._alarms: dict[str, tuple[float, str]] = {}  # name -> time and name
+        self._next: tuple[float, str] = NEVER  # the earliest timer, cached because every message needs it
+        self._handlers: dict[str, Callable[[float], None]] = {}
+
+    # -- implemented by each state machine -------------------------------------------------------------------------
+
+    @property
+    @abstractmethod
+    def over(self) -> bool:
+        """Whether the state machine has finished. No timer fires after that."""
+
+    @abstractmethod
+    def start(self, now: float) -> None:
+        """Joins the round, which opened ``now`` seconds ago."""
+
+    @abstractmethod
+    def receive(self, message: Any, sender: bytes, now: float) -> Message:
+        """Returns the reply to a message. The host has verified the sender."""
+
+    @abstractmethod
+    def close(self, now: float) -> None:
+        """Ends the round for this peer or learner without waiting for the deadlines."""
+
+    @property
+    def records(self) -> int:
+        """Number of known peer records."""
+        return 0
+
+    @property
+    def members(self) -> list[Address]:
+        """Addresses among which the state machine chooses in secret whom to call. Empty until it knows them."""
+        return []
+
+    @property
+    def lacks(self) -> str | None:
+        """Reason why the state machine cannot serve other peers yet, or None."""
+        return None
+
+    def hides(self, kind: type[Message]) -> bool:
+        """Whether logs, events and counts must now leave out the requests of this kind, and their replies."""
+        return kind._private
+
+    # -- called by the host ----------------------------------------------------------------------------------------
+
+    def answered(self, send_id: int, reply: Message, now: float) -> None:
+        """Handles the reply to an earlier ``Send``."""
+        self._hear(send_id, reply, "", now)
+
+    def failed(self, send_id: int, reason: str, now: float) -> None:
+        """Handles an earlier ``Send`` that got no reply. ``reason`` is ``timeout`` or ``unreachable``."""
+        self._hear(send_id, None, reason, now)
+
+    def wake(self, now: float) -> None:
+        """Calls the handlers of all timers that are due, the earliest first."""
+        while self._next[0] <= now and not self.over:
+            name = self._next[1]
+            self.clear_alarm(name)
+            self._handlers[name](now)
+
+    def wake_at(self) -> float | None:
+        """Returns when ``wake`` must be called next, or None."""
+        at = self._next[0]
+        return None if at == math.inf or self.over else at
+
+    def effects(self) -> list[Effect]:
+        """Removes and returns the effects that the host has to carry out, in order."""
+        effects, self._effects = self._effects, []
+        return effects
+
+    # -- called by the state machine -------------------------------------------------------------------------------
+
+    def set_alarm(self, name: str, at: float, handler: Callable[[float], None] | None = None) -> None:
+        """Sets the timer ``name`` to the time ``at``, and its handler if given. This replaces an earlier setting."""
+        if handler is not None:
+            self._handlers[name] = handler
+        self._alarms[name] = alarm = (at, name)
+        if alarm <= self._next:
+            self._next = alarm
+        elif self._next[1] == name:
+            self._find_next_alarm()
+
+    def on_alarm(self, name: str, handler: Callable[[float], None]) -> None:
+        """Sets the handler of the timer ``name``, and leaves its time as it is."""
+        self._handlers[name] = handler
+
+    def hasten_alarm(self, name: str, at: float) -> None:
+        """Moves a timer to the time ``at`` if it is set to a later time."""
+        if name in self._alarms and at < self._alarms[name][0]:
+            self.set_alarm(name, at)
+
+    def clear_alarm(self, name: str) -> None:
+        """Cancels a timer, if it is set."""
+        self._alarms.pop(name, None)
+        if self._next[1] == name:
+            self._find_next_alarm()
+
+    def _find_next_alarm(self) -> None:
+        self._next = min(self._alarms.values()) if self._alarms else NEVER
+
+    def observe(self, fact: Event) -> None:
+        """Publishes an event that a restart does not need."""
+        self._effects.append(Observed(fact))
+
+    def reject(self, about: str, now: float) -> None:
+        """Publishes why a message or the round is refused."""
+        self.observe(Rejected(peer=self.name, at=now, about=about))
+
+    def refusal_with(self, reason: str, detail: str) -> Refusal:
+        """Returns a refusal, and notes what was wrong with the request.
+
+        Parties of version 0.2.0 accept no further field in a ``Refusal``, so the host sends ``detail`` beside it. It is
+        not encrypted, and so must only say what is wrong with the sender's own message.
+        """
+        self.refusal_detail = detail
+        return Refusal(reason)
+
+    def reject_request(self, request: str, refusal: Refusal, now: float) -> None:
+        """Publishes that ``request`` was refused, with the detail if there is one."""
+        detail = f" ({self.refusal_detail})" if self.refusal_detail else ""
+        self.reject(f"{request}{detail}: {refusal.reason}", now)
+
+    def persist(self, fact: Event) -> None:
+        """Stores an event. It is on disk before any later effect is carried out."""
+        self._effects.append(Persist(fact))
+
+    def send(
+        self,
+        to: Address,
+        message: Message,
+        then: Continuation,
+        now: float,
+        until: float,
+        longest: float = MAX_SECONDS_A_SEND,
+    ) -> None:
+        """Sends a request. ``then`` is called with the reply, or with None if there is none by about ``until``."""
+        send_id = self._next_send
+        self._next_send += 1
+        self._sent[send_id] = then, to, message, now
+        timeout = min(longest, max(until - now, MIN_SECONDS_A_SEND))
+        counted = not self.hides(type(message))
+        self._effects.append(Send(send_id, to, message, timeout, counted))
+
+    def _hear(self, send_id: int, reply: Message | None, reason: str, now: float) -> None:
+        try:
+            then, to, message, sent_at = self._sent.pop(send_id)
+        except KeyError:
+            raise LocalProtocolError(f"there is no pending request {send_id}") from None
+        self.wake(now)  # after a pause of the process, a reply can be handled before a timer that is due
+        if not self.hides(type(message)):
+            self.observe(
+                Exchanged(
+                    peer=self.name,
+                    at=sent_at,
+                    to=to.peer_id.hex()[:SHORT_ID],
+                    about=type(message).__name__,
+                    sent=len(encode(message)),
+                    received=0 if reply is None else len(encode(reply)),
+                )
+            )
+        if reply is not None:
+            self._note_reply_time(to, now - sent_at)
+        then(reply, reason, now)
+
+    def _note_reply_time(self, sender: Address, seconds: float) -> None:  # noqa: B027  most state machines need nothing here
+        """Called with the time that each reply took, before the reply is handled."""
+
+
+State = TypeVar("State", bound=Enum)
+
+
+def after(event: str, *, state: State, table: Mapping[tuple[State, str], State]) -> State:
+    """Returns the state that follows ``state`` after an event.
+
+    Raises:
+        LocalProtocolError: The table does not allow the event in this state.
+    """
+    try:
+        return table[state, event]
+    except KeyError:
+        raise LocalProtocolError(f"{event} is not allowed in the state {state.name}") from None

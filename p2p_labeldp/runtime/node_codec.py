@@ -1,0 +1,99 @@
+"""Encodes the messages of a user's nodes, and what a node saves.
+
+Both are MessagePack, with extensions for types that it lacks. Only this codec knows the extensions, so the label
+protocol neither sends nor accepts an array.
+"""
+
+from __future__ import annotations
+
+from typing import Any, get_args
+
+import numpy as np
+from msgspec import DecodeError, msgpack
+
+from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.runtime import node_arrays
+from p2p_labeldp.runtime.codec import Codec, Message
+
+# Numbers of the extensions. A message can contain only the first.
+_ARRAY, _MESSAGE = 1, 2
+_COLLECTIONS: dict[int, type] = {3: tuple, 4: set, 5: frozenset, 6: dict}
+_CODES = {kind: code for code, kind in _COLLECTIONS.items()}
+_SCALARS = (bool, int, float, str, bytes)
+
+
+class NodeCodec(Codec):
+    """The codec of the messages ``kinds``, whose fields may also hold NumPy's numbers and arrays."""
+
+    def __init__(self, kinds: Any) -> None:
+        super().__init__(kinds, ext_hook=_array_in, dec_hook=_as_declared)
+        self.encode = self._pack = msgpack.Encoder(enc_hook=_from_numpy).encode
+
+    def encode_state(self, state: Any) -> bytes:
+        """Returns the bytes of plain data, from which ``decode_state`` makes an equal copy.
+
+        Raises:
+            TypeError: The data contain something that would not come back as it is.
+        """
+        try:
+            return self._pack(self._marked(state))
+        except OverflowError:
+            raise TypeError("an integer has more than 64 bits; save it as text") from None
+        except MalformedMessage as exc:
+            raise TypeError(str(exc)) from None
+        except RecursionError:
+            raise TypeError("it contains itself, or is nested too deeply") from None
+
+    def decode_state(self, data: bytes | memoryview) -> Any:
+        """Returns the plain data of ``encode_state``. Raises ``ValueError`` if the bytes are not from there."""
+        try:
+            return msgpack.decode(data, ext_hook=self._unmarked)
+        except (DecodeError, MalformedMessage, TypeError, RecursionError) as exc:
+            raise ValueError(str(exc)) from exc
+
+    def _marked(self, value: Any) -> Any:
+        """Returns the value with extensions in it. Without them, a set of votes would come back as a list."""
+        if value is None or type(value) in _SCALARS or isinstance(value, np.generic | np.ndarray):
+            return value
+        if isinstance(value, list):
+            return [self._marked(one) for one in value]
+        if isinstance(value, Message):
+            self.decode(data := self.encode(value))  # a mistake must show now, and not after a crash
+            return msgpack.Ext(_MESSAGE, data)
+        if isinstance(value, dict):  # as pairs, because a key can be a tuple
+            return msgpack.Ext(_CODES[dict], self._pack([self._marked([*pair]) for pair in value.items()]))
+        if type(value) in _CODES:
+            return msgpack.Ext(_CODES[type(value)], self._pack(self._marked([*value])))
+        allowed = "numbers, texts, bytes, arrays and your messages, also in lists, tuples, sets and dictionaries"
+        raise TypeError(f"it contains the type {type(value).__name__}; use {allowed}")
+
+    def _unmarked(self, code: int, data: memoryview) -> Any:
+        if code in _COLLECTIONS:
+            return _COLLECTIONS[code](self.decode_state(data))
+        return self.decode(bytes(data)) if code == _MESSAGE else _array_in(code, data)
+
+
+def _from_numpy(value: Any) -> object:
+    """Returns what the encoder writes in place of a value whose type it does not know."""
+    if isinstance(value, np.ndarray):
+        return msgpack.Ext(_ARRAY, node_arrays.to_bytes(value))
+    if isinstance(value, np.generic) and value.dtype.kind in "biufSU" and not isinstance(value.item(), np.generic):
+        return value.item()
+    raise TypeError(f"the type {type(value).__name__} is not supported")
+
+
+def _array_in(code: int, data: memoryview) -> Any:
+    if code != _ARRAY:
+        raise ValueError(f"the extension {code} of MessagePack is not supported")
+    return node_arrays.from_bytes(data)
+
+
+def _as_declared(declared: Any, value: Any) -> Any:
+    """Checks the elements of a field such as ``NDArray[np.float32]``. The decoder itself checks only the class."""
+    if isinstance(declared, type) and issubclass(declared, np.generic):
+        raise TypeError("declare a single number as float, int or bool")
+    if isinstance(value, np.ndarray) and (arguments := get_args(declared)):
+        (elements,) = get_args(arguments[-1])[:1] or arguments[-1:]
+        if isinstance(elements, type) and issubclass(elements, np.generic) and not np.issubdtype(value.dtype, elements):
+            raise TypeError(f"Expected an array of `{elements.__name__}`, got one of `{value.dtype}`")
+    return value

@@ -1,0 +1,205 @@
+"""The clock of a local round. The launcher moves it while it waits for events.
+
+The simulated clock stands still while any process works or any event is unread. Then it jumps to the next timer. So a
+busy or suspended computer makes a round slower, but no peer misses a deadline. The launcher wakes the processes that
+are due (``orders``).
+
+A hung process would stop this clock for ever, so it is killed, and the round goes on as after a crash. When nothing
+moves, the launcher wakes all processes, and judges those that do not respond:
+
+    runs, or waits for a core or the disk    never killed; an endless loop ends by its CPU time (``process_table``)
+    sleeps                                   killed after ``ASLEEP_SECONDS``
+    is stopped                               killed after ``STOPPED_SECONDS``
+    unknown, on a system without /proc       killed after ``UNKNOWN_SECONDS``
+
+If most are silent, the whole run is stopped or starved, and the launcher waits. Only a process that sleeps for
+``UNKNOWN_SECONDS`` is killed then, and one of unknown state after ``LAST_SECONDS``. The launcher counts only the time
+in which it runs itself, so Ctrl-Z and a sleeping computer count for nothing.
+"""
+
+import logging
+import math
+import os
+import signal
+import sys
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, suppress
+from pathlib import Path
+
+import numpy as np
+
+from p2p_labeldp.runtime.processes import pipes
+from p2p_labeldp.runtime.processes.process_table import COLUMNS, ENDED, FIRST_PEER, LEARNER, PID, ZYGOTE, ProcessTable
+from p2p_labeldp.runtime.sockets import shared_clock
+from p2p_labeldp.runtime.sockets.shared_clock import BUSY, CHANGES, DUE, NOW, PEERS, WAKINGS
+
+ASLEEP_SECONDS, STOPPED_SECONDS, UNKNOWN_SECONDS, LAST_SECONDS = 5.0, 30.0, 120.0, 600.0
+_ASK_SECONDS = 1.0  # without progress, until the launcher wakes all processes
+_POLL_SECONDS, _POLL_SECONDS_A_PEER = 0.002, 1e-6  # between two looks at the table; many peers need long for a step
+_CHECK_SECONDS = 0.1  # between searches for dead and hung processes; a longer gap between two polls counts as this long
+_STEPS_A_PERIOD, _MAX_STEP_SECONDS = 10, 0.1
+_READ_BYTES = 1 << 16
+
+_log = logging.getLogger("p2p_labeldp.engines.processes.local_round_clock")  # the name that programs have configured
+
+
+class Signals:
+    """Wakes and kills the processes of a table. SIGURG wakes them, because any other process would ignore it."""
+
+    def __init__(self, table: ProcessTable) -> None:
+        self._table = table
+
+    def wake(self, rows: Sequence[int]) -> None:
+        """Makes the processes in these rows run their timers."""
+        for row in rows:
+            with suppress(OSError):  # it has just ended
+                if sys.platform != "win32":
+                    os.kill(self._pid(row), signal.SIGURG)
+
+    def kill(self, row: int) -> bool:
+        """Kills the process in a row. Returns whether it was still there."""
+        pid = self._pid(row)
+        with suppress(OSError):  # it has just ended
+            # If its session is ours, its id was not given to another program.
+            if sys.platform != "win32" and os.getsid(pid) in (self._pid(LEARNER), self._pid(ZYGOTE)):
+                os.kill(pid, signal.SIGKILL)
+                return True
+        return False
+
+    def _pid(self, row: int) -> int:
+        return int(self._table.body[row * COLUMNS + PID])
+
+
+class Timekeeper:
+    """Moves the clock in ``table``, runs the launcher's timers, and kills hung processes.
+
+    Args:
+        table: The processes. If its clock is the real one, only the launcher's timers run.
+        period: Shortest period or phase of the protocol, in seconds. Timers are rounded up to a part of it, so that
+            many processes work at once.
+        signals: Wakes and kills the processes. Default: with signals.
+    """
+
+    def __init__(self, table: ProcessTable, *, period: float, signals: Signals | None = None) -> None:
+        self._signals = signals or Signals(table)
+        self.hung: set[int] = set()  # rows of the processes that were killed
+        self._table = table
+        self._rows = np.asarray(table.body).reshape(-1, COLUMNS)
+        self._step = min(period / _STEPS_A_PERIOD, _MAX_STEP_SECONDS)
+        self._timers: list[shared_clock.Timer] = []
+        self._awake = 0.0  # real seconds in which the launcher ran
+        self._changes, self._changed_at = 0.0, 0.0
+        self._wakings: np.ndarray | None = None  # from before the launcher woke all processes
+        self._silent: dict[tuple[int, str, bool], float] = {}  # since when, by row, state and whether most are silent
+        self._all_respond_at = 0.0
+        self._warned = False
+
+    def later(self, seconds: float, call: Callable[[], None]) -> shared_clock.Timer:
+        """Calls ``call`` after simulated seconds or, on the real clock, after seconds in which the launcher ran."""
+        self._timers.append(shared_clock.Timer(self._now() + seconds, call))
+        return self._timers[-1]
+
+    def lines(self, fd: int, *more: int, check: Callable[[], None]) -> Iterator[bytes]:
+        """Yields the lines of all pipes until they end, and keeps the time. Calls ``check`` ten times a second."""
+        begun, before, checked = dict.fromkeys((fd, *more), b""), time.monotonic(), 0.0
+        pause = max(_POLL_SECONDS, _POLL_SECONDS_A_PEER * self._table.head[PEERS])
+        with closing(pipes.Incoming(begun)) as incoming:
+            while True:
+                time.sleep(pause)  # if the launcher waited for the pipes instead, each event would have to wake it
+                for pipe in incoming.ready(0 if self._table.simulated else _CHECK_SECONDS):
+                    if not (data := os.read(pipe, _READ_BYTES)):
+                        incoming.forget(pipe)
+                        if not incoming.open:
+                            return
+                    *whole, begun[pipe] = (begun[pipe] + data).split(b"\n")
+                    yield from (line + b"\n" for line in whole)
+                    self._changed_at, self._wakings = self._awake, None
+                if self._table.simulated:
+                    self._advance(unread=lambda: bool(incoming.ready()))
+                now = time.monotonic()
+                self._awake, before = self._awake + min(now - before, _CHECK_SECONDS), now
+                if self._awake >= checked + _CHECK_SECONDS:
+                    checked = self._awake
+                    check()
+                    self._run_timers()
+                    if self._table.simulated:
+                        self._watch()
+
+    def _now(self) -> float:
+        return self._table.head[NOW] if self._table.simulated else self._awake
+
+    def _run_timers(self) -> None:
+        for timer in [timer for timer in self._timers if timer.when <= self._now()]:
+            if (call := timer.call) is not None:
+                timer.cancel()
+                call()
+
+    def _advance(self, *, unread: Callable[[], bool]) -> None:
+        """Moves the clock to the next timer, if all processes wait."""
+        due = self._rows[:, DUE]
+        if not self._now() < due.min() < math.inf:
+            return
+        # Rows are read one by one, so work can pass from an unread row to a read one. A second reading shows that.
+        # The system call between the two also keeps the processor from reordering them.
+        seen = self._rows[:, [DUE, CHANGES]]
+        earliest = float(seen[:, 0].min())
+        if self._now() < earliest < math.inf and not unread() and np.array_equal(seen, self._rows[:, [DUE, CHANGES]]):
+            self._table.head[NOW] = max(earliest, math.ceil(earliest / self._step) * self._step)
+            self._wake(due <= self._now())
+
+    def _wake(self, chosen: np.ndarray) -> None:
+        self._signals.wake(np.flatnonzero(chosen & (self._rows[:, PID] > 0)).tolist())
+
+    def _watch(self) -> None:
+        """Looks for the reason if no process has made progress since the last call."""
+        rows = self._rows
+        changes = rows[:, [CHANGES, PID, ENDED]].sum()
+        if changes != self._changes:
+            self._changes, self._changed_at, self._wakings = changes, self._awake, None
+            return
+        self._wake((rows[:, DUE] != BUSY) & (rows[:, DUE] <= self._now()))  # a timer was set while the clock jumped
+        alive = (rows[:, PID] > 0) & (rows[:, ENDED] == 0)
+        if self._wakings is not None:
+            self._judge(alive, silent=alive & (rows[:, WAKINGS] == self._wakings))
+        elif self._awake - self._changed_at >= _ASK_SECONDS:
+            self._wakings = rows[:, WAKINGS].copy()
+            self._silent.clear()
+            self._wake(alive)
+
+    def _judge(self, alive: np.ndarray, *, silent: np.ndarray) -> None:
+        """Kills the processes that are hung, by the rules at the top of this file."""
+        rows, now = self._rows, self._awake
+        paused = bool(
+            2 * silent.sum() > alive.sum()
+            or 2 * silent[FIRST_PEER:].sum() > max(alive[FIRST_PEER:].sum(), 2)
+            or _state(int(rows[ZYGOTE, PID])) == "T"
+        )
+        if paused and now - self._changed_at >= STOPPED_SECONDS and not self._warned:
+            self._warned = True
+            _log.warning("the round waits: its processes are stopped, or get no CPU time")
+        limits = {"S": ASLEEP_SECONDS, "T": STOPPED_SECONDS, "t": STOPPED_SECONDS, "": UNKNOWN_SECONDS}
+        if paused:
+            limits = {"S": UNKNOWN_SECONDS, "": LAST_SECONDS}
+        found = [(row, _state(int(rows[row, PID])), paused) for row in np.flatnonzero(silent).tolist()]
+        self._silent = {key: self._silent.get(key, now) for key in found}
+        hung = [row for (row, state, _), since in self._silent.items() if now - since >= limits.get(state, math.inf)]
+        self._all_respond_at = now if found or paused else max(self._all_respond_at, self._changed_at)
+        if now - self._all_respond_at >= UNKNOWN_SECONDS and rows[:, PID].all():  # they wait for each other
+            holding = alive & (rows[:, DUE] == BUSY)
+            hung = np.flatnonzero(holding if holding.any() else alive).tolist()
+        for row in hung:
+            self._kill(row)
+
+    def _kill(self, row: int) -> None:
+        if self._signals.kill(row):
+            self.hung.add(row)
+        self._changed_at, self._wakings = self._awake, None
+
+
+def _state(pid: int) -> str:
+    """Returns the state of a process: R runs, D waits for the disk, S sleeps, T is stopped. Empty if unknown."""
+    with suppress(OSError):
+        if sys.platform == "linux":
+            return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2][1:2].decode()
+    return ""

@@ -1,0 +1,68 @@
+"""Ends processes when their parent ends, even if the parent was killed."""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import signal
+import struct
+import sys
+from functools import cache
+
+from p2p_labeldp.runtime.processes import orders
+from p2p_labeldp.runtime.sockets.open_files import raise_descriptor_limit as raise_descriptor_limit
+
+_PR_SET_PDEATHSIG = 1
+_DESCRIPTORS_A_PEER = 12  # both ends of a few connections, and a listener
+
+
+@cache
+def _libc() -> ctypes.CDLL:
+    """Loads the C library once, so that forked children share it."""
+    return ctypes.CDLL(None, use_errno=True)
+
+
+def tie(parent: int) -> None:
+    """Makes this process end when ``parent`` ends. If it has ended already, this process exits at once.
+
+    Each child must call this itself, in its main thread, because a fork clears the setting. Linux kills the process.
+    A spawned process ends with the pipe of its ``orders`` instead, which works on every system.
+    """
+    if not orders.is_spawned() and sys.platform == "linux":
+        if _libc().prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0) != 0:
+            raise OSError(ctypes.get_errno(), "prctl(PR_SET_PDEATHSIG) failed")
+        if os.getppid() != parent:
+            os._exit(1)
+
+
+def adopt(pid: int) -> None:
+    """Makes Windows kill a child when this process ends, even a child that hangs too badly to notice that by itself.
+
+    If Windows refuses, which a job of another program can cause, the child still ends as ``tie`` describes.
+    """
+    if sys.platform == "win32":
+        import _winapi
+
+        child = _winapi.OpenProcess(_winapi.PROCESS_ALL_ACCESS, False, pid)
+        ctypes.windll.kernel32.AssignProcessToJobObject(_job(), ctypes.c_void_p(child))
+        _winapi.CloseHandle(child)
+
+
+if sys.platform == "win32":
+    _EXTENDED_LIMITS, _KILL_ON_JOB_CLOSE = 9, 0x2000
+
+    @cache
+    def _job() -> ctypes.c_void_p:
+        """Returns a job, whose members Windows kills when its handle is closed. That happens when this process ends."""
+        kernel = ctypes.WinDLL("kernel32")
+        kernel.CreateJobObjectW.restype = ctypes.c_void_p
+        job = ctypes.c_void_p(kernel.CreateJobObjectW(None, None))
+        # JOBOBJECT_EXTENDED_LIMIT_INFORMATION, in which only the flags are set.
+        limits = struct.pack("qqI", 0, 0, _KILL_ON_JOB_CLOSE).ljust(struct.calcsize("qqINNINII6Q4N"), b"\0")
+        kernel.SetInformationJobObject(job, _EXTENDED_LIMITS, limits, len(limits))
+        return job
+
+
+def can_keep_connections(peers: int) -> bool:
+    """Whether this process may open enough files to keep its connections with all ``peers`` of a round."""
+    return _DESCRIPTORS_A_PEER * (peers + 100) <= raise_descriptor_limit()

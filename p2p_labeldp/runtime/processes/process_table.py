@@ -1,0 +1,179 @@
+"""Table in shared memory with one row for each process of a local run: its id, how it ended, and its part of the clock.
+
+The table reaches a process only as an inherited descriptor, whose number is the last argument: ``--table=FD``. In the
+file, the table is followed by room for the traceback of each process. A forked round starts before the table is
+written: its processes wait for a lock on the file.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import mmap
+import os
+import signal
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cache, partial
+from ipaddress import IPv4Address
+
+from p2p_labeldp.runtime.processes import loopback_addresses, orders, pipes
+from p2p_labeldp.runtime.sockets.shared_clock import BUSY, DUE, EPOCH, PEERS, Numbers, SharedClock
+
+COLUMNS = 8  # of 8 bytes, so that each row has its own cache line
+_ROWS, _SIMULATED, _LOOP_SECONDS, _PACKED, _LEARNER_PLACE = range(3, 8)  # columns of the head, after those of the clock
+PID, ENDED, STATUS = range(3, 6)  # columns of a row, after those of the clock
+LEARNER, ZYGOTE, FIRST_PEER = range(3)  # rows
+OPTION = "--table="
+LOOP_SECONDS, LOOP_SECONDS_A_PEER = 30.0, 0.05  # CPU time without progress, after which a process ends itself
+LOOPED = 119  # exit status of a spawned process that does so; a forked one gets SIGPROF
+_LOOK_SECONDS = 0.5  # between two looks at the CPU time
+_GATEWAYS = 16  # most processes that keep connections to each other; each pair can have 32
+_ROW_BYTES = 8 * COLUMNS
+_TRACEBACK_BYTES = 1 << 13
+
+
+def unnamed_file() -> int:
+    """Returns the descriptor of a new file without a name. It is in memory if the system allows that."""
+    with suppress(AttributeError, OSError):  # some builds of Python lack the function on Linux too
+        if sys.platform == "linux":
+            return os.memfd_create("p2p-labeldp")
+    in_memory = "/dev/shm"  # noqa: S108  the file has no name
+    with tempfile.TemporaryFile(
+        dir=in_memory if sys.platform == "linux" and os.access(in_memory, os.W_OK) else None
+    ) as file:
+        return os.dup(file.fileno())
+
+
+def unwritten() -> int:
+    """Returns the descriptor of a file for a table. ``inherited`` waits until ``ProcessTable.create`` has filled it."""
+    fd = unnamed_file()
+    if sys.platform != "win32":
+        os.lockf(fd, os.F_LOCK, 0)
+    return fd
+
+
+class ProcessTable:
+    """Maps the table in the file ``fd``. ``own`` is the row of this process."""
+
+    def __init__(self, fd: int) -> None:
+        self.fd, self.own = fd, LEARNER
+        with mmap.mmap(fd, _ROW_BYTES) as head:
+            self._rows = int(memoryview(head[:]).cast("d")[_ROWS])
+        whole, end = memoryview(mmap.mmap(fd, 0)), _ROW_BYTES * (1 + self._rows)
+        numbers, self._tracebacks = whole[:end].cast("d"), whole[end:]
+        self.head, self.body = numbers[:COLUMNS], numbers[COLUMNS:]
+        self.simulated = bool(self.head[_SIMULATED])
+
+    @classmethod
+    def create(cls, fd: int, *, peers: int, packed: int, simulated: bool, learner: tuple[str, int]) -> ProcessTable:
+        """Writes the table of a round to the ``unwritten`` file ``fd``. All its processes are busy."""
+        rows = FIRST_PEER + math.ceil(peers / packed)
+        numbers = memoryview(bytearray(_ROW_BYTES * (1 + rows))).cast("d")
+        numbers[EPOCH], numbers[PEERS], numbers[_ROWS], numbers[_SIMULATED] = time.time(), peers, rows, simulated
+        numbers[_LOOP_SECONDS], numbers[_PACKED] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers, packed
+        for row in range(rows):
+            numbers[(1 + row) * COLUMNS + DUE] = BUSY
+        numbers[_LEARNER_PLACE] = int(IPv4Address(learner[0])) << 16 | learner[1]  # a double has room for 48 bits
+        with open(fd, "wb", closefd=False) as file:
+            file.write(numbers)
+            file.truncate(numbers.nbytes + _TRACEBACK_BYTES * rows)
+            file.seek(0)  # the lock begins here
+        if sys.platform != "win32":
+            os.lockf(fd, os.F_ULOCK, 0)
+        return cls(fd)
+
+    @property
+    def learner(self) -> tuple[str, int]:
+        """Host and port of the learner."""
+        host, port = divmod(int(self.head[_LEARNER_PLACE]), 1 << 16)
+        return str(IPv4Address(host)), port
+
+    def row(self, number: int) -> Numbers:
+        """Returns the shared numbers of one process."""
+        return self.body[number * COLUMNS : (number + 1) * COLUMNS]
+
+    def end(self, number: int, status: int = 0) -> None:
+        """Notes that a process no longer holds the clock. A negative ``status`` is the signal that ended it."""
+        row = self.row(number)
+        row[STATUS], row[ENDED], row[DUE] = status, 1, math.inf
+
+    def leave_traceback(self, text: str) -> None:
+        """Saves the end of this process's traceback for the launcher."""
+        end, start = text.encode(errors="replace")[-_TRACEBACK_BYTES:], _TRACEBACK_BYTES * self.own
+        self._tracebacks[start : start + len(end)] = end
+
+    def traceback(self, number: int) -> str:
+        """Returns the traceback that a process left; empty if it left none."""
+        room = self._tracebacks[_TRACEBACK_BYTES * number : _TRACEBACK_BYTES * (number + 1)]
+        return bytes(room).rstrip(b"\0\n").decode(errors="replace")
+
+
+@cache
+def inherited() -> ProcessTable | None:
+    """Returns the table that the launcher gave this process, and removes its argument. None without a launcher."""
+    if not sys.argv[-1].startswith(OPTION):
+        return None
+    fd = pipes.descriptor(int(sys.argv.pop().removeprefix(OPTION)))
+    if sys.platform != "win32":
+        import fcntl  # unlike os.lockf, it goes on waiting after a signal
+
+        fcntl.lockf(fd, fcntl.LOCK_SH)
+    if not os.fstat(fd).st_size:  # the launcher was killed
+        sys.exit(1)
+    return ProcessTable(fd)
+
+
+def inherited_gateways() -> dict[tuple[str, int], tuple[str, int]]:
+    """Returns the listener of each peer's address, if the peers of a process share that of the first one.
+
+    They do so in a few packed processes on the simulated clock. Connections between processes then stay open.
+    """
+    table = inherited()
+    if table is None or not table.simulated:
+        return {}
+    peers, packed = int(table.head[PEERS]), int(table.head[_PACKED])
+    if packed == 1 or peers > _GATEWAYS * packed:
+        return {}
+    places = loopback_addresses.beside(table.learner, peers)
+    return {place: places[number - number % packed] for number, place in enumerate(places)}
+
+
+def inherited_clock(parties: int) -> SharedClock | None:
+    """Returns the simulated clock for the ``parties`` of this process, if its launcher keeps one.
+
+    Call it once, in the running event loop. From then on the process ends if it uses much CPU time without progress.
+    A process that is stopped or waits for a core uses none.
+    """
+    table = inherited()
+    if table is None or not table.simulated:
+        return None
+    progressed = _limit_cpu_time(table.head[_LOOP_SECONDS])
+    progressed()
+    clock = SharedClock(table.head, table.row(table.own), parties=parties, progressed=progressed)
+    orders.on(orders.Order.WAKE, clock.wake)
+    asyncio.get_running_loop().call_soon(clock.wake)  # until now the signal was ignored
+    return clock
+
+
+def _limit_cpu_time(seconds: float) -> Callable[[], object]:
+    """Returns a function that allows this process ``seconds`` of CPU time from its call on. Then the process ends."""
+    if sys.platform != "win32" and not orders.is_spawned():  # a thread would cost each of a thousand forks memory
+        return partial(signal.setitimer, signal.ITIMER_PROF, seconds)
+    progress = threading.Event()
+
+    def watch() -> None:
+        since = time.process_time()
+        while time.process_time() - since < seconds or progress.is_set():
+            if progress.is_set():
+                progress.clear()
+                since = time.process_time()
+            time.sleep(_LOOK_SECONDS)
+        os._exit(LOOPED)
+
+    threading.Thread(target=watch, name="CPU time", daemon=True).start()
+    return progress.set

@@ -1,0 +1,144 @@
+"""Runs a round of processes: a learner, and one process for each batch of peers.
+
+The processes are forked on Linux and spawned elsewhere (``sharing``). The learner gets the parameters of the round when
+all peers listen. Events of all processes come back through pipes, and ``local_round_clock`` keeps the time while the
+launcher waits for them. If the launcher ends, all other processes end too.
+"""
+
+from __future__ import annotations
+
+import math
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from typing import TypeVar
+
+import msgspec
+
+from p2p_labeldp.errors import TransportError
+from p2p_labeldp.events import Ended, Event, Outcome, Reason, Traffic
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.processes import loopback_addresses, spawns
+from p2p_labeldp.runtime.processes.pipes import PIPE_BYTES as PIPE_BYTES  # programs import it from here
+from p2p_labeldp.runtime.processes.process_table import ProcessTable
+from p2p_labeldp.runtime.processes.round_processes import Processes
+from p2p_labeldp.runtime.processes.round_start import END_SECONDS as END_SECONDS
+from p2p_labeldp.runtime.processes.round_start import Order
+from p2p_labeldp.runtime.processes.spawned_processes import SpawnedProcesses
+
+if sys.platform != "win32":
+    from p2p_labeldp.runtime.processes.forked_processes import ForkedProcesses
+
+T = TypeVar("T")
+OnFact = Callable[[Event], None]
+_early: ContextVar[dict[tuple[str, str], Processes]] = ContextVar("processes that were started early")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProcessOutput:
+    """All events of a round, the data that its learner wrote at the end, and the traffic of all its processes.
+
+    ``opened`` is when the round was opened, by the monotonic clock.
+    """
+
+    facts: list[Event]
+    handed_over: bytes
+    opened: float
+    messages: int
+    bytes: int
+
+
+def conduct(
+    *,
+    learner: str,
+    zygote: str,
+    block: loopback_addresses.Block,
+    peers: int,
+    order: Order,
+    specs: Callable[[Address], Sequence[msgspec.Struct]],
+    packed: int,
+    on_fact: OnFact,
+    prepare: Callable[[], msgspec.Struct | None] = lambda: None,
+    simulated_period: float | None = None,
+) -> ProcessOutput:
+    """Starts the modules ``learner`` and ``zygote``, sends them their data, and collects events until all have ended.
+
+    Args:
+        block: Addresses of all parties. They are released at the end.
+        peers: Number of peers. A peer without an outcome counts as crashed.
+        order: Returns the data with which the learner opens the round.
+        specs: Returns the data of each peer, from the learner's address.
+        packed: Number of peers in each process.
+        on_fact: Called with each event as it arrives.
+        prepare: Called while the processes start. Its result goes to all processes with peers, before their own data.
+        simulated_period: For the simulated clock, the protocol's shortest period in seconds. Default: the real clock.
+
+    Raises:
+        TransportError: The learner or the zygote did not start, or crashed.
+    """
+    with ExitStack() as stack:
+        stack.callback(block.claim.close)
+        place, early = block.address(0), _early.get({}).pop((learner, zygote), None)
+        run = early or _processes(learner, zygote, place[0], str(place[1]))
+        stack.enter_context(run.stack)
+        run.leave_cores(0)  # before the table is written: only then do they start threads or fork
+        simulated = simulated_period is not None
+        table = ProcessTable.create(run.table_fd, peers=peers, packed=packed, simulated=simulated, learner=place)
+        opening = run.begin(table, period=simulated_period or math.inf, peers=peers, order=order)
+        run.feed(prepare, specs, packed)
+        events: list[Event] = []
+        running = peers
+        for event in run.events(opening):
+            events.append(event)
+            opening.hear(event)
+            on_fact(event)
+            if isinstance(event, Ended):
+                running -= 1
+                if running == 0:  # until now, finished peers had to answer the others
+                    run.stop_peers()
+        data = run.finish()
+        ended = {event.peer for event in events if isinstance(event, Ended)}
+        lost = [peer for peer in range(peers) if peer not in ended]
+        run.name_the_dead(lost, packed)
+    events += [Ended(peer=peer, outcome=Outcome.FAILED, reason=Reason.CRASHED) for peer in lost]
+    traffic = [event for event in events if isinstance(event, Traffic)]
+    return ProcessOutput(
+        facts=events,
+        handed_over=data,
+        opened=opening.at,
+        messages=sum(event.messages for event in traffic),
+        bytes=sum(event.bytes for event in traffic),
+    )
+
+
+@contextmanager
+def started_early(learner: str, zygote: str) -> Iterator[None]:
+    """Starts both modules for the first ``conduct`` in the block. They load their code in the meantime.
+
+    Until then they leave a core to the launcher, because the round waits for its work, not for theirs. Spawned
+    processes start only with the round, because their number is not known before.
+    """
+    run = _processes(learner, zygote)
+    run.leave_cores(1)
+    token = _early.set({(learner, zygote): run})
+    try:
+        yield
+    finally:
+        _early.reset(token)
+        run.stack.close()
+
+
+def handed_over(data: bytes, kind: type[T]) -> T:
+    """Decodes the data that a learner process wrote when it ended. Raises ``TransportError`` if it is incomplete."""
+    try:
+        return msgspec.msgpack.decode(data, type=kind)
+    except (ValueError, RecursionError) as exc:  # msgspec's errors are ValueErrors
+        raise TransportError("the learner process crashed; its messages are above") from exc
+
+
+def _processes(learner: str, zygote: str, *arguments: str) -> Processes:
+    if sys.platform != "win32" and not spawns():
+        return ForkedProcesses(learner, zygote, *arguments)
+    return SpawnedProcesses(learner, zygote, *arguments)

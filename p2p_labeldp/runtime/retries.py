@@ -1,0 +1,215 @@
+"""The rule by which every party repeats a request until it has a final reply.
+
+A request without a reply was either lost or waits in a queue. Repeating it helps in the first case, and makes the queue
+longer in the second. A queue keeps the order of requests, so a reply to a later one shows that the earlier one is lost.
+TCP detects loss in the same way (RFC 8985). Requests are repeated only on *beats*, which have a fixed distance:
+
+    the last try of a request                                  is repeated on the first beat
+    failed, or was refused for now                             after that
+    is *overtaken*: a try that left no earlier has its reply   after 1.5 times the time of the latest replies
+    is silent like all others                                  after a long pause: see ``silence``
+
+A sender of many requests can let these pauses grow, so that parties that are gone do not keep it busy. In a
+patient round, the beats themselves become rarer while no request gets a final reply (``waiting``). In the end each beat
+repeats only one request. As soon as one has its reply, all others are repeated at the usual pace again.
+
+Earlier tries stay open, and the first final reply counts. The rule never looks at the kind of a request.
+"""
+
+import math
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from typing import TypeAlias
+
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.codec import Message, Refusal
+from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND, Continuation
+from p2p_labeldp.runtime.outbox import Outbox
+
+LEAST_BEAT_SECONDS = 0.2  # a server allows each sender twice this rate
+WAIT_SECONDS = 2 * MAX_SECONDS_A_SEND  # longest timeout of a try; a late reply spares a busy party the next try
+_OVERDUE = 1.5  # multiple of the time of the latest replies; a reply that is only a little slower is not lost
+_OPEN_TRIES = 3  # a try times out after this many pauses, because each open try holds a connection
+GROWTH = 1.25  # of the pause after a lost try; slow, because a lossy link needs a dozen tries in one phase
+_QUICK_TRIES = 12  # silent tries after which the other party is probably gone; at 20 % loss, 1 in 200,000 needs more
+
+Try: TypeAlias = tuple[Address, Message, Continuation]
+"""Recipient and message of a try, and the function that gets its result unless the request has a final reply."""
+
+
+def silence(tries: int, patience: float = MAX_SECONDS_A_SEND) -> float:
+    """Returns the seconds until a request is repeated, if ``tries`` tries were silent and none was overtaken.
+
+    The first pause is long, so that a busy party can work off its queue.
+    """
+    return patience / _OPEN_TRIES if 1 < tries <= _QUICK_TRIES else patience
+
+
+def timeout(pause: float) -> float:
+    """Returns the seconds for which a try waits for its reply, if the next try is due after ``pause`` seconds."""
+    return min(WAIT_SECONDS, _OPEN_TRIES * pause)
+
+
+@dataclass(slots=True, eq=False)
+class _Request:
+    make: Callable[[], Try | None]
+    tries: int = 0  # since its last reply
+    first_at: float = 0.0  # when the first of these tries left
+    last_at: float = 0.0
+    rest: float = 0.0  # pause after its latest failure or refusal
+    not_before: float = 0.0
+
+
+class Retries:
+    """Sends requests that share their beats, and repeats each until it has a final reply.
+
+    Args:
+        machine: State machine of the sender.
+        alarm: Name of the timer of the beats.
+        beat: Seconds between two beats.
+        patience: Seconds of the long pause, at most ``MAX_SECONDS_A_SEND``.
+        until: Time at which all tries time out.
+        last: Time after which no try leaves; by default ``until``. On the last beat, every request is repeated.
+        at_once: Number of requests that wait for a reply, without those whose next try is due.
+        slowest: Seconds up to which the pauses grow after failed, refused and overtaken tries. Default: they stay.
+        kinds: In a patient round, the number of kinds of requests that the sender repeats. With 0, beats stay frequent.
+    """
+
+    def __init__(
+        self,
+        machine: Outbox,
+        alarm: str,
+        *,
+        beat: float,
+        patience: float = MAX_SECONDS_A_SEND,
+        until: float = math.inf,
+        last: float = math.inf,
+        at_once: float = math.inf,
+        slowest: float = 0.0,
+        kinds: int = 0,
+    ) -> None:
+        self._machine = machine
+        self._alarm = alarm
+        self._beat = max(LEAST_BEAT_SECONDS, beat)
+        self._patience = min(MAX_SECONDS_A_SEND, patience)
+        self._until, self._last = until, min(last, until)
+        self._at_once, self._slowest = at_once, slowest
+        self._open: dict[_Request, bool] = {}  # requests without a final reply, and whether each is in `_due`
+        self._due: deque[_Request] = deque()
+        self._awaited: set[_Request] = set()  # requests whose last try can still be answered in time
+        self._answered = -math.inf  # when the latest try that has a reply left
+        self._reply_seconds = 0.0  # time of the latest replies, on average
+        self._kinds = kinds
+        self._progress_at = 0.0
+
+    def add(self, make: Callable[[], Try | None], now: float) -> Callable[[float], None]:
+        """Starts a request. ``make`` returns each of its tries, or None if the request is no longer needed.
+
+        Returns a function of ``now`` that cancels a grown pause, for when the other party has shown itself.
+        """
+        if not self._open:
+            self._machine.set_alarm(self._alarm, now + self._beat, self.on_beat)
+        request = _Request(make)
+        self._open[request] = True
+        self._due.append(request)
+        self.note_progress(now)
+        self._send_due(now)
+        return partial(self._hurry, request)
+
+    def note_progress(self, now: float) -> None:
+        """Returns to the usual beat, because parties that were silent may be back."""
+        self._progress_at = now
+        self._machine.hasten_alarm(self._alarm, now + self._beat)
+
+    def _rest(self, now: float) -> float:
+        return waiting.pause_after(now - self._progress_at, kinds=self._kinds)
+
+    def _hurry(self, request: _Request, now: float) -> None:
+        request.rest = request.not_before = 0.0
+        if self._rest(now) and self._open.get(request) is False:  # the next beat is far away
+            self._make_due(request)
+            self._send_due(now)
+
+    def _make_due(self, request: _Request) -> None:
+        self._awaited.discard(request)
+        self._open[request] = True
+        self._due.append(request)
+
+    def stop(self) -> None:
+        """Gives up all requests. Their replies are ignored."""
+        self._open.clear()
+        self._due.clear()
+        self._awaited.clear()
+        self._machine.clear_alarm(self._alarm)
+
+    def on_beat(self, now: float) -> None:
+        """Repeats the requests that are due. A timer that fires late makes one beat, not all that it missed."""
+        if now > self._last or not self._open:
+            return
+        self._machine.set_alarm(self._alarm, now + max(self._beat, self._rest(now)))
+        is_last = now + self._beat > self._last
+        overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_try(one))]
+        if self._kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
+            overdue = sorted(overdue, key=lambda request: request.last_at)[:1]
+        for request in overdue:
+            self._make_due(request)
+        self._send_due(now)
+
+    def _next_try(self, request: _Request) -> float:
+        return request.last_at + self._pause(request) if request in self._awaited else request.not_before
+
+    def _pause(self, request: _Request) -> float:
+        if self._answered >= request.first_at and request.tries <= _QUICK_TRIES:
+            grown = min(self._slowest, self._beat * GROWTH ** (request.tries - 1))
+            return max(self._beat, grown, _OVERDUE * self._reply_seconds)
+        return silence(request.tries, self._patience)
+
+    def _send_due(self, now: float) -> None:
+        while self._due and len(self._awaited) < self._at_once and now <= self._last:
+            request = self._due.popleft()
+            if request not in self._open or (made := request.make()) is None:
+                self._settle(request)
+                continue
+            if not request.tries:
+                request.first_at = now
+            request.tries, request.last_at = request.tries + 1, now
+            self._open[request] = False
+            self._awaited.add(request)
+            to, message, then = made
+            pause = self._patience if request.tries == 1 else self._pause(request)
+            until = min(self._until, now + timeout(pause))
+            self._machine.send(to, message, partial(self._take, request, then, now), now, until, longest=WAIT_SECONDS)
+
+    def _take(
+        self, request: _Request, then: Continuation, sent_at: float, reply: Message | None, reason: str, now: float
+    ) -> None:
+        if request not in self._open:
+            return
+        if sent_at == request.last_at:
+            self._awaited.discard(request)
+            if reason != "timeout":
+                request.rest = min(self._slowest, 2 * request.rest or self._beat)
+                request.not_before = now + request.rest
+        if reply is not None:
+            self._reply_seconds = ((self._reply_seconds or now - sent_at) + now - sent_at) / 2
+            self._answered, request.tries = max(self._answered, sent_at), 0
+            if is_final(reply):
+                self._settle(request)
+                self.note_progress(now)
+        then(reply, reason, now)
+        if not self._machine.over:
+            self._send_due(now)
+
+    def _settle(self, request: _Request) -> None:
+        self._open.pop(request, None)
+        self._awaited.discard(request)
+        if not self._open:
+            self._machine.clear_alarm(self._alarm)
+
+
+def is_final(reply: Message | None) -> bool:
+    """Whether a try has a reply that ends its request."""
+    return reply is not None and not (isinstance(reply, Refusal) and reply.retry)

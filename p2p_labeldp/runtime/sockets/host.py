@@ -1,0 +1,349 @@
+"""Runs a protocol state machine with asyncio: delivers messages, carries out effects, sets the next timer.
+
+Each state machine has its own host with a server, an address, a key and a start time. All hosts of a process share one
+client. Effects are carried out in order, and a reply is sent after all of them. So no message that depends on a stored
+event is sent before the event is on disk.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from typing import Protocol
+
+from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
+from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.crypto.nonces import DEFAULT_CAPACITY
+from p2p_labeldp.errors import (
+    ConfigurationError,
+    DeadlineExceeded,
+    PeerUnreachable,
+    RemoteProtocolError,
+    TransportError,
+)
+from p2p_labeldp.events import SHORT_ID, Event, exported
+from p2p_labeldp.runtime.address import Address, has_port
+from p2p_labeldp.runtime.codec import Codec, Message, Refusal, encode
+from p2p_labeldp.runtime.effects import Observed, Persist, Send
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.sockets import shared_clock
+from p2p_labeldp.runtime.sockets.computer_sleep import SleepCounter
+from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount, fault_in
+from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
+from p2p_labeldp.runtime.sockets.http.server import SENDER_RATE, TOTAL_RATE, Reply, Uncounted
+from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS, SharedClock
+from p2p_labeldp.runtime.sockets.tls import Tls
+
+TIMER_SECONDS = 0.001  # time by which a timer can fire early: uvloop rounds to the nearest millisecond
+
+Sink = Callable[[Event], None]
+
+_log = logging.getLogger("p2p_labeldp.network.host")  # the name that programs have configured
+
+
+class Sender(Protocol):
+    """Sends the requests of a host, as ``HttpClient`` does."""
+
+    traffic: TrafficCount
+
+    async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes: ...
+
+
+class Host:
+    """Connects one state machine to the network, the clock and the disk. ``HttpServer`` explains the limits.
+
+    Args:
+        sink: Gets every event that others may see.
+        store: Gets every event to persist, also private ones. The event must be on disk when the call returns.
+            None stores nothing.
+        clock: Simulated clock of a local run. The host holds it until it starts, and while it waits for a reply.
+            Default: real time.
+        codec: Encodes and decodes the messages of the state machine's protocol.
+
+    Attributes:
+        awaited: Id of the party whose request sets ``reached``.
+        reached: Set when a signed request of that party arrives.
+        fixed_replies: Encoded replies by the kind of request, which the state machine then never sees.
+
+    Raises:
+        ConfigurationError: A party with a store was given the simulated clock.
+    """
+
+    def __init__(
+        self,
+        *,
+        key: SigningKey,
+        client: Sender,
+        sink: Sink,
+        store: Sink | None = None,
+        max_connections: int = 512,
+        total_rate: Rate = TOTAL_RATE,
+        clock: SharedClock | None = None,
+        codec: Codec | None = None,
+        sender_rate: Rate = SENDER_RATE,
+    ) -> None:
+        if codec is None:  # legacy: released programs name no codec, and mean that of the label protocol
+            from p2p_labeldp.legacy.default_codec import CODEC
+
+            codec = CODEC
+        self._codec = codec
+        if clock is None:
+            self.server = HttpServer(
+                key, self.handle, max_connections=max_connections, sender_rate=sender_rate, total_rate=total_rate
+            )
+        elif store is not None:
+            raise ConfigurationError("a party with a state file cannot use the simulated clock", field="network.clock")
+        else:  # all peers send at the same instant, so there is room for all that each one may send
+            rate, burst = sender_rate.per_second * clock.peers, sender_rate.burst * clock.peers
+            self.server = HttpServer(
+                key,
+                self.handle,
+                max_connections=max_connections + clock.peers,
+                sender_rate=sender_rate,
+                total_rate=Rate(per_second=total_rate.per_second + rate, burst=total_rate.burst + burst),
+                nonce_capacity=DEFAULT_CAPACITY + int(burst + 3 * ALLOWED_SKEW_SECONDS * rate),
+                read_timeout_seconds=NEVER_SECONDS,
+                wall_clock=clock.unix_time,
+                monotonic=clock.time,
+            )
+        self.server.is_private = self._is_unlogged
+        self._faults = LimitedLog(_log.warning)
+        self.awaited, self.reached = b"", asyncio.Event()
+        self.fixed_replies: dict[type[Message], bytes] = {}
+        self._looked_up = clock is not None  # a local run has no host names
+        self._clock = clock
+        self._key = key
+        self._client = client
+        self._sink = sink
+        self._store = store
+        self._machine: StateMachine | None = None
+        self._opened_at, self._sleep = 0.0, SleepCounter()
+        self._alarm: asyncio.TimerHandle | shared_clock.Timer | None = None
+        self._due: float | None = None  # time for which the timer is set
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._over = asyncio.Event()
+        self._received = asyncio.Event()
+        self._broken: BaseException | None = None
+
+    async def listen(self, host: str, port: int, *, tls: Tls | None = None) -> int:
+        """Starts the server and returns its port. Until ``start``, all requests are refused as too early."""
+        return await self.server.start(host, port, tls=None if tls is None else tls.server)
+
+    @property
+    def now(self) -> float:
+        """Seconds since the round opened, by the simulated clock or the real one, which includes any sleep."""
+        return self._timers.time() - self._opening
+
+    @property
+    def _opening(self) -> float:
+        """When the round opened, by the clock of the timers. A timer that was set before a sleep fires late."""
+        return self._opened_at - (0.0 if self._clock else self._sleep.seconds())
+
+    @property
+    def _timers(self) -> SharedClock | asyncio.AbstractEventLoop:
+        return self._clock or asyncio.get_running_loop()
+
+    def start(self, machine: StateMachine, *, elapsed: float) -> None:
+        """Starts the state machine in a round that opened ``elapsed`` seconds ago, or at the simulated time 0."""
+        if self._clock is not None:
+            elapsed = self._clock.time()
+            asyncio.get_running_loop().call_soon(self._clock.release)
+        self._opened_at, self._sleep = self._timers.time() - elapsed, SleepCounter()
+        self._machine = machine
+        machine.start(elapsed)
+        self._settle()
+
+    async def finished(self) -> None:
+        """Returns when the state machine has finished.
+
+        Raises:
+            BaseException: The error with which the store or another effect failed. After it the host sends nothing,
+                because later messages could depend on the event that was not stored.
+        """
+        await self._over.wait()
+        if self._broken is not None:
+            raise self._broken
+
+    async def released(self, needed_until: Callable[[], float]) -> None:
+        """Returns when other parties no longer need replies from this host's state machine.
+
+        ``needed_until`` gives that time in seconds since the round opened. It is called again after each message.
+        """
+        while (until := needed_until()) > self.now:
+            self._received.clear()
+            timer = self._timers.call_at(self._opening + until + TIMER_SECONDS, self._received.set)
+            try:
+                await self._received.wait()
+            finally:
+                timer.cancel()
+
+    @property
+    def broken(self) -> str | None:
+        """The error that stopped the host, for example a full disk; None if there was none."""
+        return None if self._broken is None else f"{type(self._broken).__name__}: {self._broken}"
+
+    @property
+    def unready(self) -> str | None:
+        """Reason why the host takes no part in a round now, or None."""
+        if self._broken is not None:
+            return self.broken
+        if self._machine is None:
+            return "no round is open"
+        return "the round is over" if self._machine.over else self._machine.lacks
+
+    @property
+    def machine(self) -> StateMachine | None:
+        """The state machine, once it has started."""
+        return self._machine
+
+    @property
+    def records(self) -> int:
+        """Number of known peer records."""
+        return 0 if self._machine is None else self._machine.records
+
+    @property
+    def sent(self) -> TrafficCount:
+        """Counts of messages and bytes for the requests that this whole process has sent, and for their responses."""
+        return self._client.traffic
+
+    def stop(self) -> None:
+        """Asks the state machine to finish early."""
+        if self._machine is not None and self._broken is None:
+            self._machine.close(self.now)
+            self._settle()
+
+    async def sent_all(self, seconds: float) -> None:
+        """Returns when all open requests have ended, at the latest after ``seconds``."""
+        if self._tasks:
+            await asyncio.wait(self._tasks, timeout=seconds)
+
+    async def close(self) -> None:
+        """Cancels the timer and all requests, and closes the server."""
+        if self._clock is not None and self._machine is None:
+            self._clock.release()
+        if self._machine is not None and not self._machine.over:
+            self._machine = None  # a request that arrives meanwhile must not start timers or further requests
+        if self._alarm is not None:
+            self._alarm.cancel()
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await self.server.close()
+
+    # -- deliver ---------------------------------------------------------------------------------------------------
+
+    def handle(self, sender: bytes, body: bytes) -> bytes:
+        """Returns the reply to a message whose sender is verified."""
+        if sender == self.awaited:
+            self.reached.set()
+        message = self._codec.decode(body)
+        if self._machine is None or self._broken is not None:
+            refusal = encode(Refusal("not_ready", retry=True))
+            return Uncounted(refusal) if message._private else refusal
+        if type(message) in self.fixed_replies:
+            return self.fixed_replies[type(message)]
+        if self._clock is not None:
+            self._clock.progressed()
+        reply = self._machine.receive(message, sender, self.now)
+        self._settle()
+        self._received.set()
+        encoded = (Uncounted if self._hides(type(message)) else Reply)(self._codec.encode(reply))
+        if detail := getattr(self._machine, "refusal_detail", ""):  # a program's own machine can lack it
+            encoded.detail, self._machine.refusal_detail = detail, ""
+        return encoded
+
+    def _hides(self, kind: type[Message]) -> bool:
+        return kind._private and (self._machine is None or self._machine.hides(kind))
+
+    def _is_unlogged(self, body: bytes) -> bool:
+        """Whether the log must not show that a request, valid or not, was refused."""
+        return (kind := self._codec.kind_of(body)) is not None and (kind._unlogged or self._hides(kind))
+
+    async def _send_request(self, machine: StateMachine, send: Send) -> None:
+        if send.message._padding:
+            self._client.traffic.bytes_sent += send.message._padding
+        post = self._client.post
+        if not send.counted and isinstance(self._client, HttpClient):
+            post = partial(self._client.post, counted=False)
+        try:
+            if not has_port(send.to.host):
+                raise PeerUnreachable("it has no open port")
+            body = await post(self._key, send.to, self._codec.encode(send.message), timeout=send.timeout)
+            reply = self._codec.decode(body)
+        except DeadlineExceeded:
+            report = partial(machine.failed, send.send_id, "timeout")
+        except (TransportError, RemoteProtocolError) as exc:  # also a response that does not verify
+            if send.counted and not send.message._unlogged:
+                self._log_failure(send, exc)
+            report = partial(machine.failed, send.send_id, "unreachable")
+        else:
+            report = partial(machine.answered, send.send_id, reply)
+        if self._broken is None:
+            report(self.now)
+            with suppress(OSError):  # ``finished`` raises it; here it would only add a traceback to the log
+                self._settle()
+
+    def _log_failure(self, send: Send, error: Exception) -> None:
+        request = f"{type(send.message).__name__} to {send.to.peer_id.hex()[:SHORT_ID]}@{send.to.host}:{send.to.port}"
+        if (fault := fault_in(error)) is None:
+            _log.debug("%s: %s", request, error)
+        else:
+            self._faults.say(f"{request} failed: {fault}")
+
+    def _wake(self) -> None:
+        self._alarm = None
+        if self._machine is not None and self._broken is None:
+            try:
+                self._machine.wake(self.now)
+            finally:  # if one timer's handler fails, the next timer must still fire: the last one ends the round
+                with suppress(OSError):
+                    self._settle()
+
+    # -- effects, timer -------------------------------------------------------------------------------------------
+
+    def _settle(self) -> None:
+        machine = self._machine
+        assert machine is not None
+        try:
+            self._carry_out(machine)
+        except BaseException as exc:
+            self._broken = exc
+            self._over.set()
+            raise
+        if machine.over:
+            self._over.set()
+        due = machine.wake_at()
+        if self._alarm is not None:
+            if due == self._due:
+                return
+            self._alarm.cancel()
+            self._alarm = None
+        self._due = due
+        if due is not None:  # must not fire early: nothing would be due yet, and the host would wake it in a loop
+            self._alarm = self._timers.call_at(self._opening + due + TIMER_SECONDS, self._wake)
+
+    def _carry_out(self, machine: StateMachine) -> None:
+        members = () if self._looked_up else getattr(machine, "members", ())  # a program's own machine can lack it
+        if members and isinstance(self._client, HttpClient):
+            self._looked_up = True  # all at once: otherwise the name server would see whom the peer calls
+            self._client.look_up(member.host for member in members)
+        for effect in machine.effects():
+            match effect:
+                case Persist(event):
+                    if self._store is not None:
+                        self._store(event)
+                    if (public := exported(event)) is not None:
+                        self._sink(public)
+                case Observed(event):
+                    self._sink(event)
+                case Send():
+                    task = asyncio.get_running_loop().create_task(self._send_request(machine, effect))
+                    self._tasks.add(task)
+                    task.add_done_callback(self._tasks.discard)
+                    if self._clock is not None:
+                        self._clock.hold()
+                        task.add_done_callback(self._clock.release)

@@ -1,0 +1,19 @@
+"""Sends each message as a signed POST request and its reply as the signed response.
+
+    client.py            sends requests and verifies the responses; posting.py uses aiohttp for that
+    host_names.py        looks up the host names of a client, and keeps the results
+    connection_limit.py  limits the connections that a client opens, and keeps dead hosts from holding them
+    server.py            checks requests, passes them to a handler and signs the responses
+    connection.py        accepts and limits a server's connections; tls_connection.py adds TLS
+    rate_limit.py        limits how often peers can send requests
+    conventions.py       route, content types and size limits that both sides share
+
+The signatures are those of ``crypto.http_signatures``. Neither side passes on data that does not verify.
+"""
+
+from p2p_labeldp.runtime.sockets.http.client import HttpClient, Refused
+from p2p_labeldp.runtime.sockets.http.conventions import CONTENT_TYPE, MAX_BODY_BYTES, ROUTE
+from p2p_labeldp.runtime.sockets.http.rate_limit import Rate
+from p2p_labeldp.runtime.sockets.http.server import HttpServer
+
+__all__ = ["CONTENT_TYPE", "MAX_BODY_BYTES", "ROUTE", "HttpClient", "HttpServer", "Rate", "Refused"]

@@ -1,0 +1,268 @@
+"""Sends signed requests and verifies the responses.
+
+Each POST is sent once. A response that does not verify counts as none. To try again, the caller sends a new request,
+which gets a new nonce and signature.
+"""
+
+import asyncio
+import os
+import re
+import ssl
+import time
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Self
+
+import aiohttp
+
+from p2p_labeldp.crypto.http_signatures import NONCE_BYTES, ClockSkew, sign_request, verify_response
+from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.errors import (
+    AuthenticationFailed,
+    ConfigurationError,
+    DeadlineExceeded,
+    LocalProtocolError,
+    PeerUnreachable,
+    RemoteProtocolError,
+    cause,
+)
+from p2p_labeldp.runtime.address import Address, authority, format_address
+from p2p_labeldp.runtime.sockets.http import posting
+from p2p_labeldp.runtime.sockets.http.connection_limit import ConnectionLimit, HostPort
+from p2p_labeldp.runtime.sockets.http.conventions import (
+    CONTENT_TYPE,
+    DETAIL,
+    MAX_BODY_BYTES,
+    ROUTE,
+    TOO_MANY,
+    USER_AGENT,
+)
+from p2p_labeldp.runtime.sockets.http.host_names import HostNames
+from p2p_labeldp.runtime.sockets.http.posting import Unreadable
+from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS, SharedClock
+
+MAX_CLIENT_CONNECTIONS = 64  # per process, which may send to thousands of peers
+MAX_CONNECTIONS_TO_ONE = 16
+SPARE_CONNECTIONS = 448  # for a process that calls peers, any of which can be gone; 512 with the others
+
+_WORD = re.compile("[a-z_]{1,40}( [0-9.]{1,20})?")
+
+
+class Refused(RemoteProtocolError):
+    """The addressed peer refused the request in a signed response. ``server`` lists each ``word`` and ``status``.
+
+    ``explanation`` is the response's field ``p2p-detail``: any text, which nobody has signed.
+    """
+
+    def __init__(self, word: str, *, status: int, explanation: str = "") -> None:
+        super().__init__(f"refused: {word}")
+        self.word = word
+        self.status = status
+        self.explanation = explanation
+
+
+class RateExceeded(PeerUnreachable):
+    """The addressed peer did not process the request, because it gets more requests than its rate limits allow."""
+
+
+class _FaultyResponse(PeerUnreachable):
+    """A response arrived, but it does not verify or has the status of a fault in the server."""
+
+
+def fault_in(error: Exception) -> str | None:
+    """Returns what the other party did wrong in a request that failed. None if it was only absent or busy."""
+    if isinstance(error, Refused):
+        return f"status {error.status} {error.word}" + (f" ({error.explanation})" if error.explanation else "")
+    return cause(error) if isinstance(error, RemoteProtocolError | _FaultyResponse) else None
+
+
+class HttpClient:
+    """Sends the requests of all peers of a process. Use it with ``async with``.
+
+    Args:
+        wall_clock: Returns Unix seconds.
+        max_connections: Maximum number of open connections, without the spare ones. Further requests wait.
+        spare_connections: Further connections for servers that do not answer, so that requests to others do not wait
+            for these. ``connection_limit`` explains how they are used. The simulated clock needs none.
+        to_one: Maximum number of connections to one host and port.
+        apart: Hosts and ports that ``max_connections`` does not count, such as the learner's.
+        max_body_bytes: Longest accepted response.
+        local_host: Address to connect from. By default the system chooses it.
+        tls: Use TLS with this context. Without it connections are plain.
+        proxy: URL of an HTTP proxy for all requests.
+        keep_alive: Hosts and ports whose connections stay open for the next request. Never name a peer here: after a
+            label request, messages to the selected member would be faster than others, and so reveal the selection.
+        clock: Simulated clock of a local run. It replaces ``wall_clock``. It stands still during a request, so no
+            request times out.
+        keep_all: Keep all connections open until the end. Only for the simulated clock, on which no message is faster
+            than another.
+        gateways: Where to connect for a host and port, if many peers share a listener (``HttpServer.start_behind``).
+    """
+
+    def __init__(
+        self,
+        *,
+        wall_clock: Callable[[], float] = time.time,
+        max_connections: int = MAX_CLIENT_CONNECTIONS,
+        spare_connections: int = 0,
+        to_one: int = MAX_CONNECTIONS_TO_ONE,
+        apart: frozenset[HostPort] = frozenset(),
+        max_body_bytes: int = MAX_BODY_BYTES,
+        local_host: str | None = None,
+        tls: ssl.SSLContext | None = None,
+        proxy: str | None = None,
+        keep_alive: frozenset[HostPort] = frozenset(),
+        clock: SharedClock | None = None,
+        keep_all: bool = False,
+        gateways: Mapping[HostPort, HostPort] | None = None,
+    ) -> None:
+        if max_connections < 1:
+            raise ConfigurationError(f"{max_connections} given; it must be 1 or more", field="max_connections")
+        if spare_connections < 0:
+            raise ConfigurationError(f"{spare_connections} given; it must be 0 or more", field="spare_connections")
+        self.traffic = TrafficCount()
+        self._clock = wall_clock if clock is None else clock.unix_time
+        self._times_out = clock is None
+        self._max_body = max_body_bytes
+        self._local_host = local_host
+        self._tls = tls
+        self._proxy = proxy
+        spare = spare_connections if clock is None else 0
+        self._connections = ConnectionLimit(in_all=max_connections, to_one=to_one, apart=apart, spare=spare)
+        self._keep_alive, self._keep_all = keep_alive, keep_all and clock is not None
+        self._gateways = gateways or {}
+        self._names = HostNames()
+        # Sessions with (True) and without keep-alive. Each is created at its first use, in the running loop.
+        self._sessions: dict[bool, aiohttp.ClientSession] = {}
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        while self._sessions:
+            await self._sessions.popitem()[1].close()
+        await self._names.close()
+
+    def look_up(self, hosts: Iterable[str]) -> None:
+        """Starts to look up host names, so that a later request to one of them needs no query."""
+        if self._proxy is None:
+            self._names.look_up(hosts)
+
+    async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float, counted: bool = True) -> bytes:
+        """Signs ``body`` with ``key``, sends it to ``to``, and returns the body of a response that this peer signed.
+
+        ``timeout`` is in seconds. The wait for a free connection has its own timeout of the same length, because
+        otherwise a busy process would give up requests that it has just sent. Only a request that is
+        ``counted`` appears in ``traffic``.
+
+        Raises:
+            DeadlineExceeded: No response in time.
+            PeerUnreachable: No response that verifies, or a signed status 5xx or 429. Trying again later may help.
+            ClockSkew: The peer's clock differs too much from ours.
+            Refused: The peer signed a refusal for any other reason.
+            LocalProtocolError: ``body`` is longer than ``MAX_BODY_BYTES``.
+        """
+        if len(body) > MAX_BODY_BYTES:
+            raise LocalProtocolError(f"body of {len(body)} bytes; at most {MAX_BODY_BYTES} can be sent")
+        place = self._gateways.get((to.host, to.port), (to.host, to.port))
+        try:
+            first = timeout if self._times_out else None
+            async with (
+                asyncio.timeout(first) as limit,
+                self._connections.taken(place, parties=key.peer_id + to.peer_id),
+            ):
+                if self._times_out:
+                    limit.reschedule(asyncio.get_running_loop().time() + timeout)
+                return await self._exchange(key, to, place, body, self.traffic if counted else TrafficCount())
+        except TimeoutError as error:
+            self._names.forget(to.host)
+            raise DeadlineExceeded(f"{format_address(to)} did not answer in {timeout:g} s") from error
+        except (Unreadable, OSError, ConfigurationError) as error:
+            self._names.forget(to.host)
+            raise PeerUnreachable(f"{format_address(to)} can't be reached: {error}") from error
+
+    async def _exchange(
+        self, key: SigningKey, to: Address, place: HostPort, body: bytes, traffic: "TrafficCount"
+    ) -> bytes:
+        keep = self._keep_all or place in self._keep_alive
+        if keep not in self._sessions:
+            idle = NEVER_SECONDS if self._keep_all else posting.IDLE_SECONDS
+            self._sessions[keep] = posting.open_session(
+                local_host=self._local_host, keep_alive=keep, idle_seconds=idle, resolver=self._names
+            )
+        host = authority(to.host, to.port)
+        signed = sign_request(
+            key,
+            method="POST",
+            authority=host,
+            path=ROUTE,
+            content_type=CONTENT_TYPE,
+            body=body,
+            recipient=to.peer_id,
+            now=self._clock(),
+            nonce=os.urandom(NONCE_BYTES),
+        )
+        traffic.messages_sent += 1
+        traffic.bytes_sent += len(body)
+        answer = await posting.post(
+            *place,
+            ROUTE,
+            {"host": host, "user-agent": USER_AGENT, **signed},
+            body,
+            longest=self._max_body,
+            tls=self._tls,
+            session=self._sessions[keep],
+            proxy=self._proxy,
+        )
+        try:
+            verified = verify_response(
+                answer.fields,
+                status=answer.status,
+                body=answer.body,
+                sender=to.peer_id,
+                recipient=key.peer_id,
+                request_signature=signed["signature"],
+            )
+        except AuthenticationFailed as error:
+            self._names.forget(to.host)
+            raise _FaultyResponse(f"{format_address(to)} gave no answer that verifies: {error.detail}") from error
+        traffic.messages_received += 1
+        traffic.bytes_received += len(answer.body)
+        if answer.status == 200 and answer.fields["content-type"] == CONTENT_TYPE:
+            return answer.body
+        raise self._refusal(
+            to, answer.status, answer.body, theirs=verified.created, detail=answer.fields.get(DETAIL, "")
+        )
+
+    def _refusal(self, to: Address, status: int, reply: bytes, *, theirs: int, detail: str = "") -> Exception:
+        text = reply[:80].decode("ascii", "replace")
+        word, _, allowed = text.partition(" ") if _WORD.fullmatch(text) else ("unknown", "", "")
+        if status == TOO_MANY:
+            return RateExceeded(f"{format_address(to)} answered {status} {word}")
+        if not 400 <= status < 500:
+            kind = PeerUnreachable if status == HTTPStatus.SERVICE_UNAVAILABLE else _FaultyResponse
+            return kind(f"{format_address(to)} answered {status} {word}")
+        if word == "clock_skew":
+            return ClockSkew(theirs=theirs, ours=self._clock(), allowed_seconds=_seconds(allowed))
+        return Refused(word, status=status, explanation=detail)
+
+
+def _seconds(text: str) -> float:
+    try:
+        return float(text)
+    except ValueError:
+        return float("nan")
+
+
+@dataclass(slots=True)
+class TrafficCount:
+    """Messages and bytes that a client or a server has sent and received.
+
+    Only the bytes of HTTP bodies are counted. The header of a message adds about 900 bytes.
+    """
+
+    messages_sent: int = 0
+    bytes_sent: int = 0
+    messages_received: int = 0
+    bytes_received: int = 0

@@ -1,0 +1,35 @@
+"""Log lines that other parties can cause, limited so that they cannot fill a disk or hide other lines."""
+
+import time
+from collections.abc import Callable
+
+from p2p_labeldp.events import printable
+from p2p_labeldp.runtime.sockets.http.rate_limit import Limiter, Rate
+
+LINES = Rate(per_second=0.1, burst=20.0)
+SAME_LINE = Rate(per_second=1 / 60, burst=1.0)  # a request that fails is usually repeated several times a second
+_KEPT_LINES = 64
+
+
+class LimitedLog:
+    """Passes on 20 lines at once and then one every ten seconds, and the same line at most once a minute.
+
+    Each line is shortened and made printable, because it can quote what another party has sent. ``monotonic`` returns
+    the seconds of a clock that is never set back.
+    """
+
+    def __init__(self, write: Callable[[str], None], monotonic: Callable[[], float] = time.monotonic) -> None:
+        self._write, self._monotonic = write, monotonic
+        self._lines, self._same = Limiter(LINES, capacity=1), Limiter(SAME_LINE, capacity=_KEPT_LINES)
+        self._left_out = 0
+
+    def say(self, text: str) -> None:
+        """Writes a line if the limits allow it, with the number of other lines that were left out before it."""
+        line, now = printable(text), self._monotonic()
+        if self._same.charge(line.encode(), now):
+            return
+        if self._lines.charge(b"", now):
+            self._left_out += 1
+            return
+        self._write(f"{line} (after {self._left_out:,} lines that were left out)" if self._left_out else line)
+        self._left_out = 0

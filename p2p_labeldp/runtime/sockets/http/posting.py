@@ -1,0 +1,154 @@
+"""Sends one HTTP POST with aiohttp and reads the response. Knows nothing about signatures."""
+
+import socket
+import ssl
+import sys
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any
+
+import aiohttp
+from aiohttp.abc import AbstractResolver
+from yarl import URL
+
+from p2p_labeldp.errors import RemoteProtocolError
+from p2p_labeldp.runtime.address import bracketed
+from p2p_labeldp.runtime.sockets.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS, is_encoded, repeated_field
+
+CACHED_URLS = 1 << 12
+IDLE_SECONDS = 2.0  # how long an unused connection stays open; much less than the server's timeout
+
+_IP_BIND_ADDRESS_NO_PORT = 24  # Linux; the socket module has this name since Python 3.12
+
+
+class Unreadable(RemoteProtocolError):
+    """There was no valid HTTP response, or it had a repeated header field or an encoded or too long body."""
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """An HTTP response as received, not the message ``Answer`` of the protocol. Nothing in it is verified."""
+
+    status: int
+    fields: Mapping[str, str]  # names in lower case
+    body: bytes
+
+
+class _Request(aiohttp.ClientRequest):
+    def update_auto_headers(self, skip_auto_headers: object) -> None:
+        """Adds no Accept, Accept-Encoding or User-Agent. aiohttp's own option for that copies each header twice."""
+
+
+def open_session(
+    *,
+    local_host: str | None = None,
+    keep_alive: bool = False,
+    idle_seconds: float = IDLE_SECONDS,
+    resolver: AbstractResolver | None = None,
+) -> aiohttp.ClientSession:
+    """Creates a session that adds nothing of its own: no cookies, redirects, proxies or compression.
+
+    The session has no timeout and no limit on connections: the caller enforces both.
+
+    Args:
+        local_host: Address to connect from. By default the system chooses it.
+        keep_alive: Whether a connection stays open for the next request. By default it closes after the response.
+        idle_seconds: How long such a connection stays open without a request.
+        resolver: Looks up host names. By default each request asks the system.
+    """
+    connector = aiohttp.TCPConnector(
+        limit=0,
+        force_close=not keep_alive,
+        keepalive_timeout=idle_seconds if keep_alive else None,
+        use_dns_cache=False,
+        resolver=resolver,
+        local_addr=None if local_host is None else (local_host, 0),
+        socket_factory=None if local_host is None else _bindable_socket,
+    )
+    return aiohttp.ClientSession(
+        connector=connector,
+        cookie_jar=aiohttp.DummyCookieJar(),
+        auto_decompress=False,
+        trust_env=False,  # no proxies, no passwords from ~/.netrc
+        request_class=_Request,
+        timeout=aiohttp.ClientTimeout(),
+        max_line_size=MAX_FIELD_BYTES,
+        max_field_size=MAX_FIELD_BYTES,
+        max_headers=MAX_FIELDS,
+    )
+
+
+async def post(
+    host: str,
+    port: int,
+    path: str,
+    fields: Mapping[str, str],
+    body: bytes,
+    *,
+    longest: int,
+    local_host: str | None = None,
+    tls: ssl.SSLContext | None = None,
+    session: aiohttp.ClientSession | None = None,
+    proxy: str | None = None,
+) -> Answer:
+    """Sends one POST and reads the response. The caller limits the time.
+
+    ``path`` is printable ASCII without spaces. ``fields`` includes ``host``; the length of the body is added here.
+    ``longest`` is the most bytes of the response's body. Without a ``session`` of ``open_session``, one is made for
+    this request, which connects from ``local_host``. ``tls`` and ``proxy`` are those of ``HttpClient``.
+
+    Raises:
+        Unreadable: There was no response, or one that is not accepted.
+        OSError: The connection failed.
+    """
+    if session is None:
+        async with open_session(local_host=local_host) as own:
+            return await post(host, port, path, fields, body, longest=longest, tls=tls, session=own, proxy=proxy)
+    url = _url("http" if tls is None else "https", host, port, path)
+    try:
+        async with session.post(
+            url, data=body, headers=fields, allow_redirects=False, ssl=tls or True, proxy=proxy
+        ) as response:
+            return await _read(response, longest)
+    except aiohttp.ClientHttpProxyError as exc:  # its text has the proxy's URL, which can contain a password
+        raise Unreadable(f"the proxy answered with status {exc.status}") from exc
+    except aiohttp.ClientError as exc:
+        if isinstance(exc, OSError):
+            raise
+        raise Unreadable(f"no HTTP response: {str(exc) or type(exc).__name__}") from exc
+
+
+async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
+    """Reads a response. Raises ``Unreadable`` for a repeated header field, or an encoded or too long body."""
+    fields, length = response.headers, response.content_length
+    by_name = {name.lower(): value for name, value in fields.items()}
+    if len(by_name) < len(fields) and (name := repeated_field(fields)) is not None:
+        raise Unreadable(f"the field {name} is repeated")
+    if is_encoded(fields):
+        raise Unreadable("the body is encoded, which is not supported")
+    if length is not None and length > longest:
+        raise Unreadable(f"body of {length} bytes; at most {longest} are accepted")
+    body = bytearray()
+    while not response.content.at_eof():
+        body += await response.content.readany()
+        if len(body) > longest:
+            raise Unreadable(f"body of more than {longest} bytes")
+    return Answer(response.status, by_name, bytes(body))
+
+
+@lru_cache(maxsize=CACHED_URLS)
+def _url(scheme: str, host: str, port: int, path: str) -> URL:
+    # With ``encoded``, yarl takes the host as it is, so an IPv6 address needs its brackets here.
+    return URL.build(scheme=scheme, host=bracketed(host), port=port, path=path, encoded=True)
+
+
+def _bindable_socket(info: Any) -> socket.socket:
+    """Creates a socket that gets its port when it connects, not when it is bound to an address.
+
+    So two connections from one address can have the same port if they have different destinations.
+    """
+    sock = socket.socket(*info[:3])
+    if sys.platform == "linux":
+        sock.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
+    return sock

@@ -1,0 +1,105 @@
+"""One process's view of the simulated clock of a local run. ``runtime.processes.local_round_clock`` moves that clock.
+
+The time is in shared memory, where each process also has a row. The row says ``BUSY`` while the process runs a timer or
+waits for a reply. Otherwise it has the time of the next timer. A receiver updates its row before it replies, and the
+sender is busy until the reply has arrived. So no message is on its way when no row is busy.
+
+Deployed parties never take this clock. The rows show who is active when, and a phase ends as soon as all have their
+answers. That is acceptable only because the launcher of a local run has every label anyway.
+"""
+
+from __future__ import annotations
+
+import heapq
+import math
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, TypeAlias
+
+if TYPE_CHECKING:
+    Numbers: TypeAlias = memoryview[float]
+else:
+    Numbers = memoryview  # it takes a subscript only from Python 3.14 on
+
+NOW, EPOCH, PEERS = range(3)  # columns of the head
+DUE, CHANGES, WAKINGS = range(3)  # columns of a row
+BUSY = -1.0
+NEVER_SECONDS = 1e7  # replaces timeouts in real time
+_SOON_SECONDS = 1e-6
+
+
+@dataclass(order=True, slots=True)
+class Timer:
+    """A call at a simulated time. Import it as ``shared_clock.Timer``, because a peer's state has a ``Timer`` too."""
+
+    when: float
+    call: Callable[[], None] | None = field(compare=False)
+
+    def cancel(self) -> None:
+        """Drops the call."""
+        self.call = None
+
+
+class SharedClock:
+    """Time and timers of one process.
+
+    Args:
+        head: Shared numbers that the launcher writes.
+        row: Shared numbers that this process writes.
+        parties: Number of hosts in this process. Each holds the clock until it starts or closes.
+        progressed: Called whenever the process has finished a piece of work.
+    """
+
+    def __init__(self, head: Numbers, row: Numbers, *, parties: int, progressed: Callable[[], object]) -> None:
+        self.peers = int(head[PEERS])
+        self._head, self._row = head, row
+        self._holds = parties
+        self.progressed = progressed
+        self._timers: list[Timer] = []
+
+    def time(self) -> float:
+        """Returns the simulated seconds since the round opened."""
+        return self._head[NOW]
+
+    def unix_time(self) -> float:
+        """Returns the time for signatures, which must not expire while the computer sleeps."""
+        return self._head[EPOCH] + self._head[NOW]
+
+    def call_at(self, when: float, call: Callable[[], None]) -> Timer:
+        """Sets a timer. It fires in a later step, so that a chain of timers cannot stop the clock."""
+        timer = Timer(max(when, self.time() + _SOON_SECONDS), call)
+        heapq.heappush(self._timers, timer)
+        self._publish()
+        return timer
+
+    def hold(self) -> None:
+        """Stops the clock until ``release``."""
+        self._holds += 1
+        self._publish()
+
+    def release(self, _task: object = None) -> None:
+        """Ends one ``hold``."""
+        self._holds -= 1
+        self._publish()
+        self.progressed()
+
+    def wake(self) -> None:
+        """Runs the timers that are due, and shows the launcher that this process responds."""
+        self._row[WAKINGS] += 1
+        timers, now = self._timers, self.time()
+        if not timers or timers[0].when > now:
+            return
+        self.hold()
+        try:
+            while timers and timers[0].when <= now:
+                if (call := heapq.heappop(timers).call) is not None:
+                    call()
+        finally:
+            self.release()
+
+    def _publish(self) -> None:
+        timers = self._timers
+        while timers and timers[0].call is None:
+            heapq.heappop(timers)
+        self._row[CHANGES] += 1
+        self._row[DUE] = BUSY if self._holds else timers[0].when if timers else math.inf

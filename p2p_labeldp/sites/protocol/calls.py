@@ -1,0 +1,155 @@
+"""Calls between sites: each row gets the sealed label of the member that it selected.
+
+A site sends every other site one call. It has one byte for each of the caller's rows: the place of the selected member
+among the rows of the called site, or ``NOBODY`` if the member is elsewhere. For each byte, the reply has a newly
+sealed label: the flipped one, or 0. A site answers its own rows in the same way.
+
+So the lengths of calls, replies and stored events depend only on the public numbers of rows. All flipped labels are in
+memory beforehand, and a byte is looked up in a table, so the work does not depend on the selections either. Calls and
+replies are encrypted between the two sites, because the learner has the key of the sealed labels.
+"""
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+
+from p2p_labeldp.crypto.keys import MemberKeys
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.messages import AnyMessage, Message, Refusal, SiteCall, SiteCallReply
+from p2p_labeldp.protocol.peer.channel import PrivateChannel
+from p2p_labeldp.protocol.report import answer_info
+from p2p_labeldp.protocol.stored_events import GotSealedLabels
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.retries import Retries, Try, is_final
+from p2p_labeldp.sites.protocol.rosters import SiteRosters
+from p2p_labeldp.sites.protocol.rows import RowMember
+
+ALARM = "calls"
+NOBODY = 255  # a site has fewer rows
+BEAT_SECONDS, SLOWEST_SECONDS = 0.5, 8.0  # first and longest pause before a call is repeated
+AGAIN_SECONDS = 2.0  # after a refusal or an invalid reply
+AT_ONCE = 16  # calls that wait for a reply
+
+
+def address_of(party: bytes) -> Address:
+    """Returns the address of a site or the learner. It has no host, because the routes know how to reach them."""
+    return Address(party, "", 0)
+
+
+class SiteCalls:
+    """Sends and answers the calls of a site whose rows have spent their labels.
+
+    ``selected`` has the location (``SiteRosters.location``) of the member that each row selected. ``on_complete`` is
+    called with ``now`` when all sites have answered.
+    """
+
+    def __init__(
+        self,
+        machine: Outbox,
+        rosters: SiteRosters,
+        *,
+        keys: MemberKeys,
+        members: Sequence[RowMember],
+        selected: Sequence[tuple[int, int]],
+        on_complete: Callable[[float], None],
+    ) -> None:
+        self._out, self._rosters, self._keys = machine, rosters, keys
+        self._selected, self._on_complete = selected, on_complete
+        # By cluster, the label for each byte of a call. It is 0 for a row of another cluster, as for ``NOBODY``.
+        self._labels = {cluster: bytearray(NOBODY + 1) for cluster in rosters.rosters}
+        for place, member in enumerate(members):
+            self._labels[member.roster.roster.cluster][place] = member.exchange.flip()
+        self._me = rosters.places[keys.peer_id]
+        # The key is the place of the answering site.
+        self._sealed_labels = {self._me: self._seal(self._me, self._wanted(self._me))}
+        self._channels: dict[int, PrivateChannel] = {}
+        self._retries = Retries(machine, ALARM, beat=BEAT_SECONDS, at_once=AT_ONCE, slowest=SLOWEST_SECONDS)
+        self._hurry: dict[int, Callable[[float], None]] = {}
+
+    @property
+    def reach(self) -> int:
+        """This site and the sites that have answered it."""
+        return sum(1 << place for place in self._sealed_labels)
+
+    def sealed_label(self, row: int) -> bytes:
+        """Returns the sealed label of the member that a row selected. That member's site must be in the reach."""
+        length = len(self._sealed_labels[self._me]) // len(self._selected)
+        return self._sealed_labels[self._selected[row][0]][row * length : (row + 1) * length]
+
+    def recall(self, answer: GotSealedLabels) -> None:
+        """Takes a stored answer, now or after a restart."""
+        self._sealed_labels[answer.site] = answer.sealed_labels
+
+    def begin(self, now: float) -> None:
+        """Calls the sites that have not answered. Each site begins with the next one, which spreads the load."""
+        size = len(self._rosters.sites)
+        for place in (*range(self._me, size), *range(self._me)):
+            if place not in self._sealed_labels:
+                self._call(place, now)
+
+    def _call(self, place: int, now: float) -> None:
+        self._hurry[place] = self._retries.add(partial(self._try, place), now)
+
+    def stop(self) -> None:
+        """Stops calling. Later replies are ignored."""
+        self._retries.stop()
+        for place in self._hurry:
+            self._out.clear_alarm(f"call {place}")
+
+    def _wanted(self, site: int) -> bytes:
+        return bytes((NOBODY, row)[place == site] for place, row in self._selected)
+
+    def _seal(self, caller: int, wanted: bytes) -> bytes:
+        opened, sealed_labels = self._rosters.opened, []
+        for row, place in zip(self._rosters.rows[caller], wanted, strict=True):
+            roster = self._rosters.roster_of[row]
+            label, info = self._labels[roster.roster.cluster][place], answer_info(opened.round_id, roster.digest, row)
+            sealed_labels.append(self._keys.seal(opened.manifest.round_key, bytes([label]), info=info))
+        return b"".join(sealed_labels)
+
+    def _channel(self, place: int) -> PrivateChannel:
+        if place not in self._channels:
+            rosters, other = self._rosters, self._rosters.sites[place]
+            self._channels[place] = PrivateChannel(
+                self._keys, other, rosters.sealing_keys[other], round_id=rosters.opened.round_id, roster=rosters.digest
+            )
+        return self._channels[place]
+
+    def _try(self, place: int) -> Try:
+        call = SiteCall(self._rosters.digest, *self._channel(place).encrypt("call", self._wanted(place)))
+        return address_of(self._rosters.sites[place]), call, partial(self._take, place)
+
+    def _take(self, place: int, reply: AnyMessage | None, _reason: str, now: float) -> None:
+        sealed_labels = b""
+        if isinstance(reply, SiteCallReply):
+            with suppress(ProtocolError):
+                sealed_labels = self._channel(place).decrypt("answer", reply.nonce, reply.sealed_labels)
+        if len(sealed_labels) != len(self._sealed_labels[self._me]):
+            if is_final(reply):  # the call or its reply may have been changed on the way, so the site tries again
+                self._out.set_alarm(f"call {place}", now + AGAIN_SECONDS, partial(self._call, place))
+            return
+        # All sealed labels are stored, not only the wanted ones, so that the write does not show how many were wanted.
+        self._out.persist(
+            answer := GotSealedLabels(peer=self._out.name, at=now, site=place, sealed_labels=sealed_labels)
+        )
+        self.recall(answer)
+        if self.reach == pool.everyone(len(self._rosters.sites)):
+            self._on_complete(now)
+
+    def reply(self, call: SiteCall, sender: bytes, now: float) -> Message:
+        """Answers the call of a site that has the same signed rosters."""
+        if (place := self._rosters.places.get(sender)) is None:
+            return Refusal("not_in_roster")
+        if call.rosters != self._rosters.digest:
+            return Refusal("roster_mismatch")
+        try:
+            wanted = self._channel(place).decrypt("call", call.nonce, call.wanted)
+        except ProtocolError:
+            return self._out.refusal_with("malformed", "wanted cannot be decrypted")
+        if len(wanted) != len(self._rosters.rows[place]):
+            return self._out.refusal_with("malformed", "wanted needs one byte for each row of the sender")
+        if place in self._hurry:  # it has entered the round now, so a call to it that was too early need not wait
+            self._hurry[place](now)
+        return SiteCallReply(*self._channel(place).encrypt("answer", self._seal(place, wanted)))

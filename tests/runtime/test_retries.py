@@ -1,0 +1,149 @@
+"""The rule for repeating requests: it repeats lost ones soon, and leaves those alone that wait in a queue."""
+
+import asyncio
+from collections import Counter
+
+import pytest
+from support.rounds.hand_driven_round import Hand, address
+from support.soak import retry_storms
+
+from p2p_labeldp.errors import DeadlineExceeded, PeerUnreachable
+from p2p_labeldp.network.manifest_request import fetch_manifest
+from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.messages import Done, ManifestReply, Refusal
+from p2p_labeldp.protocol.peer.state import Participant
+from p2p_labeldp.runtime import retries
+from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.retries import Retries
+
+
+class Caller(StateMachine):
+    name, over, start, receive, close = "caller", False, None, None, None
+
+
+class Requests(Hand):
+    """Requests to ``count`` members that begin at the time 0, with a beat of 1 s."""
+
+    def __init__(self, count, **settings):
+        super().__init__(Caller())
+        self.retries, self.results = Retries(self.machine, "beat", beat=1.0, **settings), []
+        for number in range(count):
+            made = address(number), Done(), lambda reply, *_: self.results.append(reply)
+            self.retries.add(lambda made=made: made, 0.0)
+        self.settle()
+
+    def tries(self, number):
+        return [send for send in self.sent(Done) if send.to == address(number)]
+
+    def moments(self, number, *, since=1, until):
+        """Returns the beats on which the request to a member is repeated."""
+        found = []
+        for now in range(since, until + 1):
+            before = len(self.tries(number))
+            self.run(now)
+            found += [now] * (len(self.tries(number)) - before)
+        return found
+
+
+def test_a_silent_request_is_repeated_after_a_long_pause_and_on_the_last_beat():
+    assert Requests(2, patience=9.0, last=19.5).moments(0, until=30) == [9, 12, 15, 18, 19]
+
+
+@pytest.mark.parametrize(("reply_at", "moments"), [(0.1, [1, 2, 3, 4, 5, 6]), (1.9, [3, 6])])
+def test_an_overtaken_request_is_repeated_at_the_speed_of_the_replies(reply_at, moments):
+    hand = Requests(2)
+    hand.answer(hand.tries(1)[0], Done(), reply_at)
+    assert hand.moments(0, since=int(reply_at) + 1, until=6) == moments
+
+
+def test_a_reply_to_an_earlier_try_overtakes_nothing():
+    hand = Requests(1)
+    hand.answer(hand.tries(0)[0], Refusal("not_yet", retry=True), 0.1)
+    assert hand.moments(0, until=12) == [1, 11]
+
+
+def test_nothing_is_repeated_while_a_queue_is_worked_off():
+    hand = Requests(120)
+    for number in range(120):
+        hand.answer(hand.tries(number)[0], Done(), 0.1 * (number + 1))
+    assert len(hand.sent(Done)) == 120
+    assert hand.machine.wake_at() is None
+
+
+def test_a_member_that_is_gone_gets_few_tries_and_holds_few_connections():
+    hand = Requests(2)
+    hand.answer(hand.tries(1)[0], Done(), 0.1)
+    moments = [0, *hand.moments(0, until=60)]
+    assert moments == [*range(13), 22, 32, 42, 52]
+    ends = [(at, at + send.timeout) for at, send in zip(moments, hand.tries(0), strict=True)]
+    assert max(sum(at <= now < end for at, end in ends) for now in range(60)) <= 4
+
+
+def test_the_first_final_reply_counts_even_if_it_belongs_to_an_earlier_try():
+    hand = Requests(1)
+    hand.run(10.0)
+    first, second = hand.tries(0)
+    hand.answer(first, Done(), 11.0)
+    hand.answer(second, Refusal("too_late"), 11.5)
+    assert (hand.results, hand.machine.wake_at()) == ([Done()], None)
+
+
+def test_silent_members_do_not_keep_waiting_requests_from_their_turn():
+    hand = Requests(6, at_once=2)
+    assert len(hand.sent(Done)) == 2
+    hand.run(20.0)
+    assert Counter(send.to for send in hand.sent(Done)) == {address(number): 1 for number in range(6)}
+
+
+class Learner:
+    """A client whose requests are lost, except for try number ``answered``. It gets its reply once five have left."""
+
+    def __init__(self, answered):
+        self.answered, self.tries, self.five = answered, 0, asyncio.Event()
+
+    async def post(self, *_, timeout):
+        self.tries += 1
+        if self.tries == 5:
+            self.five.set()
+        if self.tries != self.answered:
+            await asyncio.sleep(timeout)
+            raise DeadlineExceeded("lost")
+        await self.five.wait()
+        return wire.encode(ManifestReply(b"", 1.0))
+
+
+async def test_a_silent_request_for_the_manifest_is_repeated_while_earlier_tries_stay_open(monkeypatch):
+    monkeypatch.setattr(retries, "silence", lambda _tries: 0.01)
+    monkeypatch.setattr("p2p_labeldp.network.manifest_request.SILENT_SECONDS", 0.0)
+    told, own = [], {"host": "peer", "port": 1}
+    reply = await fetch_manifest(Learner(1), None, address(0), **own, patience=600, waiting=told.append)
+    assert (reply.elapsed, len(told)) == (1.0, 1)
+    with pytest.raises(PeerUnreachable, match="no manifest"):
+        await fetch_manifest(Learner(None), None, address(0), **own, patience=0.05)
+
+
+# With the next load of `storms`, 25 ms or 2.25 ms, no peer of commit a86ebb7 reports.
+@pytest.mark.slow
+@pytest.mark.parametrize(("model", "seconds", "on_a86ebb7"), [("learner", 0.022, 420), ("computer", 0.0019, 455)])
+def test_in_a_storm_no_fewer_peers_report_than_before_and_a_short_pause_loses_them(
+    model, seconds, on_a86ebb7, monkeypatch
+):
+    demo = retry_storms.study()
+    assert retry_storms.Storm(demo, model, seconds).reports >= on_a86ebb7
+    monkeypatch.setattr(retries, "silence", lambda *_: 2.0)
+    assert retry_storms.Storm(demo, model, seconds).reports < on_a86ebb7 / 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("model", "seconds"), [("learner", 0.016), ("computer", 0.0019)])
+def test_in_a_storm_all_peers_agree_on_their_pools_and_report(model, seconds):
+    """Polls add to the learner's load, so it has to be faster than under the rule of 0.2.0."""
+    assert retry_storms.Storm(retry_storms.study(), model, seconds, "curious").reports == 455
+
+
+@pytest.mark.slow
+def test_polls_wait_for_a_slow_learner_because_its_queue_would_otherwise_keep_all_reports_out(monkeypatch):
+    demo = retry_storms.study()
+    assert retry_storms.Storm(demo, "learner", 0.02, "curious").reports > 455 / 2
+    monkeypatch.setattr(Participant, "_note_reply_time", lambda *_: None)
+    assert retry_storms.Storm(demo, "learner", 0.02, "curious").reports < 455 / 4
