@@ -12,7 +12,19 @@ from p2p_labeldp.legacy.roster_comparison import RosterComparison
 from p2p_labeldp.legacy.unused_methods import silent_of
 from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
-from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Refusal, RosterReply
+from p2p_labeldp.protocol.messages import (
+    Ask,
+    Call,
+    Contradiction,
+    Digest,
+    Done,
+    Message,
+    Probe,
+    Push,
+    Refusal,
+    RosterReply,
+)
+from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.phase import PeerState, Timer
 from p2p_labeldp.protocol.peer.resampling import Exchange
@@ -22,14 +34,20 @@ from p2p_labeldp.protocol.roster import OpenedRoster
 
 
 class EarlierRule:
-    """The rule of 0.2.0 at one peer. ``protocol.peer.rule.Rule`` explains the methods."""
+    """The rule of 0.2.0 at one peer. ``protocol.peer.rule.RosterRule`` explains the methods."""
 
     def __init__(
-        self, *, peer: Participant, gossip: PeerGossip, joining: JoinPhase, on_news: Callable[[float], None]
+        self,
+        peer: Participant,
+        *,
+        gossip: PeerGossip,
+        joining: JoinPhase,
+        early: EarlyPhases,
+        on_news: Callable[[float], None],
     ) -> None:
-        self._peer = peer
+        self._peer, self._early = peer, early
         self.gossip = ClosingGossip(
-            gossip, machine=peer, on_news=on_news, on_roster=self._on_other_roster, on_proof=self.take_proof
+            gossip, machine=peer, on_news=on_news, on_roster=self._on_other_roster, on_proof=self._take_proof
         )
         self.exchanging = ExchangePhase(peer=peer, gossip=self.gossip, joining=joining)
         self.comparing = RosterComparison(peer=peer, gossip=self.gossip)
@@ -47,6 +65,7 @@ class EarlierRule:
         """Prepares for a roster that was accepted at the time ``since``, perhaps before a restart."""
         peer = self._peer
         self.gossip.closing = closing = ReadyRecords(roster=accepted, keys=peer.keys)
+        self._early.on_timetable, self._early.on_contradiction = self._follow_timetable, self._take_proof
         peer.on_alarm(Timer.GOSSIP, self._on_gossip)
         peer.on_alarm(Timer.FIRST_ASK, self.exchanging.on_first_ask)
         peer.on_alarm(Timer.REPORT, self._reporting.on_report)
@@ -54,7 +73,7 @@ class EarlierRule:
         self._set_deadlines()
         return Part(roster=accepted, exchange=exchange, closing=closing, since=since, able=since <= peer.able_until)
 
-    def follow_timetable(self) -> None:
+    def _follow_timetable(self) -> None:
         peer, part = self._peer, part_of(self._peer)
         part.closing.follow(peer.timetable)
         part.able_to_answer_all = part.since <= peer.able_until
@@ -97,15 +116,29 @@ class EarlierRule:
             elif now >= peer.deadlines.closing:  # the ready records of others were not stored
                 peer.end(Outcome.ABSTAINED, Reason.CRASHED, now)
 
-    def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
-        if isinstance(message, Call):
+    def receive(self, message: Digest | Push | Ask | Probe | Contradiction, sender: bytes, now: float) -> Message:
+        """Replies to a message that only this rule has. The peer may have no roster yet, or one of today's rule."""
+        follows_the_pool = self._peer.rule not in (None, self)
+        match message:
+            case Digest():
+                return self.gossip.reply_to_digest(message, sender, now)
+            case Push():
+                return self.gossip.reply_to_push(message, now)
+            case Contradiction():
+                if not follows_the_pool:
+                    self._take_proof(message, now)
+                return Done()
+        if follows_the_pool:  # the reply to an ``Ask`` is not encrypted, so the learner could open it
             return Refusal("roster_mismatch")
         return self.exchanging.reply(message, sender, now)
+
+    def reply(self, message: Call, sender: bytes, now: float) -> Message:
+        return Refusal("roster_mismatch")
 
     def on_news(self, now: float) -> None:
         self._reporting.end_closing_early(now)
 
-    def take_proof(self, proof: Contradiction, now: float) -> None:
+    def _take_proof(self, proof: Contradiction, now: float) -> None:
         self.comparing.take_proof(proof, now)
 
     def erase(self) -> None:

@@ -90,7 +90,9 @@ class Calls:
     def _send(self, now: float) -> None:
         peer, ends = self._peer, self._peer.deadlines
         beat = (ends.exchange - ends.join) / BEATS
-        self._retries = Retries(peer, ALARM, beat=beat, patience=peer.patience, until=ends.exchange, last=peer.last_try)
+        self._retries = Retries(
+            peer, ALARM, beat=beat, patience=peer.silence_seconds, until=ends.exchange, last=peer.last_try
+        )
         for member in self._open:
             self._retries.add(partial(self._try, member), now)
 

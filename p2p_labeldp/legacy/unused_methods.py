@@ -80,7 +80,7 @@ def on_deliver(self: EarlyEndings, now: float) -> None:
 
 def answer_by(self: RetryingMachine, now: float) -> float:
     """Returns when the ``patience`` for a call that is sent ``now`` ends."""
-    return min(self.deadlines.exchange, now + self.patience)
+    return min(self.deadlines.exchange, now + self.silence_seconds)
 
 
 def again(self: RetryingMachine, alarm: str, now: float, until: float) -> None:

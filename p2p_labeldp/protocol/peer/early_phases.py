@@ -14,6 +14,7 @@ request's sender would otherwise learn when other members were asked.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Protocol
 
 from p2p_labeldp.errors import ProtocolError, cause
@@ -38,7 +39,7 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase, Newcomer
 from p2p_labeldp.protocol.peer.phase import PeerState, Timer
-from p2p_labeldp.protocol.peer.rule import Membership, Rule
+from p2p_labeldp.protocol.peer.rule import Membership, RosterRule
 from p2p_labeldp.protocol.peer.timeouts import LEAST_TIMED_SECONDS, exchange_is_shorter
 from p2p_labeldp.protocol.roster import open_roster
 from p2p_labeldp.protocol.stored_events import TimedBy
@@ -59,13 +60,16 @@ class RosterHolder(Newcomer, Protocol):
     @property
     def part(self) -> Membership | None: ...
     @property
-    def rule(self) -> Rule | None: ...
+    def rule(self) -> RosterRule | None: ...
 
 
 class EarlyPhases:
     """Accepts a roster that the learner sends before the join deadline, and then a timetable with earlier deadlines.
 
     It is the only part that changes the peer's schedule, after which it lets the rule set its timers again.
+
+    Only the rule of 0.2.0 sets the two callbacks. Today's rule sets all its timers in ``begin``, and its members answer
+    only calls that name their own roster, so a second roster or timetable gains the learner nothing.
 
     ``exchanging`` and ``comparing`` are arguments of version 0.2.0. These parts now belong to the peer's rule.
     """
@@ -85,6 +89,8 @@ class EarlyPhases:
         self._joining = joining
         self._pause = 0.0  # until the next request for the timetable
         self._roster_at = 0.0
+        self.on_timetable: Callable[[], None] = lambda: None
+        self.on_contradiction: Callable[[Contradiction, float], None] = lambda _proof, _now: None
 
     def send_record(self, now: float) -> None:
         """Sends this peer's record to the learner. Joining can end early only when the learner has all records.
@@ -123,7 +129,7 @@ class EarlyPhases:
         if self._peer.rule is not None and self._peer.part is not None:
             if isinstance(message, RosterReply) and message.roster != self._peer.part.roster.envelope:
                 if len(message.roster) <= MAX_ENVELOPE_BYTES // 2:  # both must fit into one message
-                    self._peer.rule.take_proof(Contradiction(self._peer.part.roster.envelope, message.roster), now)
+                    self.on_contradiction(Contradiction(self._peer.part.roster.envelope, message.roster), now)
                 return Refusal("second_roster")
             if isinstance(message, RosterReply) and message.timetable:  # it accepted the roster after an earlier try
                 self.take_timetable(message.timetable, now)
@@ -191,14 +197,14 @@ class EarlyPhases:
         """Asks a random member for the timetable, until this peer calls a member."""
         if not self._awaits_timetable:
             return
-        patience = max(ASK_SECONDS, self._schedule.period)
-        self._pause = min(2 * self._pause, MAX_ASK_TIMES * patience)
+        timeout = max(ASK_SECONDS, self._schedule.period)
+        self._pause = min(2 * self._pause, MAX_ASK_TIMES * timeout)
         rest = waiting.pause_after(now - self._roster_at, kinds=self._schedule.is_patient)
         self._peer.set_alarm(ALARM, now + max(self._pause, rest))
         entry = self._peer.directory.mates.any_but(self._context.keys.peer_id, self._peer.rng)
         if entry is not None:
             request = GetRoster(self._context.opened.round_id, self._context.cluster)
-            self._peer.send(address_of(entry), request, self._on_member_reply, now, now + patience)
+            self._peer.send(address_of(entry), request, self._on_member_reply, now, now + timeout)
 
     def _on_member_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if isinstance(reply, RosterReply) and reply.timetable:
@@ -213,7 +219,7 @@ class EarlyPhases:
         if self._schedule.timetable and self._peer.rule is not None:
             if envelope == self._schedule.timetable:
                 return Done()
-            self._peer.rule.take_proof(Contradiction(self._schedule.timetable, envelope), now)
+            self.on_contradiction(Contradiction(self._schedule.timetable, envelope), now)
             return Refusal("second_timetable")
         if self._phase.state in (PeerState.JOINING, PeerState.COMMITTING):
             return Refusal("not_ready", retry=True)
@@ -242,8 +248,7 @@ class EarlyPhases:
         """Sets the deadlines to those of the timetable."""
         self._schedule.follow(envelope, ends)
         self._peer.clear_alarm(ALARM)
-        if self._peer.rule is not None:
-            self._peer.rule.follow_timetable()
+        self.on_timetable()
 
 
 def shown_roster(peer: RosterHolder, message: GetRoster) -> Message:

@@ -41,15 +41,12 @@ from p2p_labeldp.events import Outcome, Ready, Reason, Tallied
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
-    Ask,
     Call,
-    Contradiction,
     GetPool,
     Mail,
     Message,
     PoolReply,
     Post,
-    Probe,
     Refusal,
     Report,
 )
@@ -79,7 +76,7 @@ LETTER_PAUSE_SECONDS = 1.0
 
 
 class PoolRule:
-    """Calls members, agrees with them on a pool, and reports. ``rule.Rule`` explains the public methods.
+    """Calls members, agrees with them on a pool, and reports. ``rule.RosterRule`` explains the public methods.
 
     It owns the pool, the endorsement, and its parts for calls, letters, polls and the report. It also takes over
     the peer's timers ``FIRST_ASK``, ``LAST_QUARTER``, ``EXCHANGE`` and ``END``, and repeats the notice that the peer
@@ -157,16 +154,10 @@ class PoolRule:
     def takes_timetable(self) -> bool:
         return not self._malicious and not self.calls.begun and self._phase.state is PeerState.EXCHANGING
 
-    def follow_timetable(self) -> None:
-        """Does nothing, because ``begin`` follows, and sets all timers from the new deadlines."""
-
     def on_news(self, now: float) -> None:
         """Repeats the open calls soon, because a member has moved. Each try of a call looks up the member's address."""
         if self._malicious:  # otherwise the time of the only call would show for which address the peer has waited
             self.calls.note_progress(now)
-
-    def take_proof(self, proof: Contradiction, now: float) -> None:
-        """Does nothing. Members answer only calls that name their own roster, so a second roster gains nothing."""
 
     # -- calls -----------------------------------------------------------------------------------------------------
 
@@ -184,7 +175,7 @@ class PoolRule:
         span, (first, last) = ends.exchange - ends.join, TIMED_CALL_SHARES if self._schedule.timetable else CALL_SHARES
         call_at = ends.join + span * (first + (last - first) * self._rng.random())
         self._out.set_alarm(Timer.FIRST_ASK, max(now, call_at), self.calls.begin)
-        self._out.set_alarm(Timer.LAST_QUARTER, ends.exchange - self._schedule.patience, self._on_last_quarter)
+        self._out.set_alarm(Timer.LAST_QUARTER, ends.exchange - self._schedule.silence_seconds, self._on_last_quarter)
         self._out.set_alarm(Timer.EXCHANGE, max(now, ends.exchange), self._polls.at_once)
 
     def _spend_and_select(self, now: float) -> None:
@@ -219,9 +210,7 @@ class PoolRule:
         calling = self._took is None and (self.calls.awaits_direct_replies or not self._malicious)
         return (1 + calling) * self._schedule.is_patient
 
-    def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
-        if not isinstance(message, Call):  # the reply to an ``Ask`` is not encrypted, so the learner could open it
-            return Refusal("roster_mismatch")
+    def reply(self, message: Call, sender: bytes, now: float) -> Message:
         return Refusal("too_late") if self._out.over else self.calls.reply(message, sender, now)
 
     def resume(self, past: Past, now: float) -> None:

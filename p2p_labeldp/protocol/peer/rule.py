@@ -2,7 +2,7 @@
 
 from typing import Protocol
 
-from p2p_labeldp.protocol.messages import Ask, Call, Contradiction, Message, Probe, Report
+from p2p_labeldp.protocol.messages import Call, Message, Report
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.roster import OpenedRoster
@@ -19,7 +19,7 @@ class Membership(Protocol):
     def report(self) -> Report | None: ...
 
 
-class Rule(Protocol):
+class RosterRule(Protocol):
     """What a peer does from the acceptance of its roster to its outcome. The roster says which rule applies."""
 
     @property
@@ -30,23 +30,17 @@ class Rule(Protocol):
     def needed_until(self) -> float:
         """Time until which other members need this peer's replies, even after it has its outcome."""
 
-    def follow_timetable(self) -> None:
-        """Adapts to the peer's new deadlines."""
-
     def begin(self, now: float) -> None:
         """Schedules the calls. It is called when the roster is stored, and again when a timetable is."""
 
     def resume(self, past: Past, now: float) -> None:
         """Continues after a restart, in place of ``begin``."""
 
-    def reply(self, message: Call | Ask | Probe, sender: bytes, now: float) -> Message:
+    def reply(self, message: Call, sender: bytes, now: float) -> Message:
         """Replies to the call of a member."""
 
     def on_news(self, now: float) -> None:
         """Called when gossip has brought new records."""
-
-    def take_proof(self, proof: Contradiction, now: float) -> None:
-        """Called with an unverified proof that the learner signed two rosters or timetables."""
 
     def erase(self) -> None:
         """Forgets what it knows about the exchange, because the peer has its outcome."""

@@ -7,17 +7,17 @@ from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import Retries
 
-ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
+ASK_TRIES = 4  # tries of a call without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
-REPEATS = 2  # every version repeats a refused call at least this often within ``patience``
+REPEATS = 2  # every version repeats a refused call at least this often within ``silence_seconds``
 # The long pause of a request to the learner is a third of the time that is left. Below 5 s, it would fill its queue.
 _LEARNER_TRIES, _LEARNER_SECONDS = 3, 5.0
-# Members of version 0.1.0 confirm a probe faster than they answer a label request, because only the answer is stored.
-# So no call starts in the last quarter of ``patience``, and in a deployment this margin is at least 0.1 s.
-_MARGIN, _LEAST_PATIENCE_SECONDS = 0.25, 0.4
-LEAST_EXCHANGE_SECONDS = ASK_TRIES * _LEAST_PATIENCE_SECONDS
+# Members of version 0.1.0 reply more slowly to the call that wants their label, because they store only that reply.
+# So no call starts in the last quarter of ``silence_seconds``, and in a deployment this margin is at least 0.1 s.
+_MARGIN, _LEAST_SILENCE_SECONDS = 0.25, 0.4
+LEAST_EXCHANGE_SECONDS = ASK_TRIES * _LEAST_SILENCE_SECONDS
 """Shortest exchange phase in the manifest of a deployed round of resampling."""
-LEAST_TIMED_SECONDS = TIMED_TRIES * _LEAST_PATIENCE_SECONDS
+LEAST_TIMED_SECONDS = TIMED_TRIES * _LEAST_SILENCE_SECONDS
 """The same for a timetable."""
 
 
@@ -40,20 +40,20 @@ class Timeouts:
         return min(self.period, (self.deadlines.exchange - self.deadlines.join) / ASK_TRIES)
 
     @property
-    def patience(self) -> float:
-        """Seconds after which a label request or probe is repeated although no other call has a reply."""
+    def silence_seconds(self) -> float:
+        """Seconds after which a call is repeated although no other call has a reply."""
         tries = TIMED_TRIES if self.timetable else ASK_TRIES
         return (self.deadlines.exchange - self.deadlines.join) / tries
 
     @property
     def between_tries(self) -> float:
-        """Longest time until a member repeats a label request or probe that was refused for now."""
-        return self.patience / REPEATS
+        """Longest time until a member repeats a call that was refused for now."""
+        return self.silence_seconds / REPEATS
 
     @property
     def last_try(self) -> float:
-        """Time after which no label request or probe is sent."""
-        return self.deadlines.exchange - _MARGIN * self.patience
+        """Time after which no call is sent."""
+        return self.deadlines.exchange - _MARGIN * self.silence_seconds
 
     @property
     def able_until(self) -> float:
@@ -62,9 +62,9 @@ class Timeouts:
 
     def learner_retries(self, out: Outbox, alarm: str, now: float, until: float) -> Retries:
         """Returns the retries of a request to the learner, which go on up to ``until``."""
-        patience = max(_LEARNER_SECONDS, (until - now) / _LEARNER_TRIES)
+        silence = max(_LEARNER_SECONDS, (until - now) / _LEARNER_TRIES)
         beat, kinds = self.repeat_seconds / 2, int(self.is_patient)
-        return Retries(out, alarm, beat=beat, patience=patience, until=until, kinds=kinds)
+        return Retries(out, alarm, beat=beat, patience=silence, until=until, kinds=kinds)
 
 
 class PeerSchedule(Timeouts):
