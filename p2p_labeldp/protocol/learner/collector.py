@@ -30,14 +30,15 @@ from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
-from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Opened, Pooled, Settled
+from p2p_labeldp.events import SHORT_ID, Adversary, Counted, Event, Name, Opened, Pooled, Settled
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
+from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.leavers import Leavers
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
 from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
-from p2p_labeldp.protocol.learner.state import CollectorState
+from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -75,9 +76,10 @@ from p2p_labeldp.protocol.stored_events import (
 from p2p_labeldp.protocol.timetable import open_timetable
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address, has_port
+from p2p_labeldp.runtime.machine import StateMachine, after
 
 
-class Collector(RosterSigner):
+class Collector(StateMachine):
     """The learner in one round.
 
     Args:
@@ -106,7 +108,13 @@ class Collector(RosterSigner):
         ends_joining: bool = False,
         flawless_network: bool = False,
     ) -> None:
-        super().__init__(
+        super().__init__()
+        self.state = CollectorState.GATHERING
+        self.name: Name = "learner"
+        self.envelope, self.opened, self._keys, self._fan_out = envelope, opened, keys, fan_out
+        self._deadlines, self._period = opened.manifest.deadlines, opened.manifest.gossip_period
+        self._signer = RosterSigner(
+            self,
             envelope=envelope,
             opened=opened,
             keys=keys,
@@ -115,9 +123,16 @@ class Collector(RosterSigner):
             fan_out=fan_out,
             ends_joining=ends_joining,
             flawless_network=flawless_network,
+            is_gathering=lambda: self.state is CollectorState.GATHERING,
+            on_deadline=self._on_join_deadline,
+            on_timetable=self._on_timetable,
+            on_refusal=self._on_refusal,
+            without_roster=self._without_roster,
         )
+        self.rosters, self.addresses = self._signer.rosters, self._signer.addresses  # only the signer changes these
+        self._cluster_of, self._gone = self._signer.cluster_of, self._signer.records.gone
         self._patience = opened.manifest.patience
-        self._leavers = Leavers(machine=self, gone=self._records.gone, on_change=self._note_leaver)
+        self._leavers = Leavers(machine=self, gone=self._gone, on_change=self._note_leaver)
         self._only_pools = False  # whether it has stopped waiting for members of clusters that form no pool
         self.whole = False  # whether the round ran to its end
         self.reports: dict[bytes, AcceptedReport] = {}
@@ -135,6 +150,22 @@ class Collector(RosterSigner):
         """Creates a learner from its log, the oldest event first, and the other arguments of the constructor."""
         return cls(log=facts, **brought)
 
+    @property
+    def over(self) -> bool:
+        """Whether the round is over."""
+        return self.state is CollectorState.ENDED
+
+    @property
+    def records(self) -> int:
+        return len(self._signer.records)
+
+    def name_of(self, peer_id: bytes) -> Name:
+        """Returns the name by which events refer to a member."""
+        return self._signer.name_of(peer_id)
+
+    def _go(self, event: str) -> None:
+        self.state = after(event, state=self.state, table=TRANSITIONS)
+
     # -- called by the host ----------------------------------------------------------------------------------------
 
     def start(self, now: float) -> None:
@@ -144,28 +175,20 @@ class Collector(RosterSigner):
         for event in self._log:
             self._recall(event)
         if self._log and isinstance(last := self._log[-1], Rostered):  # it may have crashed before it published them
-            self._publish_rosters(last.at)
+            self._signer.publish(last.at)
         if self.over:
             return
         if self.state is CollectorState.GATHERING:
-            self._start_joining(now, restarted=bool(self._log))
+            self._signer.start(now, restarted=bool(self._log))
         else:
-            self.addresses |= {one.peer_id: one for one in self._recorded_addresses()}  # members may have moved
             self._pools.start(now)
-            self._resume_deliveries(now)
+            self._signer.resume(now, has_timetable=any(isinstance(event, TimedBy) for event in self._log))
         self._log = []
         self.set_alarm("closing", self.accepts_from)
         self.set_alarm("end", self.opened.manifest.limit)
         if self._patience:
             self.set_alarm("stragglers", self._deadlines.report + GRACE_SECONDS)
             self._limit_stragglers(now)
-
-    def _resume_deliveries(self, now: float) -> None:
-        """Sends the rosters again if the members still need a timetable, instead of waiting for the join deadline."""
-        timed = any(isinstance(event, TimedBy) for event in self._log)
-        rosters = [roster for roster in self.rosters.values() if roster.adversary != "malicious"]
-        if self._patience and rosters and not timed and now < self._deadlines.join:
-            self._early.resume(rosters, self.addresses, now)
 
     def _limit_stragglers(self, now: float) -> None:
         """Limits the wait for members without a pool, once their last step has begun: that of the timetable, or for a
@@ -200,19 +223,12 @@ class Collector(RosterSigner):
 
     def _recall(self, event: Event) -> None:
         match event:
-            case Heard():
-                self._discovery.recall(event)
-                self.addresses |= {address[0]: Address(*address) for address in event.addresses}
-            case Recorded():
-                self._discovery.recall_records(event)
+            case Heard() | Recorded() | Introduced():
+                self._signer.recall(event)
             case Departed():
                 self._leavers.recall(event)
-            case Introduced():
-                self._rules.recall(event)
             case Rostered():
                 self._enter_all(event)
-                self._go("rosters signed")
-                self._discovery.end()
             case TimedBy():
                 self._follow(open_timetable(event.timetable, keys=self._keys, opened=self.opened))
             case Pooled() | Certified() | GaveUp():
@@ -237,16 +253,19 @@ class Collector(RosterSigner):
             agreement.note_return(sender, now)
         match message:
             case GetManifest():
-                reply: Message = self._reply_with_manifest(message, sender, now)
+                reply: Message = self._signer.reply_with_manifest(message, sender, now)
             case CallBack():
-                reply = self._discovery.call_back(Address(sender, message.host, message.port), now)
+                reply = self._signer.discovery.call_back(Address(sender, message.host, message.port), now)
             case Digest() if self._fan_out:
-                reply = self._discovery.introduce(message, sender)
+                reply = self._signer.discovery.introduce(message, sender)
             case Push():
-                reply = self._take_record(message, sender, now)
+                self._leavers.note(sender, now, is_gone=False)
+                reply = self._signer.take_record(message, sender, now)
             case GetRoster():
                 self._leavers.note(sender, now, is_gone=False)  # a peer that has its outcome asks no more
-                reply = self._reply_with_roster(message, sender)
+                reply = self._signer.reply_with_roster(message, sender)
+                if isinstance(reply, RosterReply):
+                    self._pools.uninformed.discard(sender)
             case GetPool():
                 reply = self._reply_with_pool(message, sender, now)
             case Report():
@@ -263,7 +282,7 @@ class Collector(RosterSigner):
     def close(self, now: float) -> None:
         """Ends the round, keeping the accepted reports. Drops the round's key, so no more can be decrypted."""
         if self.state is not CollectorState.ENDED:
-            self._survey.close(now)
+            self._signer.survey.close(now)
             self._closed(now)
             for settled in self.settled(now):
                 self.persist(settled)
@@ -279,42 +298,29 @@ class Collector(RosterSigner):
 
     def _still_waiting(self) -> list[Address]:
         if not self.rosters:
-            return self._recorded_addresses()
+            return self._signer.recorded_addresses()
         return [self.addresses[member] for one in self._pools.of.values() for member in one.unfinished_members]
 
     def _closed(self, at: float) -> None:
         self.whole = self.complete or at >= self._deadlines.report + self._patience
         self._go("end")
         self._round_keys = None
-        self._discovery.end()
-        self._early.end()
+        self._signer.end()
 
     # -- the pools -------------------------------------------------------------------------------------------------
 
     def _on_join_deadline(self, now: float) -> None:
-        super()._on_join_deadline(now)
+        self._enter_all(self._signer.sign(now))
+        self._signer.publish(now)
+        self._signer.deliver(now)
         self._pools.start(now)
         self._limit_stragglers(now)
 
     def _agreement_of(self, member: bytes) -> ClusterPool | None:
         return self._pools.of.get(self._cluster_of.get(member, -1))
 
-    def _take_record(self, message: Push, sender: bytes, now: float) -> Message:
-        """Takes a peer's own record. In a patient round, ``Done`` promises that the peer's roster will list it."""
-        self._leavers.note(sender, now, is_gone=False)
-        if not self._patience or self.state is CollectorState.GATHERING:
-            return self._discovery.take_record(message, now)
-        if self.over or not self._knows(sender):
-            return Refusal("too_late")
-        if sender in self._cluster_of:
-            self._discovery.take_new_address(message, sender, self._cluster_of[sender], now)
-        return Done()
-
-    def _knows(self, peer_id: bytes) -> bool:
-        return peer_id in self._cluster_of or self._records.has(peer_id)
-
     def _on_refusal(self, member: bytes, now: float) -> None:
-        if self._patience and self._knows(member) and not self.over:
+        if self._patience and self._signer.knows(member) and not self.over:
             self._leavers.note(member, now, is_gone=True)
 
     def _note_leaver(self, member: bytes, is_gone: bool) -> None:
@@ -336,7 +342,7 @@ class Collector(RosterSigner):
         if (agreement := self._agreement_of(member)) is None:
             if self.opened.manifest.masking is not None:  # a masked sum spends labels only in a later step
                 return None
-            remaining = len(set(roster.members) - self._records.gone)
+            remaining = len(set(roster.members) - self._gone)
             return Refusal("too_late") if remaining < roster.plan.holding_minimum else None
         if agreement.agreed or agreement.done or not agreement.takes_latecomers:
             return Refusal("too_late")
@@ -363,21 +369,19 @@ class Collector(RosterSigner):
         self._pools.follow(timetable)
 
     def _enter_all(self, rostered: Rostered) -> None:
-        super()._enter_all(rostered)
-        for signed in rostered.rosters:
-            roster = self.rosters[signed.cluster]
-            if roster.adversary is None:
-                self._unpooled.update(roster.members)
-            else:
-                self._pools.add(roster, rostered.at)
-        for member in self._records.gone:
+        self._signer.enter(rostered)
+        self._go("rosters signed")
+        for roster in self.rosters.values():
+            self._enter(roster, rostered.at)
+        for member in self._gone:
             self._note_leaver(member, is_gone=True)
 
-    def _reply_with_roster(self, message: GetRoster, sender: bytes) -> Message:
-        reply = super()._reply_with_roster(message, sender)
-        if isinstance(reply, RosterReply):
-            self._pools.uninformed.discard(sender)
-        return reply
+    def _enter(self, roster: ClusterRoster, signed_at: float) -> None:
+        """Prepares what follows the roster of one cluster."""
+        if roster.adversary is None:
+            self._unpooled.update(roster.members)
+        else:
+            self._pools.add(roster, signed_at)
 
     def _reply_with_pool(self, message: GetPool, sender: bytes, now: float) -> Message:
         cluster = self._cluster_of.get(sender)
@@ -429,7 +433,7 @@ class Collector(RosterSigner):
             return self.refusal_with("bad_box", cause(exc))
         receipt = self._accept(message, content, sender=sender, cluster=cluster, now=now)
         if self.complete:
-            self._early.release(now)
+            self._signer.early.release(now)
         return receipt
 
     def _without_report(self, member: bytes, cluster: int, now: float) -> None:
@@ -444,7 +448,7 @@ class Collector(RosterSigner):
             cluster=cluster,
             label=content.label,
             reporter=sender,
-            ordinal=self._ordinals[sender],
+            ordinal=self._signer.ordinals[sender],
             features=content.features,
             report=report.digest(message),
             receipt=report.sign_receipt(message, sender, keys=self._keys),
@@ -475,6 +479,6 @@ class Collector(RosterSigner):
         begun = self.state is CollectorState.ACCEPTING or (
             self.state is CollectorState.ROSTERED
             and bool(self._pools.of)
-            and self._pools.uninformed <= self._early.informed
+            and self._pools.uninformed <= self._signer.early.informed
         )
         return begun and not self._unpooled and self._pools.done

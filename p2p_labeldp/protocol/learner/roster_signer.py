@@ -21,7 +21,7 @@ it lacks. If the join deadline has passed meanwhile, it signs the rosters a few 
 from __future__ import annotations
 
 import random
-from abc import abstractmethod
+from collections.abc import Callable
 
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
@@ -36,29 +36,41 @@ from p2p_labeldp.protocol.learner.gossip_survey import GossipSurvey
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.learner.rule_choice import RuleChoice
-from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState
 from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import (
+    Done,
     GetManifest,
     GetRoster,
     ManifestReply,
     Message,
+    Push,
     Refusal,
     RosterReply,
 )
-from p2p_labeldp.protocol.stored_events import Heard, Rostered, SignedRoster
+from p2p_labeldp.protocol.stored_events import Heard, Introduced, Recorded, Rostered, SignedRoster
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
-from p2p_labeldp.runtime.machine import StateMachine, after
+from p2p_labeldp.runtime.outbox import Outbox
 
 RECOVERY_PERIODS = 3  # gossip periods after a restart in which the learner collects the peer records again
 
 
-class RosterSigner(StateMachine):
-    """The learner until it has signed the rosters. ``Collector`` adds the rest, and explains the arguments."""
+class RosterSigner:
+    """Lets peers join, and signs and sends their rosters. ``Collector`` explains the arguments that are not listed.
+
+    It owns the peer records, the rosters and the addresses of the members, and the timers of joining.
+
+    Args:
+        is_gathering: Whether peers can still join, which ends with the rosters or with the round.
+        on_deadline: Called when joining is over. The learner then calls ``sign``, ``enter``, ``publish``, ``deliver``.
+        on_timetable: Called when ``early_endings`` has signed earlier deadlines for the rest of the round.
+        on_refusal: Called when a member has refused its roster.
+        without_roster: Returns the reply to a member that would spend its label in vain if it accepted its roster now.
+    """
 
     def __init__(
         self,
+        out: Outbox,
         *,
         envelope: bytes,
         opened: OpenedManifest,
@@ -68,20 +80,20 @@ class RosterSigner(StateMachine):
         fan_out: int,
         ends_joining: bool,
         flawless_network: bool,
+        is_gathering: Callable[[], bool],
+        on_deadline: Callable[[float], None],
+        on_timetable: Callable[[bytes, Deadlines, float], None],
+        on_refusal: Callable[[bytes, float], None],
+        without_roster: Callable[[bytes], Refusal | None],
     ) -> None:
-        super().__init__()
-        self.state = CollectorState.GATHERING
-        self.opened = opened
-        self.name: Name = "learner"
+        self._out, self._envelope, self._opened, self._keys = out, envelope, opened, keys
+        self._is_gathering, self._on_deadline, self._without_roster = is_gathering, on_deadline, without_roster
+        self._deadlines, self._period = opened.manifest.deadlines, opened.manifest.gossip_period
         self.rosters: dict[int, ClusterRoster] = {}
-        self.envelope = envelope
-        self._keys = keys
-        self._deadlines = opened.manifest.deadlines
-        self._period = opened.manifest.gossip_period
-        self._records = PeerRecords(mail=bool(opened.manifest.mail))
-        self._discovery = PeerDiscovery(
-            machine=self,
-            census=self._records,
+        self.records = PeerRecords(mail=bool(opened.manifest.mail))
+        self.discovery = PeerDiscovery(
+            machine=out,
+            census=self.records,
             opened=opened,
             keys=keys,
             rng=rng,
@@ -92,148 +104,162 @@ class RosterSigner(StateMachine):
         )
         self._fan_out, self._flawless_network = fan_out, flawless_network
         self._join_due = self._deadlines.join
-        self._survey = GossipSurvey(
-            machine=self, records=self._records, opened=opened, rng=rng, finished=self._on_gossip_finished
+        self.survey = GossipSurvey(
+            machine=out, records=self.records, opened=opened, rng=rng, finished=self._on_gossip_finished
         )
         self._rules = RuleChoice(
-            machine=self,
+            machine=out,
             adversary=adversary,
             tolerated_loss=opened.manifest.tolerated_loss,
             mail=bool(opened.manifest.mail),
         )
-        self._early = EarlyEndings(
-            machine=self,
+        self.early = EarlyEndings(
+            machine=out,
             opened=opened,
             keys=keys,
-            signed=self._on_timetable,
-            refused=self._on_refusal,
-            is_wanted=lambda member: self._without_roster(member) is None,
-            tried=self._survey.confirm,
+            signed=on_timetable,
+            refused=on_refusal,
+            is_wanted=lambda member: without_roster(member) is None,
+            tried=self.survey.confirm,
         )
         self.addresses: dict[bytes, Address] = {}  # the last known address of each member
-        self._ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
-        self._cluster_of: dict[bytes, int] = {}
-        self._handlers = {
-            "pull": self._discovery.on_pull,
-            "final pull": self._on_final_pull,
-            "join": self._on_join_alarm,
-            early_endings.TIMETABLE_ALARM: self._early.on_timetable,
-        }
-
-    @property
-    def over(self) -> bool:
-        """Whether the round is over."""
-        return self.state is CollectorState.ENDED
-
-    @property
-    def records(self) -> int:
-        return len(self._records)
+        self.ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
+        self.cluster_of: dict[bytes, int] = {}
+        out.on_alarm("pull", self.discovery.on_pull)
+        out.on_alarm("final pull", self._on_final_pull)
+        out.on_alarm("join", self._on_join_alarm)
+        out.on_alarm(early_endings.TIMETABLE_ALARM, self.early.on_timetable)
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""
-        return self._ordinals[peer_id] if self.opened.manifest.study else peer_id.hex()
+        return self.ordinals[peer_id] if self._opened.manifest.study else peer_id.hex()
 
-    def _go(self, event: str) -> None:
-        self.state = after(event, state=self.state, table=TRANSITIONS)
+    def knows(self, peer_id: bytes) -> bool:
+        """Whether a roster lists this peer, or its record is there."""
+        return peer_id in self.cluster_of or self.records.has(peer_id)
 
-    @abstractmethod
-    def _on_timetable(self, envelope: bytes, ends: Deadlines, now: float) -> None:
-        """Called when ``early_endings`` has signed earlier deadlines for the rest of the round."""
+    def recall(self, event: Heard | Recorded | Introduced) -> None:
+        """Applies a stored event of joining after a restart."""
+        match event:
+            case Heard():
+                self.discovery.recall(event)
+                self.addresses |= {address[0]: Address(*address) for address in event.addresses}
+            case Recorded():
+                self.discovery.recall_records(event)
+            case Introduced():
+                self._rules.recall(event)
 
-    @abstractmethod
-    def _on_refusal(self, member: bytes, now: float) -> None:
-        """Called when a member has refused its roster."""
+    def resume(self, now: float, *, has_timetable: bool) -> None:
+        """Continues after a restart with rosters. It sends them again if the members still need a timetable, instead of
+        waiting for the join deadline."""
+        self.addresses |= {one.peer_id: one for one in self.recorded_addresses()}  # members may have moved
+        untimed = [roster for roster in self.rosters.values() if roster.adversary != "malicious"]
+        if self._opened.manifest.patience and untimed and not has_timetable and now < self._deadlines.join:
+            self.early.resume(untimed, self.addresses, now)
 
-    @abstractmethod
-    def _without_roster(self, member: bytes) -> Refusal | None:
-        """Returns the reply to a member that would spend its label in vain if it accepted its roster now, or None."""
+    def end(self) -> None:
+        """Stops all requests, because the round is over."""
+        self.discovery.end()
+        self.early.end()
 
     # -- joining ---------------------------------------------------------------------------------------------------
 
-    def _start_joining(self, now: float, *, restarted: bool) -> None:
+    def start(self, now: float, *, restarted: bool) -> None:
+        """Sets the timers of joining."""
         join = max(self._deadlines.join, now + RECOVERY_PERIODS * self._period) if restarted else self._deadlines.join
-        self.set_alarm("pull", now if restarted else now + self._period)
-        self.set_alarm("final pull", join - self._period / 2)
-        self.set_alarm("join", join)
+        self._out.set_alarm("pull", now if restarted else now + self._period)
+        self._out.set_alarm("final pull", join - self._period / 2)
+        self._out.set_alarm("join", join)
         self._join_due = join
 
-    def _reply_with_manifest(self, message: GetManifest, sender: bytes, now: float) -> Message:
+    def reply_with_manifest(self, message: GetManifest, sender: bytes, now: float) -> Message:
         """Admits a peer until the quorum is there. A later one is told a time at which joining is over."""
-        if self.state is not CollectorState.GATHERING:
-            late = sender not in self._cluster_of
+        if not self._is_gathering():
+            late = sender not in self.cluster_of
             if not late:  # it has restarted, perhaps at another address
                 self.addresses[sender] = Address(sender, message.host, message.port)
-        elif not (late := self._survey.began is not None and not self._records.has(sender)):
+        elif not (late := self.survey.began is not None and not self.records.has(sender)):
             self._rules.note(message, sender, now)
-            self._discovery.note(Address(sender, message.host, message.port), now)
+            self.discovery.note(Address(sender, message.host, message.port), now)
         elapsed = max(now, self._deadlines.join) if late else now
-        return ManifestReply(self.envelope, elapsed, self._fan_out if message.state else 0)
+        return ManifestReply(self._envelope, elapsed, self._fan_out if message.state else 0)
+
+    def take_record(self, message: Push, sender: bytes, now: float) -> Message:
+        """Takes a peer's own record. In a patient round, ``Done`` promises that the peer's roster will list it."""
+        if not self._opened.manifest.patience or self._is_gathering():
+            return self.discovery.take_record(message, now)
+        if self._out.over or not self.knows(sender):
+            return Refusal("too_late")
+        if sender in self.cluster_of:
+            self.discovery.take_new_address(message, sender, self.cluster_of[sender], now)
+        return Done()
 
     def _on_final_pull(self, now: float) -> None:
-        self._discovery.on_final_pull(now)
+        self.discovery.on_final_pull(now)
         if self._fan_out:
-            self._survey.ask_all(now)
+            self.survey.ask_all(now)
 
     def _on_all_there(self, now: float) -> None:
         """Ends the join phase before its deadline, because all expected peers have joined, or lets gossip finish."""
-        if self.state is not CollectorState.GATHERING or self._survey.began is not None:
+        if not self._is_gathering() or self.survey.began is not None:
             return
-        if self._fan_out and list(self._records):  # there is no gossip if no peer has a port
-            self._survey.begin(now)
+        if self._fan_out and list(self.records):  # there is no gossip if no peer has a port
+            self.survey.begin(now)
             latest = now + gossip_survey.MAX_PERIODS * self._period
-            self.hasten_alarm("final pull", latest - self._period / 2)
-            self.hasten_alarm("join", latest)
+            self._out.hasten_alarm("final pull", latest - self._period / 2)
+            self._out.hasten_alarm("join", latest)
         else:
-            self.clear_alarm("final pull")
-            self.hasten_alarm("join", now)
+            self._out.clear_alarm("final pull")
+            self._out.hasten_alarm("join", now)
 
     def _on_gossip_finished(self, now: float) -> None:
         """Signs the rosters in half a period, because a peer checks them only for members that it has known so long."""
-        if self._survey.began is not None:
-            self.clear_alarm("final pull")
-            self.hasten_alarm("join", now + self._period / 2)
+        if self.survey.began is not None:
+            self._out.clear_alarm("final pull")
+            self._out.hasten_alarm("join", now + self._period / 2)
 
     # -- the rosters -----------------------------------------------------------------------------------------------
 
     def _on_join_alarm(self, now: float) -> None:
         """Ends joining. A learner that was frozen first catches up with the members, as it does after a restart."""
-        if self.opened.manifest.patience and now > self._join_due + waiting.PAUSE_SECONDS:
-            self._start_joining(now, restarted=True)
+        if self._opened.manifest.patience and now > self._join_due + waiting.PAUSE_SECONDS:
+            self.start(now, restarted=True)
         else:
-            self._on_join_deadline(now)
+            self._on_deadline(now)
 
-    def _on_join_deadline(self, now: float) -> None:
+    def sign(self, now: float) -> Rostered:
         """Signs and stores the roster of each cluster."""
-        self._discovery.end()
+        self.discovery.end()
         if self._fan_out:
-            self._survey.end(now)
+            self.survey.end(now)
         self._store_addresses(now)
         signed = []
-        for cluster in sorted(self._records.clusters):
-            entries = sorted(self._records.listed(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
+        for cluster in sorted(self.records.clusters):
+            entries = sorted(self.records.listed(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
             members = [entry.signer for entry in entries]
             adversary, states = self._rules.of(members)
             try:
                 envelope, _ = rosters.make(
-                    self.opened, cluster=cluster, members=members, keys=self._keys, adversary=adversary, states=states
+                    self._opened, cluster=cluster, members=members, keys=self._keys, adversary=adversary, states=states
                 )
             except LabelDPError as exc:  # too small for any privacy, or too large; its peers get no roster
-                self.reject(f"cluster {cluster}: {exc}", now)
+                self._out.reject(f"cluster {cluster}: {exc}", now)
                 continue
             ordinals = tuple(entry.content.ordinal for entry in entries)
-            signed.append(SignedRoster(cluster, envelope, ordinals, self._records.proofs(cluster)))
-        self.persist(rostered := Rostered(peer=self.name, at=now, rosters=tuple(signed)))
-        self._enter_all(rostered)
-        self._publish_rosters(now)
-        self._go("rosters signed")
+            signed.append(SignedRoster(cluster, envelope, ordinals, self.records.proofs(cluster)))
+        self._out.persist(rostered := Rostered(peer=self._out.name, at=now, rosters=tuple(signed)))
+        return rostered
+
+    def deliver(self, now: float) -> None:
+        """Sends the members their rosters, if they would not fetch them at once."""
         if now < self._deadlines.join or self._sends_late_rosters:
-            known = self._records
+            known = self.records
             clusters = [(self.rosters.get(cluster), known.listed(cluster)) for cluster in known.clusters]
-            complete = self._survey.complete if self._fan_out else set()
+            complete = self.survey.complete if self._fan_out else set()
             for cluster in filter(known.without_port, known):  # gossip has not brought these members all records
                 complete -= {entry.signer for entry in known.members(cluster)}
-            at_once = self._flawless_network and bool(self._fan_out) and self._survey.is_undisturbed
-            self._early.begin(clusters, now, have_records=complete, with_timetable=at_once)
+            at_once = self._flawless_network and bool(self._fan_out) and self.survey.is_undisturbed
+            self.early.begin(clusters, now, have_records=complete, with_timetable=at_once)
 
     @property
     def _sends_late_rosters(self) -> bool:
@@ -242,45 +268,43 @@ class RosterSigner(StateMachine):
         They do so only in a round with a quorum. If a single cluster lacks its quorum, a member whose clock is a little
         behind would take the roster for an early one, and refuse it.
         """
-        quorum = self.opened.manifest.quorum
-        return bool(quorum) and (self.opened.clustering.count > 1 or len(self._records) >= quorum)
+        quorum = self._opened.manifest.quorum
+        return bool(quorum) and (self._opened.clustering.count > 1 or len(self.records) >= quorum)
 
-    def _recorded_addresses(self) -> list[Address]:
-        return [address_of(entry) for cluster in self._records.clusters for entry in self._records.listed(cluster)]
+    def recorded_addresses(self) -> list[Address]:
+        return [address_of(entry) for cluster in self.records.clusters for entry in self.records.listed(cluster)]
 
     def _store_addresses(self, now: float) -> None:
         """Stores where the members are, if the learner may have to send them a message after a restart."""
-        members = self._recorded_addresses()
+        members = self.recorded_addresses()
         self.addresses |= {member.peer_id: member for member in members}
-        if self.opened.manifest.patience or self.opened.manifest.masking is not None:
+        if self._opened.manifest.patience or self._opened.manifest.masking is not None:
             addresses = tuple((member.peer_id, member.host, member.port) for member in members)
-            self.persist(Heard(peer=self.name, at=now, addresses=addresses))
+            self._out.persist(Heard(peer=self._out.name, at=now, addresses=addresses))
 
-    def _enter_all(self, rostered: Rostered) -> None:
+    def enter(self, rostered: Rostered) -> None:
         """Takes note of the stored rosters, when they are signed and again after a restart."""
+        self.discovery.end()
         for signed in rostered.rosters:
-            self._enter(signed)
+            self.rosters[signed.cluster] = roster = ClusterRoster.of(signed, keys=self._keys)
+            self.cluster_of.update(dict.fromkeys(roster.members, signed.cluster))
+            self.ordinals.update(zip(roster.members, signed.ordinals, strict=True))
 
-    def _enter(self, signed: SignedRoster) -> None:
-        roster = ClusterRoster.of(signed, keys=self._keys)
-        self.rosters[signed.cluster] = roster
-        self._cluster_of.update(dict.fromkeys(roster.members, signed.cluster))
-        self._ordinals.update(zip(roster.members, signed.ordinals, strict=True))
-
-    def _publish_rosters(self, at: float) -> None:
+    def publish(self, at: float) -> None:
         """Publishes the events about all rosters, which were signed at ``at``. A restart can publish the same again."""
         for roster in self.rosters.values():
-            for event in roster.facts(by=self.name, at=at, name_of=self.name_of):
-                self.observe(event)
+            for event in roster.facts(by=self._out.name, at=at, name_of=self.name_of):
+                self._out.observe(event)
 
-    def _reply_with_roster(self, message: GetRoster, sender: bytes) -> Message:
-        if message.round_id != self.opened.round_id:
+    def reply_with_roster(self, message: GetRoster, sender: bytes) -> Message:
+        """Returns the roster of a cluster, unless the sender's label would be spent in vain."""
+        if message.round_id != self._opened.round_id:
             return Refusal("another_round")
-        if self.state is CollectorState.GATHERING:
+        if self._is_gathering():
             return Refusal("not_yet", retry=True)
         roster = self.rosters.get(message.cluster)
         if roster is None:
             return Refusal("no_roster")
         if (refusal := self._without_roster(sender)) is not None:  # its label stays free
             return refusal
-        return RosterReply(roster.envelope, roster.proofs, records=self._discovery.records_for(sender, message.cluster))
+        return RosterReply(roster.envelope, roster.proofs, records=self.discovery.records_for(sender, message.cluster))

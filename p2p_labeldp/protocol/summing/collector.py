@@ -21,11 +21,12 @@ from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.events import Counted, Event, Reason, Rejected, SumEnded
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.protocol.learner import early_endings
+from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.state import CollectorState
 from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, GetRoster, Message, NoSum, Receipt, Refusal, Report
 from p2p_labeldp.protocol.report import AcceptedReport
-from p2p_labeldp.protocol.stored_events import Replied, SignedRoster, StepEnded
+from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.adder import Adder
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
@@ -116,9 +117,9 @@ class SumCollector(Collector):
         """Starts the masked sums at once. They need no timetable: each step ends when its replies have arrived."""
         self.set_alarm(ALARM, now)
 
-    def _enter(self, signed: SignedRoster) -> None:
-        super()._enter(signed)
-        group, roster, ends = signed.cluster, self.rosters[signed.cluster], self._deadlines
+    def _enter(self, roster: ClusterRoster, signed_at: float) -> None:
+        super()._enter(roster, signed_at)
+        group, ends = roster.cluster, self._deadlines
         try:
             parameters = counts.terms_of(self.opened, roster=roster.digest, members=roster.members)
         except (ClusterTooSmall, ConfigurationError) as exc:  # its members do not accept the roster

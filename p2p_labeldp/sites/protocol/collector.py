@@ -21,6 +21,7 @@ from typing import Any
 from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Event, Settled
 from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.pools import TICK_SECONDS
 from p2p_labeldp.protocol.messages import (
@@ -34,7 +35,7 @@ from p2p_labeldp.protocol.messages import (
     SiteReceipts,
     SiteReports,
 )
-from p2p_labeldp.protocol.stored_events import Abstained, HeardVote, Proposed, Rostered
+from p2p_labeldp.protocol.stored_events import Abstained, HeardVote, Proposed
 from p2p_labeldp.sites.protocol.pool_choice import best_pool
 from p2p_labeldp.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.sites.protocol.votes import Votes
@@ -84,9 +85,8 @@ class SiteCollector(Collector):
         self._listens_since = now
         self._on_tick(now)
 
-    def _enter_all(self, rostered: Rostered) -> None:
-        for signed in rostered.rosters:  # without a pool for each cluster, because all share the pool of sites
-            self._enter(signed)
+    def _enter(self, roster: ClusterRoster, signed_at: float) -> None:
+        """Prepares no pool for the cluster, because all share the pool of sites."""
 
     def _recall(self, event: Event) -> None:
         match event:

@@ -39,7 +39,7 @@ def test_a_peer_whose_name_works_late_is_asked_for_its_record_again():
     hand.start()
     hand.receive(GetManifest("slow-name", 7000), keys(1).peer_id, 0.0)
     for _ in range(TRIES):
-        machine._discovery.on_pull(0.0)
+        machine._signer.discovery.on_pull(0.0)
         hand.settle()
         hand.fail(hand.sent(Digest)[-1], "unreachable", 0.0)
     hand.run(1.5)

@@ -76,7 +76,7 @@ def test_members_notice_that_a_roster_leaves_somebody_out_only_after_gossip(fan_
     sign = learner._handlers["join"]
 
     def leave_out(now):
-        learner._records.of(0).strike(scene.ids[victim])
+        learner._signer.records.of(0).strike(scene.ids[victim])
         sign(now)
 
     learner._handlers["join"] = leave_out

@@ -66,7 +66,7 @@ def test_before_the_deadline_the_learner_asks_a_hub_and_another_member(hub, monk
     others = set()
     for seed in range(10):
         hand = Hand(collector())
-        hand.machine._discovery._rng.seed(seed)
+        hand.machine._signer.discovery._rng.seed(seed)
         hand.start()
         feed(hand, *(record(i) for i in MEMBERS))
         hand.run(DEADLINES.join - 0.6)

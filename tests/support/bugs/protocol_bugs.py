@@ -251,7 +251,7 @@ def reports_of_strangers_accepted(patch):
     def open_to_all(self, message, sender, now):
         if self.rosters and sender not in self._cluster_of:
             self._cluster_of[sender] = min(self.rosters)
-            self._ordinals.setdefault(sender, -2)
+            self._signer.ordinals.setdefault(sender, -2)
         return take(self, message, sender, now)
 
     patch.setattr(Collector, "_take_report", open_to_all)
