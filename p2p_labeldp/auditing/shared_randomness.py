@@ -72,9 +72,10 @@ def lagged_choices(mates: Array, cluster_size: int, lag: int) -> float:
 
     ``mates`` has the choices in the order of the peers, shape (n,); -1 means no choice.
     """
-    if lag >= mates.size or cluster_size < 2:
+    selections = mates
+    if lag >= selections.size or cluster_size < 2:
         return 1.0
-    later, earlier = mates[lag:].astype(np.int64), mates[:-lag].astype(np.int64)
+    later, earlier = selections[lag:].astype(np.int64), selections[:-lag].astype(np.int64)
     differences = (later - earlier)[(later >= 0) & (earlier >= 0)] % cluster_size
     counts = np.bincount(differences, minlength=cluster_size)
     uniform = np.full(cluster_size, 1.0 / cluster_size)

@@ -74,10 +74,11 @@ class LetterScenarioRun(ScenarioRun):
         return replace(setup, host=NOWHERE[0], once=party in self._visits)  # it has no address that could change
 
     def happened(self, party: bytes, fact: Event) -> None:
-        super().happened(party, fact)
-        if isinstance(fact, CommittedTo):
-            self._witness.rosters[party] = roster.reopen(fact.roster, keys=self.cast.learner_keys)
-        elif isinstance(fact, Away):
+        event = fact
+        super().happened(party, event)
+        if isinstance(event, CommittedTo):
+            self._witness.rosters[party] = roster.reopen(event.roster, keys=self.cast.learner_keys)
+        elif isinstance(event, Away):
             number = self._parties[party]
             self.network.at(self.network.now, self._end_visit, number, self._starts[number])
 

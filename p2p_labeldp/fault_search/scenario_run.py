@@ -270,25 +270,26 @@ class ScenarioRun:
 
     def happened(self, party: bytes, fact: Event) -> None:
         """Records a party's event for the invariant checks."""
+        event = fact
         name = self._name(party)
-        self._events.append(fact)
-        if isinstance(fact, Flipped):
+        self._events.append(event)
+        if isinstance(event, Flipped):
             self._flipped_in.setdefault(self._parties[party], self._starts[self._parties[party]])
-        elif isinstance(fact, stored_events.JoinedAs):  # a peer that joins again gets a new outcome
+        elif isinstance(event, stored_events.JoinedAs):  # a peer that joins again gets a new outcome
             self._events = [
                 one for one in self._events if one.peer != name or type(one) is not stored_events.SteppedOut
             ]
-        elif isinstance(fact, stored_events.Departed) and not fact.is_back:
+        elif isinstance(event, stored_events.Departed) and not event.is_back:
             is_signed = any(isinstance(one, stored_events.Rostered) for one in self._events)
-            (self._left_roster if is_signed else self._left_joining).add(self._name(fact.member))
-        elif isinstance(fact, stored_events.TookPool):
+            (self._left_roster if is_signed else self._left_joining).add(self._name(event.member))
+        elif isinstance(event, stored_events.TookPool):
             self._witness.took_pool(party)
-        elif isinstance(fact, stored_events.CommittedTo):
-            self._commitments[name] = roster.reopen(fact.roster, keys=self.cast.learner_keys)
-        elif isinstance(fact, stored_events.GatheredThese) and name not in self._commitments:
-            self._known[name] = frozenset(map(self._name, fact.signers))
-        elif isinstance(fact, stored_events.TimedBy):
-            ends = timetable.open_timetable(fact.timetable, keys=self.cast.learner_keys, opened=self.cast.opened)
+        elif isinstance(event, stored_events.CommittedTo):
+            self._commitments[name] = roster.reopen(event.roster, keys=self.cast.learner_keys)
+        elif isinstance(event, stored_events.GatheredThese) and name not in self._commitments:
+            self._known[name] = frozenset(map(self._name, event.signers))
+        elif isinstance(event, stored_events.TimedBy):
+            ends = timetable.open_timetable(event.timetable, keys=self.cast.learner_keys, opened=self.cast.opened)
             self._timed[name] = ((ends.join + ends.exchange) / 2, ends.exchange)
 
     def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:

@@ -48,15 +48,16 @@ class Metrics:
 
     def __call__(self, fact: Event) -> None:
         """Counts an event."""
-        match fact:
+        event = fact
+        match event:
             case Ended():
-                self._ended.labels(fact.outcome.value, fact.reason.value if fact.reason else "").inc()
+                self._ended.labels(event.outcome.value, event.reason.value if event.reason else "").inc()
             case Rejected():
                 self._rejected.inc()
             case Accepted():
                 self._accepted.inc()
-            case _ if not isinstance(fact, Answered | Traffic):  # answers are private; traffic has its own metrics
-                self._steps.labels(type(fact).__name__.lower()).inc()
+            case _ if not isinstance(event, Answered | Traffic):  # answers are private; traffic has its own metrics
+                self._steps.labels(type(event).__name__.lower()).inc()
 
     def page(self, *, records: int, sent: TrafficCount) -> bytes:
         """Returns all metrics, with the number of known peer ``records`` and the traffic of the process' client."""

@@ -211,17 +211,18 @@ class Store:
             PrivacyError: The event is a second release of a label or update. Nothing is written.
             OSError: The file can't be written.
         """
-        if not isinstance(fact, stored_events.KINDS):
+        event = fact
+        if not isinstance(event, stored_events.KINDS):
             return
         try:
             with self._transaction():
-                if isinstance(fact, Flipped | Summed):
-                    self._release(fact)
-                elif isinstance(fact, ContributedAs):
-                    self._contribute(fact)
+                if isinstance(event, Flipped | Summed):
+                    self._release(event)
+                elif isinstance(event, ContributedAs):
+                    self._contribute(event)
                 else:
-                    self._append(fact)
-            if isinstance(fact, _CHECKPOINTED):
+                    self._append(event)
+            if isinstance(event, _CHECKPOINTED):
                 self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
         except sqlite3.Error as exc:  # for example a full disk; a label that can't be recorded is not released
             raise OSError(f"{str(self.path)!r} can't be written: {exc}") from exc

@@ -158,24 +158,33 @@ def plan_for(size: int, terms: RosterParameters, *, rule: Rule | None = None) ->
     The default ``rule`` is that of the adversary in ``terms``. The learner's ``RoundParameters`` can name one, and a
     manifest cannot.
     """
-    classes = len(terms.classes)
-    if getattr(terms, "masking", None) is not None:  # parameters that programs of version 0.1 define have no such field
-        plan = _plan(size, None, largest_flip(classes), terms.tolerated_loss, classes, Rule.VERSION_0_2)
+    parameters = terms
+    classes = len(parameters.classes)
+    if (
+        getattr(parameters, "masking", None) is not None
+    ):  # parameters that programs of version 0.1 define have no such field
+        plan = _plan(size, None, largest_flip(classes), parameters.tolerated_loss, classes, Rule.VERSION_0_2)
         return replace(plan, delta=0.0)
     return _plan(
-        size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, classes, rule or _rule(terms)
+        size,
+        parameters.target_epsilon,
+        parameters.flip_probability,
+        parameters.tolerated_loss,
+        classes,
+        rule or _rule(parameters),
     )
 
 
 def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
     """Computes the privacy parameters for many cluster sizes in one much faster batch. ``plan_for`` reuses them."""
-    if terms.target_epsilon is not None:
+    parameters = terms
+    if parameters.target_epsilon is not None:
         planning.plan_rosters(
             sorted(set(sizes)),
-            terms.target_epsilon,
-            terms.tolerated_loss,
-            num_classes=len(terms.classes),
-            rule=_rule(terms),
+            parameters.target_epsilon,
+            parameters.tolerated_loss,
+            num_classes=len(parameters.classes),
+            rule=_rule(parameters),
         )
 
 

@@ -180,8 +180,9 @@ def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple
         ConfigurationError: The run has no events of a member, or no messages for an observer, or does not say who
             requested a label from whom.
     """
+    events = facts
     run = _Run()
-    for event in facts:
+    for event in events:
         run.take(event)
     unknown = sorted(map(str, party.mates - run.peers))
     if unknown and not run.peers:
@@ -196,8 +197,8 @@ def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple
         raise ConfigurationError(
             "a run without a seed does not save who requested a label from whom; use --as learner", field="--as"
         )
-    lines = [*_exchanges(run, party), *_rosters(facts, run, party), *_requests_and_answers(run, party)]
-    lines += _observed(facts, run, party, features)
+    lines = [*_exchanges(run, party), *_rosters(events, run, party), *_requests_and_answers(run, party)]
+    lines += _observed(events, run, party, features)
     return sorted(lines, key=lambda line: (line["at"], line["saw"]))
 
 

@@ -321,20 +321,21 @@ def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event
     Raises:
         TransportError: The processes could not be started.
     """
+    on_event = on_fact
     engine = table.named(prepared.engine)
     if prepared.masked is not None:
         masked = MaskedRun(prepared.study, prepared.masked)
-        return masked.virtual(on_fact) if engine.has_peers else masked.population(on_fact)
+        return masked.virtual(on_event) if engine.has_peers else masked.population(on_event)
     if not engine.has_peers:
         return population.play(prepared.study)
     if engine.has_virtual_network:
         result = virtual.play(prepared.study)
         for event in result.facts:
-            on_fact(event)
+            on_event(event)
         return result
     from p2p_labeldp.updates.engines import launcher
 
-    return launcher.play(prepared.study, on_fact=on_fact)
+    return launcher.play(prepared.study, on_fact=on_event)
 
 
 def conclude(prepared: Prepared, played: Trained) -> FederatedResult:

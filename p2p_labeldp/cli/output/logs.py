@@ -82,11 +82,12 @@ class JsonLines(logging.Handler):
 
 def fields_of(fact: Event) -> dict[str, Any] | None:
     """Returns the fields of an event that may be logged, or None if events of its type are not logged."""
-    kind = type(fact).__name__
+    event = fact
+    kind = type(event).__name__
     if kind not in LOGGED:
         return None
-    logged = {name: getattr(fact, name) for name in LOGGED[kind]}
-    return {"level": "info", "event": kind.lower(), "peer": fact.peer, "at": round(fact.at, 3), **logged}
+    logged = {name: getattr(event, name) for name in LOGGED[kind]}
+    return {"level": "info", "event": kind.lower(), "peer": event.peer, "at": round(event.at, 3), **logged}
 
 
 def _write(fields: dict[str, Any]) -> None:

@@ -54,15 +54,15 @@ class Adder:
     """
 
     def __init__(self, terms: SumTerms, *, keys: KeyRing, round_keys: KeyRing, dimension: int = 0) -> None:
-        self.terms = terms
+        self.parameters = parameters = terms
         self.step = Step.DEALING
-        self.waiting = set(range(terms.group.size))  # members whose reply in this step is missing
+        self.waiting = set(range(parameters.group.size))  # members whose reply in this step is missing
         self.reports: dict[int, Report] = {}  # of the summed members
         self.features: dict[int, tuple[float, ...]] = {}
         self.total: npt.NDArray[np.int64] | None = None
         self.failure: Reason | None = None
         self._keys, self._round_keys, self._dimension = keys, round_keys, dimension
-        self._masked = np.zeros(terms.length, dtype=np.uint32)
+        self._masked = np.zeros(parameters.length, dtype=np.uint32)
         self._deals: dict[int, Deal] = {}
         self._tags: dict[int, bytes] = {}
         self._shares: dict[int, bytes] = {}
@@ -72,7 +72,7 @@ class Adder:
         """Returns the current step's request to the member with the roster index ``place``."""
         match self.step:
             case Step.DEALING:
-                return GetDeal(self.terms.roster)
+                return GetDeal(self.parameters.roster)
             case Step.MASKING:
                 encrypted_shares = (piece(deal.boxes, place, BOX_BYTES) for deal in self._deals.values())
                 return Dealers(self._dealers, b"".join(encrypted_shares))
@@ -92,8 +92,8 @@ class Adder:
         self.waiting.remove(place)
         match reply:
             case Deal() if self.step is Step.DEALING:
-                lists.check_length(reply.boxes, size=BOX_BYTES, count=self.terms.group.size)
-                lists.check_length(reply.share_digests, size=DIGEST_BYTES, count=2 * self.terms.group.size)
+                lists.check_length(reply.boxes, size=BOX_BYTES, count=self.parameters.group.size)
+                lists.check_length(reply.share_digests, size=DIGEST_BYTES, count=2 * self.parameters.group.size)
                 check_public(reply.mask_key)
                 self._deals[place] = reply
             case Report() if self.step is Step.MASKING:
@@ -114,7 +114,7 @@ class Adder:
 
     def _turnout(self) -> tuple[set[int], int, Reason]:
         """Returns the members that have replied in this step, how many it needs, and why the sum fails with fewer."""
-        group = self.terms.group
+        group = self.parameters.group
         return (
             (set(self._deals), group.minimum, Reason.TOO_FEW_DEALT),
             (set(self.reports), group.minimum, Reason.TOO_FEW_SUMMED),
@@ -132,7 +132,7 @@ class Adder:
         if self.step is Step.MASKING:
             self._deals = dict(sorted(self._deals.items()))
             mask_keys = tuple(deal.mask_key for deal in self._deals.values())
-            listed = MemberList(self.terms.roster, tuple(self._deals), mask_keys)
+            listed = MemberList(self.parameters.roster, tuple(self._deals), mask_keys)
             self._dealers = lists.sign_list(lists.DEALERS, listed, self._keys)
         elif self.step is Step.CONFIRMING:
             self.reports = dict(sorted(self.reports.items()))
@@ -146,11 +146,11 @@ class Adder:
                 self.failure = Reason.BAD_SUM
 
     def _take_vector(self, place: int, report: Report) -> None:
-        if (report.round_id, report.roster) != (self.terms.round_id, self.terms.roster):
+        if (report.round_id, report.roster) != (self.parameters.round_id, self.parameters.roster):
             raise MalformedMessage("the vector is for another round or roster")
         content = decode_payload(self._open("vector", place, report.sealed), _decoder)
         check_features(content.features, self._dimension)
-        lists.check_length(content.numbers, size=NUMBER_BYTES, count=self.terms.length)
+        lists.check_length(content.numbers, size=NUMBER_BYTES, count=self.parameters.length)
         self._masked += np.frombuffer(content.numbers, dtype="<u4")
         self.reports[place], self.features[place] = report, content.features
 
@@ -158,18 +158,18 @@ class Adder:
         shares = self._open("opened shares", place, reply.sealed)
         lists.check_length(shares, size=SHARE_BYTES, count=len(self._deals))
         for index, (dealer, deal) in enumerate(self._deals.items()):
-            at = (SEED if dealer in self.reports else MASK_KEY) * self.terms.group.size + place
+            at = (SEED if dealer in self.reports else MASK_KEY) * self.parameters.group.size + place
             if lists.digest(piece(shares, index, SHARE_BYTES)) != piece(deal.share_digests, at, DIGEST_BYTES):
-                name = self.terms.members[dealer].hex()[:16]
+                name = self.parameters.members[dealer].hex()[:16]
                 raise MalformedMessage(f"the share of member {name}'s secret does not match that member's digest")
         self._shares[place] = shares
-        if len(self._shares) == self.terms.group.quorum:
+        if len(self._shares) == self.parameters.group.quorum:
             self.waiting.clear()
 
     def _unmasked(self) -> npt.NDArray[np.int64]:
         """Returns the sum without masks: subtracts each summed member's own mask, and cancels the pair masks shared
         with members that dealt shares but are not in the sum."""
-        total, parameters = self._masked.copy(), self.terms
+        total, parameters = self._masked.copy(), self.parameters
         summed = {place: self._deals[place].mask_key for place in self.reports}
         for index, (dealer, deal) in enumerate(self._deals.items()):
             shares = {holder + 1: piece(held, index, SHARE_BYTES) for holder, held in self._shares.items()}
@@ -183,4 +183,4 @@ class Adder:
         return pair_masks.signed(total)
 
     def _open(self, purpose: str, place: int, sealed: bytes) -> bytes:
-        return self._round_keys.open(sealed, info=self.terms.info(purpose, self.terms.members[place]))
+        return self._round_keys.open(sealed, info=self.parameters.info(purpose, self.parameters.members[place]))

@@ -169,7 +169,7 @@ class SumCollector(Collector):
             return Reason.BAD_SUM
         sizes = np.array([len(members) for members in places])
         noisy = mechanism.counts(adder.total, sizes)
-        if not mechanism.is_plausible(noisy, sizes, adder.terms.group):
+        if not mechanism.is_plausible(noisy, sizes, adder.parameters.group):
             return Reason.BAD_SUM
         for cluster, members, row in zip(clusters, places, noisy.tolist(), strict=True):
             if members and cluster not in self.counted:
@@ -177,7 +177,7 @@ class SumCollector(Collector):
                     Counted(peer=self.name, at=now, cluster=cluster, members=len(members), counts=tuple(row))
                 )
             for place, label in zip(members, drawn_labels(row, size=len(members), cluster=cluster), strict=True):
-                if (member := adder.terms.members[place]) not in self.reports:
+                if (member := adder.parameters.members[place]) not in self.reports:
                     content = AcceptedReport(features=adder.features[place], label=label)
                     self._accept(adder.reports[place], content, sender=member, cluster=cluster, now=now)
         return None

@@ -70,8 +70,9 @@ class GroupSum:
 
     def recall(self, fact: Replied | StepEnded) -> None:
         """Applies a stored reply or end of a step to the sum, to restore its state after a restart."""
-        if isinstance(fact, Replied):
-            self.adder.take(fact.place, wire.decode(fact.reply))
+        event = fact
+        if isinstance(event, Replied):
+            self.adder.take(event.place, wire.decode(event.reply))
         else:
             self.adder.end_step()
 
@@ -109,13 +110,13 @@ class GroupSum:
 
     def note_leaver(self, member: bytes, *, is_gone: bool) -> None:
         """Stops waiting for a member that has left, or waits for it again."""
-        place = {self.adder.terms.members.index(member)}
+        place = {self.adder.parameters.members.index(member)}
         self._lost = self._lost | place if is_gone else self._lost - place
 
     def awaited(self, now: float) -> list[bytes]:
         """Returns the members whose reply is missing, if no other has come for a while."""
         stalled = self._retries is not None and now >= self._news_at + waiting.QUIET_SECONDS
-        return [self.adder.terms.members[place] for place in sorted(self.adder.waiting)] if stalled else []
+        return [self.adder.parameters.members[place] for place in sorted(self.adder.waiting)] if stalled else []
 
     def _try(self, place: int) -> Try:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
@@ -124,7 +125,7 @@ class GroupSum:
                 if not self.adder.waiting:
                     self.tick(now)
 
-        return self._addresses[self.adder.terms.members[place]], self.adder.request(place), on_reply
+        return self._addresses[self.adder.parameters.members[place]], self.adder.request(place), on_reply
 
     def _take(self, place: int, reply: AnyMessage, now: float) -> None:
         machine, self._news_at = self._out, now
@@ -132,7 +133,7 @@ class GroupSum:
             self.adder.take(place, reply)
         except ProtocolError as exc:
             why = reply.reason if isinstance(reply, Refusal) else cause(exc)
-            machine.reject(f"member {self.adder.terms.members[place].hex()[:16]} counts as missing: {why}", now)
+            machine.reject(f"member {self.adder.parameters.members[place].hex()[:16]} counts as missing: {why}", now)
         else:
             machine.persist(
                 Replied(peer=machine.name, at=now, group=self._group, place=place, reply=wire.encode(reply))

@@ -53,23 +53,23 @@ class Member:
     """
 
     def __init__(self, terms: SumTerms, *, keys: KeyRing, secret: bytes, channels: dict[int, bytes]) -> None:
-        self.terms = terms
+        self.parameters = parameters = terms
         self._keys = keys
         self._channels = channels
-        self._place = terms.members.index(keys.peer_id)
-        self._secret = derive_seed(secret, f"sum {terms.round_id.hex()} {terms.roster.hex()}")
+        self._place = parameters.members.index(keys.peer_id)
+        self._secret = derive_seed(secret, f"sum {parameters.round_id.hex()} {parameters.roster.hex()}")
         self._seed, self._key_secret = derive_seed(self._secret, "seed"), derive_seed(self._secret, "mask key")
         self._mask_key = PairKey(self._key_secret)
         self._accepted: dict[str, bytes] = {}  # digest of the one list of each kind
         self._held: dict[int, bytes] = {}  # two shares of each dealer
-        self._masks = terms.own_mask(self._seed)
+        self._masks = parameters.own_mask(self._seed)
         self._summed: tuple[int, ...] = ()
 
     @cached_property
     def deal(self) -> Deal:
         """Encrypted shares of this member's seed and mask key for each member, with digests by which the learner
         recognises false shares."""
-        parameters, me, public = self.terms, self._keys.peer_id, self._mask_key.public
+        parameters, me, public = self.parameters, self._keys.peer_id, self._mask_key.public
         seeds, keys = (
             secret_sharing.split(
                 secret,
@@ -89,7 +89,7 @@ class Member:
 
     def take_dealers(self, message: Dealers) -> bool:
         """Accepts the list of members that sent secret shares, and decrypts the shares. False for a repeated list."""
-        parameters, digest = self.terms, lists.digest(message.listed)
+        parameters, digest = self.parameters, lists.digest(message.listed)
         if self._accepted.get(lists.DEALERS) == digest:
             return False
         listed = self._open(lists.DEALERS, message.listed, part_of=parameters.roster, among=self._channels)
@@ -111,7 +111,7 @@ class Member:
     def report(self, values: npt.NDArray[np.int64], features: tuple[float, ...] = ()) -> Report:
         """Masks and seals the member's vector. Send only one vector per sum: two would reveal their difference."""
         assert self._held  # otherwise there are no pair masks
-        parameters, numbers = self.terms, (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
+        parameters, numbers = self.parameters, (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
         content = msgspec.msgpack.encode(MaskedVector(features, numbers))
         return Report(parameters.round_id, parameters.roster, self._seal("vector", content))
 
@@ -147,7 +147,7 @@ class Member:
         return Shares(self._seal("opened shares", b"".join(shares)))
 
     def _open(self, kind: str, envelope: bytes, *, part_of: bytes, among: Container[int]) -> MemberList:
-        listed = lists.open_list(kind, envelope, part_of=part_of, keys=self._keys, learner=self.terms.learner)
+        listed = lists.open_list(kind, envelope, part_of=part_of, keys=self._keys, learner=self.parameters.learner)
         if not all(place in among for place in listed.places):
             raise RosterMismatch("the list has a member that does not take part in the sum")
         if self._place not in listed.places:
@@ -161,27 +161,30 @@ class Member:
             raise RosterMismatch("the learner signed two different lists")
 
     def _check_minimum(self, listed: int) -> None:
-        if listed < self.terms.group.minimum:
+        if listed < self.parameters.group.minimum:
             raise RosterMismatch(
-                f"the list has {listed} members, but the sum needs the noise of at least {self.terms.group.minimum}"
+                f"the list has {listed} members, but the sum needs the noise of at least"
+                f" {self.parameters.group.minimum}"
             )
 
     def _check_quorum(self, confirmed: int) -> None:
-        if confirmed < self.terms.group.quorum:
-            raise RosterMismatch(f"{confirmed} members confirmed the list; {self.terms.group.quorum} are needed")
+        if confirmed < self.parameters.group.quorum:
+            raise RosterMismatch(f"{confirmed} members confirmed the list; {self.parameters.group.quorum} are needed")
 
     def _tags(self, *, outgoing: bool) -> list[bytes]:
         """Returns the confirmation tags that this member sends to (``outgoing``) or expects from each summed member. A
         tag depends on its direction, so the learner cannot pass a member's own tag back to it as a confirmation."""
-        me, members = self._keys.peer_id, self.terms.members
-        info = self.terms.info("confirmation", self._accepted.get(lists.SUMMED, b""))
+        me, members = self._keys.peer_id, self.parameters.members
+        info = self.parameters.info("confirmation", self._accepted.get(lists.SUMMED, b""))
         return [
             pair_masks.tag(self._channels[peer], info=info + (me + members[peer] if outgoing else members[peer] + me))
             for peer in self._summed
         ]
 
     def _seal(self, purpose: str, content: bytes) -> bytes:
-        return self._keys.seal(self.terms.round_key, content, info=self.terms.info(purpose, self._keys.peer_id))
+        return self._keys.seal(
+            self.parameters.round_key, content, info=self.parameters.info(purpose, self._keys.peer_id)
+        )
 
 
 def box_binding(info: bytes, dealer: bytes, holder: bytes, mask_key: bytes) -> bytes:

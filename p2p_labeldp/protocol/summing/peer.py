@@ -121,7 +121,7 @@ class SummingPeer(Peer):
 
     def _reply(self, member: Member, message: Request, now: float) -> Message:
         match message:
-            case GetDeal() if message.roster == member.terms.roster:
+            case GetDeal() if message.roster == member.parameters.roster:
                 return member.deal
             case Dealers():
                 if member.take_dealers(message):
@@ -142,7 +142,7 @@ class SummingPeer(Peer):
 
     def _release(self, member: Member, now: float) -> Report:
         """Spends the label, and returns it with this peer's share of the noise, masked and sealed."""
-        parameters, example, opened = member.terms, self.example, self.opened
+        parameters, example, opened = member.parameters, self.example, self.opened
         mechanism = counts.mechanism_of(opened)
         assert opened.manifest.target_epsilon is not None
         release = Summed(
@@ -211,4 +211,4 @@ class SummingPeer(Peer):
                 case Summands() as summands:
                     self._member.take_summands(summands)
         if past.reported is not None:
-            self._report = Report(self.opened.round_id, self._member.terms.roster, past.reported.sealed)
+            self._report = Report(self.opened.round_id, self._member.parameters.roster, past.reported.sealed)

@@ -88,12 +88,13 @@ def tells_who_asked_whom(fact: Event, learner: set[str]) -> bool:
 
     ``learner`` has the short ids of the learner, whose own exchanges reveal nothing.
     """
-    match fact:
+    event = fact
+    match event:
         case events.Asked() | events.Answered():
             return True
         case events.Exchanged():  # a deployed learner records only its own
-            return fact.peer != "learner" and fact.to not in learner
+            return event.peer != "learner" and event.to not in learner
         case events.Rejected():  # version 0.1.0 named the kind of call and its sender
-            return fact.about.startswith((events.CALL, f"{Ask.__name__} of "))
+            return event.about.startswith((events.CALL, f"{Ask.__name__} of "))
         case _:
             return False

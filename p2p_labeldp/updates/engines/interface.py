@@ -218,19 +218,20 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
 
 def specs_of(study: UpdateStudy, *, learner: Address, ordinals: Iterable[int] | None = None) -> list[ContributorSpec]:
     """Returns the input of each peer. Without a seed, each gets a new secret."""
+    local = study
     return [
         ContributorSpec(
             ordinal=i,
-            features=tuple(study.features[i].tolist()),
-            label=int(study.labels[i]),
-            classes=study.terms.classes,
+            features=tuple(local.features[i].tolist()),
+            label=int(local.labels[i]),
+            classes=local.terms.classes,
             learner=learner,
-            seed=study.seed,
-            secret=os.urandom(32) if study.seed is None else None,
-            budget=study.budget,
-            epsilon=study.terms.epsilon_direction + study.terms.epsilon_magnitude,
+            seed=local.seed,
+            secret=os.urandom(32) if local.seed is None else None,
+            budget=local.budget,
+            epsilon=local.terms.epsilon_direction + local.terms.epsilon_magnitude,
         )
-        for i in (range(len(study)) if ordinals is None else ordinals)
+        for i in (range(len(local)) if ordinals is None else ordinals)
     ]
 
 

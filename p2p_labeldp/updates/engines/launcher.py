@@ -22,17 +22,18 @@ def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Traine
     Raises:
         TransportError: The learner or the zygote did not start, or crashed.
     """
-    order = msgspec.msgpack.encode(Order(terms=study.terms, seed=study.seed))
+    local = study
+    order = msgspec.msgpack.encode(Order(terms=local.terms, seed=local.seed))
     output = conduct(
         learner="updates.engines.learner",
         zygote="updates.engines.zygote",
         block=loopback_addresses.claim(1),
-        peers=len(study),
+        peers=len(local),
         order=lambda _waited: (order, None),  # the learner decides how long rounds take
-        specs=lambda where: specs_of(study, learner=where),
-        packed=sharing.peers_per_process(len(study), study.peers_per_process),
+        specs=lambda where: specs_of(local, learner=where),
+        packed=sharing.peers_per_process(len(local), local.peers_per_process),
         on_fact=on_fact,
-        simulated_period=min(study.terms.poll_seconds, study.terms.round_seconds) if study.simulated_clock else None,
+        simulated_period=min(local.terms.poll_seconds, local.terms.round_seconds) if local.simulated_clock else None,
     )
     learner = handed_over(output.handed_over, HandedOver)
     return Trained(

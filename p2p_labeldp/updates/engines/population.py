@@ -93,10 +93,11 @@ class _SecretPeers(_Peers):
 
 def play(study: UpdateStudy) -> Trained:
     """Runs all rounds."""
-    began, peers = time.monotonic(), _SecretPeers(study) if study.seed is None else SeededPeers(study)
+    local = study
+    began, peers = time.monotonic(), _SecretPeers(local) if local.seed is None else SeededPeers(local)
     manifest, parameters = peers.manifest, peers.model.initial(PUBLIC_SEED)
-    average, counts = manifest.average, np.zeros(len(study), dtype=np.int64)
-    affordable = PeerLedger(epsilon=manifest.mechanism.epsilon, budget=study.budget).affordable
+    average, counts = manifest.average, np.zeros(len(local), dtype=np.int64)
+    affordable = PeerLedger(epsilon=manifest.mechanism.epsilon, budget=local.budget).affordable
     most = MANY if affordable is None else affordable  # a budget below the epsilon of one report allows none
     cohorts = []
     for number in range(manifest.rounds):

@@ -27,9 +27,10 @@ LEARNER = Address(transparent_keys(b"learner").peer_id, "learner", 1)
 
 def cast(study: UpdateStudy) -> tuple[Aggregator, list[tuple[ContributorSpec, KeyRing]]]:
     """Creates the learner and the peers of a run. The result is the same in every process."""
+    local = study
     keys, run_keys = transparent_keys(b"learner"), transparent_keys(b"run")
-    nonce = None if study.seed is None else study.seed.to_bytes(16, "big")  # the same seed must give the same manifest
-    manifest = study.terms.manifest(run_key=run_keys.sealing_public, opened=0.0, nonce=nonce)
+    nonce = None if local.seed is None else local.seed.to_bytes(16, "big")  # the same seed must give the same manifest
+    manifest = local.terms.manifest(run_key=run_keys.sealing_public, opened=0.0, nonce=nonce)
     envelope = sign_manifest(manifest, keys)
     opened = open_federation(envelope, keys=keys, learner=keys.peer_id)
     aggregator = Aggregator(
@@ -38,20 +39,21 @@ def cast(study: UpdateStudy) -> tuple[Aggregator, list[tuple[ContributorSpec, Ke
         initial=model_of(manifest).initial(PUBLIC_SEED),
         keys=keys,
         run_keys=run_keys,
-        randomness=randomness.secure() if study.seed is None else Replay(study.seed, 0),
+        randomness=randomness.secure() if local.seed is None else Replay(local.seed, 0),
     )
-    specs = specs_of(study, learner=LEARNER)
+    specs = specs_of(local, learner=LEARNER)
     return aggregator, [(spec, transparent_keys(spec.coins().identity())) for spec in specs]
 
 
 def play(study: UpdateStudy, *, latency: tuple[float, float] = DEFAULT_LATENCY) -> Trained:
     """Runs all rounds on a network without faults."""
-    rng = random.Random(randomness.study_word(study.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
+    local = study
+    rng = random.Random(randomness.study_word(local.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
     network = VirtualNetwork(rng=rng, latency=latency)
-    aggregator, peers = cast(study)
+    aggregator, peers = cast(local)
     network.begin(aggregator, LEARNER)
     for spec, keys in peers:
-        network.at(joins_at(study.seed, spec.ordinal), partial(join, network, aggregator.opened, spec, keys))
+        network.at(joins_at(local.seed, spec.ordinal), partial(join, network, aggregator.opened, spec, keys))
     manifest = aggregator.opened.manifest
     network.run(until=(manifest.rounds + 2) * (manifest.round_seconds + manifest.poll_seconds) + 10.0)
     over = max(event.at for event in network.facts)  # the network's clock runs on to timers that no longer matter

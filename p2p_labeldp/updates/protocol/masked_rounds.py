@@ -96,7 +96,7 @@ class MaskedContributor(StateMachine):
 
     def _open(self, data: bytes) -> Member:
         this_round = replace(self._run, round_id=lists.digest(data))
-        if self._round is None or self._round[0].terms != this_round:
+        if self._round is None or self._round[0].parameters != this_round:
             opening = decode_payload(data, _decoder)
             lists.check_length(opening.parameters, size=8, count=this_round.length)
             if opening.run_id != self._run.round_id or not self._number < opening.number < self._rounds:

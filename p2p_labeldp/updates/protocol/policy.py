@@ -58,11 +58,12 @@ class UpdatePolicy:
         refusal would then show how often it was sampled. Epsilon is that of the mechanism that the peer itself built
         from the manifest.
         """
+        is_local = study
         manifest = opened.manifest
         epsilon, expected = opened.mechanism.epsilon, admission.described(self.enrolment_key)
-        if manifest.study != study:
+        if manifest.study != is_local:
             kinds = {True: "a local run", False: "a deployment"}
-            return f"policy: the run is {kinds[manifest.study]}, this peer belongs to {kinds[study]}"
+            return f"policy: the run is {kinds[manifest.study]}, this peer belongs to {kinds[is_local]}"
         if self.learner is not None and opened.learner != self.learner:
             return f"policy: learner {opened.learner.hex()} instead of {self.learner.hex()}"
         if self.classes is not None and manifest.classes != self.classes:
@@ -75,6 +76,6 @@ class UpdatePolicy:
             return f"policy: epsilon {epsilon:g} of a report above the limit of {self.budget:g} for all reports"
         if manifest.enrolment_key != self.enrolment_key:
             return f"policy: {admission.described(manifest.enrolment_key)} instead of {expected}"
-        if not study and manifest.local_steps > MOST_LOCAL_STEPS:
+        if not is_local and manifest.local_steps > MOST_LOCAL_STEPS:
             return f"policy: {manifest.local_steps} local steps; at most {MOST_LOCAL_STEPS} are accepted"
         return None
