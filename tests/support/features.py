@@ -25,6 +25,8 @@ _LACKING = {
             "a limit of open files",
             "limits of processes",
             "uvloop",
+            "files with holes",  # unless a program asks for them; `truncate` would fill the disk
+            "the module resource",
         },
     ),
     "this system": (not FORKS, {"/proc", "forked peers"}),

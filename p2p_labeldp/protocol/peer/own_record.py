@@ -91,7 +91,8 @@ class OwnRecord:
         """Sends the record to the learner until it replies. ``then`` gets whether that was in time, and ``now``.
 
         All peers register at about the same time, so silence mostly means that the learner has a long queue. The pauses
-        after silence are therefore long. If the record was lost, the learner also fetches it by itself.
+        after silence therefore grow to two minutes; with half a minute, 455 peers kept a slow learner busy for an hour.
+        If the record was lost, the learner also fetches it by itself.
         """
         began, silence, self._on_registered = now, MAX_SECONDS_A_SEND, then
 
@@ -104,7 +105,7 @@ class OwnRecord:
         def send(now: float) -> None:
             nonlocal silence
             self._peer.set_alarm(_REGISTER_ALARM, now + silence, send)
-            silence = min(2 * silence, waiting.QUIET_SECONDS)
+            silence = min(2 * silence, waiting.SLOW_SECONDS)
             self._peer.send(self._context.learner, self._push, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
 
         send(now)

@@ -61,6 +61,7 @@ def test_only_regular_files_are_read(one, name):
 
 
 @pytest.mark.parametrize("name", FILES)
+@needs("files with holes")
 def test_a_huge_sparse_file_is_refused(one, name):
     _, directory = one
     os.truncate(directory / name, 1 << 40)
