@@ -8,7 +8,7 @@ import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.fault_search import letter_faults, made_up_members, pauses, presets, scenario
+from p2p_labeldp.fault_search import letter_faults, made_up_members, presets, scenario
 from p2p_labeldp.fault_search.scenario import Scenario
 from p2p_labeldp.fault_search.scenario_run import ScenarioRun
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -21,10 +21,10 @@ from p2p_labeldp.randomness import ShareWords
 from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash
 
 CRASHES_AT = {
-    **dict.fromkeys(("TimedBy", "AskedFor", "AnsweredWith", "HeldBox"), "TookList"),
+    **dict.fromkeys(("TimedBy", "AskedFor", "AnsweredWith", "HeldBox", "TookPool"), "TookList"),
     **dict.fromkeys(("Flipped", "Ready", "Cleared"), "Summed"),
-    "Heard": "Replied",
-    "Closed": "StepEnded",
+    **dict.fromkeys(("Heard", "Pooled"), "Replied"),
+    **dict.fromkeys(("Closed", "Certified"), "StepEnded"),
 }
 """Crash points for masked sums: maps each stored event of resampling to the event that replaces it."""
 
@@ -37,7 +37,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     """
     if preset == presets.SPLIT:
         raise ConfigurationError("'split' given, but masked counts have no pool; use learner or any", field="--faults")
-    if preset in (*made_up_members.PRESETS, pauses.PRESET, letter_faults.PRESET):
+    if preset in (*made_up_members.PRESETS, letter_faults.PRESET):
         raise ConfigurationError(f"{preset!r} given, but it is only for resampling; use learner", field="--faults")
     preset = presets.MIXED if preset == presets.ANY else preset
     drawn = scenario.draw(seed, preset, early_endings=early_endings, adversary=scenario.RELEASED)
@@ -99,6 +99,19 @@ class SumScenarioRun(ScenarioRun):
         for party, machine in self._machines.items():
             if self.network.alive(self._ids[party]) and not machine.over:
                 yield f"party {party} never ended"
+        if self._all_came_back():
+            yield from self._without_sum(learner)
+
+    def _without_sum(self, learner: SumCollector) -> Iterator[str]:
+        """Yields a line for each refused roster, and for each group without a sum that no member has left."""
+        for event in self._events:
+            if isinstance(event, Ended) and event.outcome is Outcome.REFUSED:
+                yield f"peer {event.peer} refused an honest roster ({event.reason})"
+        left = self._left_joining | self._left_roster
+        for group, roster in learner.rosters.items():
+            is_large = len(roster.members) >= self.study.terms.minimum_size
+            if is_large and not any(one in learner.reports or self._name(one) in left for one in roster.members):
+                yield f"group {group} got no sum, although all parties came back in time"
 
     def _wrong_sums(self, learner: SumCollector) -> Iterator[str]:
         """Recomputes each group's sum without masks, and yields a message wherever the learner's sum is wrong."""

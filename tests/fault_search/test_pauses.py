@@ -11,6 +11,7 @@ from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.own_record import OwnRecord
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash, Leave, Restart, Sleep
 
 pytestmark = pytest.mark.slow
@@ -21,6 +22,15 @@ def test_long_pauses_break_no_invariant(early_endings, adversary):
     found = search.search(0, "pauses", 30, early_endings=early_endings, adversary=adversary)
     assert found.failures == []
     assert found.reports > 100
+
+
+def test_a_masked_sum_survives_the_same_accidents(monkeypatch):
+    found = search.search(0, "pauses", 12, mechanism="masked_counts", early_endings=True)
+    assert found.failures == []
+    assert found.reports > 60
+    monkeypatch.setattr(GroupSum, "_is_overdue", lambda self, now: now >= self._began + 10 > 10)  # the control
+    [failure] = search.search(0, "pauses", 30, mechanism="masked_counts", early_endings=True, enough=1).failures
+    assert "got no sum, although all parties came back in time" in failure.broken[0]
 
 
 def learner_gives_up(patch):

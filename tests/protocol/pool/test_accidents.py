@@ -105,6 +105,13 @@ def test_no_member_refuses_a_roster_because_of_a_peer_that_the_learner_could_not
     assert played.outcomes == dict.fromkeys(REST, Outcome.REPORTED) | dict.fromkeys(FEW, Outcome.LATE)
 
 
+def test_a_peer_hardly_repeats_its_registration_to_a_silent_learner():
+    played, pushes = WaitingRound(), []
+    played.network.taps.append(lambda _from, _to, one: pushes.append(one) if isinstance(one, Push) else one)
+    played.start(0).play(600)
+    assert 4 <= len(pushes) <= 9  # with a pause of half a minute, the peers of the demo would swamp a slow learner
+
+
 def test_a_member_that_returns_at_another_address_without_its_roster_is_found():
     assert waiting().move(5).start(*FEW).play(60).reported == ALL
 

@@ -11,6 +11,7 @@ from support.rounds.hand_driven_updates import Disk, aggregator, contributor, fa
 from p2p_labeldp import config
 from p2p_labeldp.events import Averaged, Outcome
 from p2p_labeldp.protocol.messages import Refusal, RoundReply
+from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.runtime.effects import Persist, Send
 from p2p_labeldp.updates import public_run
 from p2p_labeldp.updates.public_rows import PublicRows
@@ -70,30 +71,40 @@ def test_a_peer_does_not_wait_for_a_learner_that_has_begun_another_run():
 
 
 def played(fault, *, begins, seconds, patience=0.0):
-    """Runs all rounds. The learner is `frozen`, `killed` or `cut off` from all peers for a time.
+    """Runs all rounds. For a time, the learner is `frozen`, `killed` or `cut off` from all peers. The fault can also
+    be `all killed`, or `peers asleep` with clocks that stand still.
 
     Returns the number of answers in each round, the peers' outcomes, and the time at which the last party ended.
     """
     disk, answers = Disk(), []
-    learner, peers = aggregator(RUN, patience=patience), [contributor(i, RUN) for i in range(RUN.population)]
-    for ordinal, peer in enumerate(peers):
+    ledgers = [UpdateLedger(budget=None) for _ in range(RUN.population)]
+
+    def started(ordinal, now):
+        peer = contributor(ordinal, RUN, ledger=ledgers[ordinal])
         peer._rng = random.Random(ordinal)  # each peer asks at times of its own
-    for party in (learner, *peers):
-        party.start(0.0)
+        peer.start(now)
+        return peer
+
+    learner, peers = aggregator(RUN, patience=patience), [started(i, 0.0) for i in range(RUN.population)]
+    learner.start(0.0)
     for tick in itertools.count():
         now = tick / 4
         away = begins <= now < begins + seconds
-        if fault == "killed" and now == begins + seconds:
+        of_peers = now - min(max(now - begins, 0), seconds) * (fault == "peers asleep")
+        if fault == "all killed" and now == begins + seconds:
+            peers = [started(i, now) for i in range(RUN.population)]
+        if fault in ("killed", "all killed") and now == begins + seconds:
             learner = aggregator(RUN, log=disk.facts, patience=patience)
             learner.start(now)
-        if not away or fault == "cut off":
+        if not away or fault in ("cut off", "peers asleep"):
             learner.wake(now)
-        for peer in peers:
-            for request in requests_of(peer, now):
+        for peer in () if away and fault in ("all killed", "peers asleep") else peers:
+            for request in requests_of(peer, of_peers):
                 if away or learner.over:
-                    peer.failed(request.send_id, "timeout", now)
+                    peer.failed(request.send_id, "timeout", of_peers)
                 else:
-                    peer.answered(request.send_id, learner.receive(request.message, peer._keys.peer_id, now), now)
+                    reply = learner.receive(request.message, peer._keys.peer_id, now)
+                    peer.answered(request.send_id, reply, of_peers)
         effects = learner.effects()
         answers += [event.answers for event in facts_of(effects, Averaged)]
         for effect in effects:
@@ -105,7 +116,7 @@ def played(fault, *, begins, seconds, patience=0.0):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("fault", ["frozen", "killed"])
+@pytest.mark.parametrize("fault", ["frozen", "killed", "all killed"])
 @pytest.mark.parametrize("seconds", [20, 150, 420])
 @pytest.mark.parametrize("begins", [0.25, 2.0, 4.5])
 def test_every_peer_answers_every_round_although_the_learner_is_away(fault, begins, seconds):
@@ -114,11 +125,12 @@ def test_every_peer_answers_every_round_although_the_learner_is_away(fault, begi
     assert ended < begins + seconds + 60
 
 
-def test_a_patient_learner_spends_no_round_while_it_hears_no_peer():
+@pytest.mark.parametrize("fault", ["cut off", "peers asleep"])
+def test_a_patient_learner_spends_no_round_while_it_hears_no_peer(fault):
     """The rounds are shorter than the silence that the learner takes for an outage, so the first few pass."""
-    patient, outcomes, _ = played("cut off", begins=2.0, seconds=420, patience=DAY)
+    patient, outcomes, _ = played(fault, begins=2.0, seconds=420, patience=DAY)
     assert (patient[-1], outcomes) == (RUN.population, {Outcome.REPORTED})
-    assert played("cut off", begins=2.0, seconds=420)[0][-1] == 0
+    assert played(fault, begins=2.0, seconds=420)[0][-1] == 0
 
 
 @pytest.mark.parametrize(("patience", "first_round_ends"), [(0.0, 300.0), (DAY, 300.0 + DAY)])
