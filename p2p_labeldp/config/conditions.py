@@ -66,7 +66,7 @@ class Conditions(Section, frozen=True, kw_only=True):
         return int((peer + 1) * self.without_port + 1e-9) == int(peer * self.without_port + 1e-9)
 
     def refuse(self) -> None:
-        """Raises an error that names the first key which is set. It remains for programs of earlier releases."""
+        """Raises an error that names the first key which is set."""
         for field in msgspec.structs.fields(self):
             if (value := getattr(self, field.name)) != field.default:
                 needs = with_options("it needs {}; remove the key", "--engine virtual")

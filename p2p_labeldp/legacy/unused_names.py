@@ -78,3 +78,7 @@ def in_python(text: str) -> str:
 def number_of(number: int, noun: str) -> str:
     """Returns text such as ``1 cluster`` or ``2 clusters``."""
     return counted(number, noun)
+
+
+def check_system() -> None:
+    """Does nothing, because the engine runs on every system. Earlier releases refused Windows here."""

@@ -160,19 +160,11 @@ def plan_for(size: int, terms: RosterParameters, *, rule: Rule | None = None) ->
     """
     parameters = terms
     classes = len(parameters.classes)
-    if (
-        getattr(parameters, "masking", None) is not None
-    ):  # parameters that programs of version 0.1 define have no such field
+    if getattr(parameters, "masking", None) is not None:  # those that programs of version 0.1 define lack this field
         plan = _plan(size, None, largest_flip(classes), parameters.tolerated_loss, classes, Rule.VERSION_0_2)
         return replace(plan, delta=0.0)
-    return _plan(
-        size,
-        parameters.target_epsilon,
-        parameters.flip_probability,
-        parameters.tolerated_loss,
-        classes,
-        rule or _rule(parameters),
-    )
+    epsilon, flip = parameters.target_epsilon, parameters.flip_probability
+    return _plan(size, epsilon, flip, parameters.tolerated_loss, classes, rule or _rule(parameters))
 
 
 def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:

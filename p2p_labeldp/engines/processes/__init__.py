@@ -7,10 +7,6 @@ decides how many peers share a process, and ``capacity`` computes how many a com
 from p2p_labeldp.engines import table
 
 
-def check_system() -> None:
-    """Does nothing, because the engine runs on every system. Earlier releases refused Windows here."""
-
-
 def check_engine(engine: str) -> str:
     """Returns ``engine`` if there is one of that name."""
     table.named(engine)

@@ -15,7 +15,7 @@ from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, check_number
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.updates.accounting.epsilon import PeerLedger
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
-from p2p_labeldp.updates.mechanisms.spherical_cap import cap, log_gap_of
+from p2p_labeldp.updates.mechanisms.spherical_cap import cap
 
 
 def _of_parameters(cls: type[PrivUnit2], *, dimension: int, gamma: float, cap_probability: float) -> PrivUnit2:
@@ -82,3 +82,9 @@ other_ones = property(other_ones_of)
 
 def reversed_pair(self: Pair) -> Pair:
     return Pair(left=self.right, right=self.left, omitted=self.omitted)
+
+
+def log_gap_of(gamma: float) -> float:
+    """Returns log(1 - gamma^2) for a threshold 0 < gamma < 1."""
+    check_number(gamma, "gamma", above=0, below=1)
+    return math.log1p(-gamma * gamma) if gamma < 0.5 else math.log1p(-gamma) + math.log1p(gamma)

@@ -24,7 +24,7 @@ arithmetic.
 import math
 from dataclasses import dataclass
 
-from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 MAX_DIMENSION = 10**8
 """Largest dimension for which the constants are tested. One vector then takes 0.8 GB."""
@@ -110,12 +110,6 @@ def cap(dimension: int, log_gap: float) -> Cap:
         log_ratio=log_ratio,
         log_slack=log_slack,
     )
-
-
-def log_gap_of(gamma: float) -> float:
-    """Returns log(1 - gamma^2) for a threshold 0 < gamma < 1."""
-    check_number(gamma, "gamma", above=0, below=1)
-    return math.log1p(-gamma * gamma) if gamma < 0.5 else math.log1p(-gamma) + math.log1p(gamma)
 
 
 def _slack_series(dimension: int, gap: float) -> float:

@@ -5,10 +5,11 @@ import math
 import pytest
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy.research.methods import log_gap_of
 from p2p_labeldp.updates.mechanisms import privunit_calibration
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.privunit_calibration import exact, log_constant, theorem1
-from p2p_labeldp.updates.mechanisms.spherical_cap import cap, log_gap_of
+from p2p_labeldp.updates.mechanisms.spherical_cap import cap
 
 EPSILONS = [1e-6, 1e-3, 0.1, 1.0, 4.0, 16.0, 50.0, 250.0, 1e3, 1e4, 1e5]
 DIMENSIONS = [1, 2, 3, 5, 10, 100, 1000, 100_000, 4_000_000]
