@@ -11,7 +11,7 @@ USER_AGENT = "p2p-labeldp/2"  # with the version of the protocol
 DETAIL = "p2p-detail"  # field of a response that says why a request was refused; for people, and not signed
 TOO_MANY = 429  # Too Many Requests (RFC 6585, section 4)
 
-MAX_BODY_BYTES = 1 << 20
+MAX_BODY_BYTES = 1 << 20  # ``codec.MAX_MESSAGE_BYTES`` must allow as much
 MAX_FIELD_BYTES = 1024  # longest name or value of a header field; our longest value has 370 bytes
 MAX_FIELDS = 32  # our requests have 9
 
