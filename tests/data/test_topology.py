@@ -131,7 +131,8 @@ def test_disconnected_graph_is_refused_and_an_unreachable_peer_named(tmp_path):
 
 
 def test_unreadable_file_is_refused(tmp_path):
-    for path, text in ((None, "missing"), (str(tmp_path / "none"), "No such file"), (str(tmp_path), "Is a directory")):
+    folder = "(Is a directory|Permission denied)"  # the second is what Windows says
+    for path, text in ((None, "missing"), (str(tmp_path / "none"), "No such file"), (str(tmp_path), folder)):
         with pytest.raises(ConfigurationError, match=rf"^topology\.path: .*{text}"):
             neighbours("file", 4, degree=6, seed=0, path=path)
 

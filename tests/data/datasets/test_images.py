@@ -50,7 +50,7 @@ def test_argument_has_priority_over_the_environment_variable(tiny, tmp_path, mon
     assert local_files.data_directory() == tiny
     assert local_files.data_directory(tmp_path) == tmp_path
     monkeypatch.delenv("P2P_LABELDP_DATA")
-    assert local_files.data_directory().name == "p2p-labeldp"
+    assert "p2p-labeldp" in local_files.data_directory().parts[-2:]  # Windows adds a folder `Cache`
 
 
 def test_missing_file_says_how_to_get_it(tiny):
