@@ -9,6 +9,7 @@ import tempfile
 from pathlib import Path
 
 import pytest
+from support.features import WINDOWS
 from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli import main
@@ -109,12 +110,15 @@ def test_result_of_an_earlier_round_does_not_erase_the_unfinished_one(monkeypatc
     assert round_in_state() is not None
 
 
+TO_END = "press Ctrl-C, start the learner without" if WINDOWS else f"run `kill -USR1 {os.getpid()}`"
+
+
 @pytest.mark.parametrize(
     ("options", "text"),
     [
         ([], "ends this round for good, and labels that are spent by then get no report; add --key and --exit-status"),
         (["--key", "k"], "; add --exit-status to prevent that"),
-        (KEPT, f"only interrupt the round; to end it early, run `kill -USR1 {os.getpid()}`"),
+        (KEPT, f"only interrupt the round; to end it early, {TO_END}"),
     ],
     ids=["bare", "with a key", "with both"],
 )

@@ -3,14 +3,17 @@
 import ast
 import importlib
 import inspect
+import re
 import runpy
 import sys
 from pathlib import Path
 
 import pytest
+from support.features import needs
 
 ROOT = Path(__file__).parents[2]
 SCRIPTS = sorted([*ROOT.glob("simulations/*.py"), *ROOT.glob("benchmarks/*.py")])
+MEASURING = [one.stem for one in SCRIPTS if "\nimport resource\n" in one.read_text(encoding="utf-8")]
 SHARED = sorted(ROOT.glob("simulations/lib/*.py"))
 
 
@@ -34,7 +37,13 @@ def missing_names(source):
     return missing
 
 
-@pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.name)
+def needs_of(script):
+    """Some benchmarks measure their CPU time or memory with the module ``resource``, or import one that does."""
+    imports = set(re.findall(r"(?m)^(?:from|import) (\w+)", script.read_text(encoding="utf-8")))
+    return [needs("the module resource")] if imports & {"resource", *MEASURING} else []
+
+
+@pytest.mark.parametrize("script", [pytest.param(one, marks=needs_of(one), id=one.name) for one in SCRIPTS])
 def test_script_imports_and_prints_its_help(script, monkeypatch, capsys):
     monkeypatch.syspath_prepend(script.parent)
     monkeypatch.setattr(sys, "argv", [script.name, "--help"])

@@ -3,6 +3,7 @@
 import msgspec
 import numpy as np
 import pytest
+from support.features import WINDOWS
 from support.inputs.table_formats import named, noted, told
 
 from p2p_labeldp.data import user_tables
@@ -172,7 +173,8 @@ def test_all_questions_come_at_once_and_the_ready_command_answers_them(tmp_path)
     last, choices = ready_command.settled(found, Choices(), found.again)
     assert (last.questions, len(last.table)) == ((), ROWS)
     command = ready_command.ready_command("my table.csv", "state", choices)
-    assert command.startswith("p2p-labeldp run 'my table.csv' --label state --leave-out sleep --leave-out diet --read ")
+    table = '"my table.csv"' if WINDOWS else "'my table.csv'"
+    assert command.startswith(f"p2p-labeldp run {table} --label state --leave-out sleep --leave-out diet --read ")
 
 
 def test_a_saved_reading_gives_new_rows_the_same_features_in_any_order(tmp_path):

@@ -18,15 +18,15 @@ def setting(*overrides):
 
 
 @pytest.mark.parametrize(
-    ("system", "variable", "spawns"),
+    ("system", "variable", "expected"),
     [("linux", "", False), ("linux", "0", False), ("linux", "1", True), ("darwin", "", True), ("win32", "0", True)],
 )
-def test_only_linux_forks_and_only_without_the_variable(monkeypatch, system, variable, spawns):
+def test_only_linux_forks_and_only_without_the_variable(monkeypatch, system, variable, expected):
     monkeypatch.setenv(SPAWN_VARIABLE, variable)
     with monkeypatch.context() as patch:
         patch.setattr(sys, "platform", system)
-        assert spawns() == spawns
-        assert (sharing.processes(455, setting()) == 455) != spawns
+        assert spawns() == expected
+        assert (sharing.processes(455, setting()) == 455) != expected
 
 
 @pytest.mark.parametrize(("cores", "processes"), [(None, 2), (1, 2), (4, 4), (64, 8)])
