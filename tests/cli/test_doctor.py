@@ -5,7 +5,7 @@ import json
 import pytest
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.engines.processes import sharing
+from p2p_labeldp.engines.processes import capacity, sharing
 from p2p_labeldp.engines.processes.capacity import PEER_BYTES, SHARED_BYTES, SHARING_PEER_BYTES
 from p2p_labeldp.runtime.processes import SPAWNED_BYTES, machine_limits, spawns
 
@@ -13,7 +13,7 @@ from p2p_labeldp.runtime.processes import SPAWNED_BYTES, machine_limits, spawns
 @pytest.fixture(params=["forked", "spawned"])
 def room_for_fifty(request, monkeypatch):
     spawned = request.param == "spawned"
-    monkeypatch.setattr(sharing, "spawns", lambda: spawned)
+    monkeypatch.setattr(capacity, "spawns", lambda: spawned)
     needed = sharing.default_processes() * SPAWNED_BYTES + 50 * SHARING_PEER_BYTES if spawned else 50 * PEER_BYTES
     found = machine_limits.read()
     values = {name: getattr(found, name) for name in found.__dataclass_fields__}

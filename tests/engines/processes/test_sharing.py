@@ -8,7 +8,7 @@ import pytest
 
 from p2p_labeldp import config
 from p2p_labeldp.engines.processes import sharing
-from p2p_labeldp.runtime.processes import SPAWN_VARIABLE
+from p2p_labeldp.runtime.processes import SPAWN_VARIABLE, spawns
 
 pytestmark = pytest.mark.usefixtures("spawning")
 
