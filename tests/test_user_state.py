@@ -3,7 +3,7 @@
 import os
 
 import pytest
-from support.features import has_mode
+from support.features import WINDOWS, has_mode
 
 from p2p_labeldp.user_state import state_directory
 
@@ -15,7 +15,7 @@ def test_the_directory_is_created_for_the_user_alone(own_state):
 
 @pytest.mark.parametrize("value", ["", "relative"])
 def test_the_directory_is_in_the_home_unless_the_variable_is_an_absolute_path(value, monkeypatch, tmp_path):
-    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("USERPROFILE" if WINDOWS else "HOME", str(tmp_path))
     monkeypatch.setenv("XDG_STATE_HOME", value)
     assert state_directory() == tmp_path / ".local/state/p2p-labeldp"
 

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 import typer.main
+from support.features import needs
 from support.network import own_clock
 from support.public_names import ENTRIES
 from support.rounds import five_sites
@@ -171,6 +172,7 @@ def test_a_new_key_with_a_relative_path_is_named_in_full():
 
 
 @pytest.mark.parametrize("first", ["link.key", "real.key"])
+@needs("symbolic links")
 def test_a_link_to_a_key_has_the_state_file_of_that_key(first):
     Path("real.key").touch()
     try:

@@ -30,7 +30,7 @@ _LACKING = {
         },
     ),
     "this system": (not FORKS, {"/proc", "forked peers"}),
-    "Wine": (WINE, set()),
+    "Wine": (WINE, {"symbolic links"}),  # it reports success, but creates none
 }
 
 

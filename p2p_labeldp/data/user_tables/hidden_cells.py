@@ -145,3 +145,4 @@ def parse_xml(
     with archive.open(part) as file:
         while block := file.read(_BLOCK):
             parser.Parse(block)
+    parser.Parse(b"", True)  # from version 2.6 on, expat can hold back an element that spans blocks until the end

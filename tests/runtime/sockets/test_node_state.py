@@ -75,7 +75,7 @@ def test_a_file_that_is_in_use_is_refused_also_after_it_was_replaced(file):
             pass
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="links need a privilege there")
+@pytest.mark.skipif(sys.platform == "win32", reason="needs symbolic links, for which Windows asks a privilege")
 def test_a_link_shares_the_lock_and_the_content_of_its_target(file):
     (link := file.with_name("link")).symlink_to(file)
     with node_state.opened(link, ADA, CODEC) as kept:

@@ -35,6 +35,8 @@ def run(coroutine, *, step, limit):
         mock.patch.dict(HttpClient.__init__.__kwdefaults__, wall_clock=time.time),
         asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(clock)) as runner,
     ):
+        # On Windows, the loop would run every timer that is due within 16 ms at once, so this clock could stand still.
+        runner.get_loop()._clock_resolution = 1e-9
         runner.run(asyncio.wait_for(coroutine, limit))
 
 
