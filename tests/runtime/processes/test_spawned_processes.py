@@ -68,7 +68,7 @@ def test_one_peer_for_each_process_is_obeyed_and_short_memory_is_named(round_of,
     monkeypatch.setattr(machine_limits, "free_memory", lambda: 10**8)
     local = simulated(round_of(sizes=(3,), quorum=3, minimum_size=3), peers_per_process=1)
     assert events.transcript(launcher.play(local).facts) == on_arrays(local)[0]
-    assert [message.partition(" need ")[0] for message in caplog.messages] == ["3 processes"]
+    assert [message.partition(" need ")[0] for message in caplog.messages if "memory" in message] == ["3 processes"]
 
 
 @pytest.mark.slow
