@@ -12,7 +12,7 @@ from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.engines.virtual import cast, joins_at
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Flipped, Name, Outcome, Reason
-from p2p_labeldp.fault_search import made_up_members, misbehaviour, splitting
+from p2p_labeldp.fault_search import made_up_members, misbehaviour, splitting, storms
 from p2p_labeldp.fault_search.accidents import Accidents
 from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.fault_search.pool_witness import PoolWitness
@@ -102,6 +102,7 @@ class ScenarioRun:
         self.network = VirtualNetwork(
             rng=generator(scenario.seed, NETWORK), faults=scenario.faults, places=self._ids, watcher=self
         )
+        storms.watch(self.network, parties=len(self._disks))
         self._witness = PoolWitness(self.cast, self._name)
 
     @property

@@ -61,6 +61,7 @@ class _Request:
     last_at: float = 0.0
     rest: float = 0.0  # pause after its latest failure or refusal
     not_before: float = 0.0
+    hurried_at: float = -math.inf  # when a try last left between two beats
 
 
 class Retries:
@@ -128,8 +129,14 @@ class Retries:
         return waiting.pause_after(now - self._progress_at, kinds=self._kinds)
 
     def _hurry(self, request: _Request, now: float) -> None:
+        """Cancels a request's pause. If the next beat is far away, a try leaves at once, but only one for each beat.
+
+        That try hurries the other party in turn. Without the limit, two parties whose replies are lost would send each
+        other requests as fast as the network carries them.
+        """
         request.rest = request.not_before = 0.0
-        if self._rest(now) and self._open.get(request) is False:  # the next beat is far away
+        if 0 < self._rest(now) <= now - request.hurried_at and self._open.get(request) is False:
+            request.hurried_at = now
             self._make_due(request)
             self._send_due(now)
 

@@ -1,9 +1,11 @@
 """In a patient round, every cluster gets its pool if all parties come back, however long they were away."""
 
+import math
+
 import pytest
 from msgspec import structs
 
-from p2p_labeldp.fault_search import search
+from p2p_labeldp.fault_search import search, storms
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
@@ -12,6 +14,7 @@ from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.own_record import OwnRecord
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
+from p2p_labeldp.runtime.retries import Retries
 from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash, Leave, Restart, Sleep
 
 pytestmark = pytest.mark.slow
@@ -31,6 +34,21 @@ def test_a_masked_sum_survives_the_same_accidents(monkeypatch):
     monkeypatch.setattr(GroupSum, "_is_overdue", lambda self, now: now >= self._began + 10 > 10)  # the control
     [failure] = search.search(0, "pauses", 30, mechanism="masked_counts", early_endings=True, enough=1).failures
     assert "got no sum, although all parties came back in time" in failure.broken[0]
+
+
+def test_members_whose_answers_are_blocked_do_not_keep_each_other_calling(monkeypatch):
+    """In this scenario, the learner blocks the answers between two members and repeats some of their calls."""
+    scenario = search.draw(5987, "pauses", mechanism="resampling", early_endings=False)
+    monkeypatch.setattr(storms, "MESSAGES_A_PARTY", 3000)  # so that the control ends soon
+    assert search.play(scenario).broken == []
+    hurry = Retries._hurry
+
+    def hurry_every_time(self, request, now):
+        request.hurried_at = -math.inf
+        hurry(self, request, now)
+
+    monkeypatch.setattr(Retries, "_hurry", hurry_every_time)
+    assert "a storm of more than" in search.play(scenario).broken[0]
 
 
 def learner_gives_up(patch):

@@ -26,10 +26,10 @@ class Requests(Hand):
 
     def __init__(self, count, **settings):
         super().__init__(Caller())
-        self.retries, self.results = Retries(self.machine, "beat", beat=1.0, **settings), []
+        self.retries, self.results, self.hurry = Retries(self.machine, "beat", beat=1.0, **settings), [], []
         for number in range(count):
             made = address(number), Done(), lambda reply, *_: self.results.append(reply)
-            self.retries.add(lambda made=made: made, 0.0)
+            self.hurry.append(self.retries.add(lambda made=made: made, 0.0))
         self.settle()
 
     def tries(self, number):
@@ -93,6 +93,18 @@ def test_silent_members_do_not_keep_waiting_requests_from_their_turn():
     assert len(hand.sent(Done)) == 2
     hand.run(20.0)
     assert Counter(send.to for send in hand.sent(Done)) == {address(number): 1 for number in range(6)}
+
+
+def test_a_member_that_shows_itself_gets_one_try_at_once_but_not_one_for_every_sign():
+    """Two members whose replies are lost would otherwise call each other as fast as the network carries calls."""
+    hand = Requests(1, kinds=2)
+    hand.moments(0, until=300)
+    before, added = len(hand.tries(0)), []
+    for now in (300.1, 300.2, 300.3, 359.0, 360.2, 360.3):
+        hand.hurry[0](now)
+        hand.settle()
+        added.append(len(hand.tries(0)) - before)
+    assert added == [1, 1, 1, 1, 2, 2]
 
 
 class Learner:

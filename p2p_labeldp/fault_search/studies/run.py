@@ -10,6 +10,7 @@ from p2p_labeldp.auditing import site_invariants
 from p2p_labeldp.auditing.site_invariants import Row
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.events import Ended, Event, Outcome
+from p2p_labeldp.fault_search import storms
 from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.fault_search.scenario import LIARS, NETWORK, ScenarioResult, generator, outcome_name
 from p2p_labeldp.fault_search.scenario_run import BUGS
@@ -93,6 +94,7 @@ class StudyRun:
         self.network = VirtualNetwork(
             rng=generator(scenario.seed, NETWORK), faults=scenario.faults, places=ids, watcher=self
         )
+        storms.watch(self.network, parties=len(ids))
         self.witness = StudyWitness(lambda: self.network.now)
         self.raised: list[str] = []
         self.clocks: dict[int, float] = {}  # seconds by which the learner sets each site's clock ahead
