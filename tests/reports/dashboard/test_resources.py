@@ -6,7 +6,9 @@ from support.features import needs
 
 from p2p_labeldp.reports.dashboard.resources import look
 
-TICK = 1 / os.sysconf("SC_CLK_TCK")
+
+def seconds(ticks):
+    return ticks * (1 / os.sysconf("SC_CLK_TCK"))
 
 
 def process(proc, pid, parent, *, ticks=(0, 0, 0, 0), pss=None, name="python"):
@@ -25,7 +27,7 @@ def test_only_descendants_of_the_process_are_counted(tmp_path):
     process(tmp_path, 11, 10, ticks=(10, 0, 0, 0), pss=20)
     process(tmp_path, 12, 11, ticks=(0, 20, 0, 0), pss=30)
     process(tmp_path, 13, 1, ticks=(500, 0, 0, 0), pss=7000)
-    assert look(10, proc=tmp_path) == {"processes": 3, "cpu_seconds": 40 * TICK, "memory_bytes": 60 * 1024}
+    assert look(10, proc=tmp_path) == {"processes": 3, "cpu_seconds": seconds(40), "memory_bytes": 60 * 1024}
 
 
 @needs("/proc")
@@ -35,7 +37,7 @@ def test_ended_processes_and_missing_values_are_left_out(tmp_path):
     (tmp_path / "11" / "stat").unlink()
     (tmp_path / "12").mkdir()
     (tmp_path / "12" / "stat").write_text("")
-    assert look(10, proc=tmp_path) == {"processes": 1, "cpu_seconds": 7 * TICK}
+    assert look(10, proc=tmp_path) == {"processes": 1, "cpu_seconds": seconds(7)}
 
 
 @needs("/proc")
