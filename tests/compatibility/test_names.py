@@ -182,6 +182,20 @@ def test_importing_everything_from_a_module_gives_its_moved_names_too():
     assert not [name for name in names if name.startswith("_") and name != "__builtins__"]
 
 
+def test_the_engine_of_processes_keeps_the_names_with_which_it_refused_windows():
+    from p2p_labeldp.engines.processes import NOT_ON_WINDOWS, ConfigurationError, check_system
+
+    assert ConfigurationError is p2p_labeldp.errors.ConfigurationError
+    assert NOT_ON_WINDOWS.startswith("'processes' does not run on Windows")
+    assert check_system() is None
+
+
+def test_the_released_table_of_moved_definitions_keeps_the_paths_that_were_its_keys():
+    from p2p_labeldp._old_names import DEFINITIONS
+
+    assert {"engines.virtual_network", "network.http.server", "protocol.address"} <= set(DEFINITIONS)
+
+
 OLD_ATTRIBUTES = """
 import p2p_labeldp.network
 from p2p_labeldp.runtime import address
