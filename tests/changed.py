@@ -1,15 +1,14 @@
-"""Prints the tests of the Python files that changed since a commit: ``python tests/changed.py [COMMIT]``.
+"""Prints the quick tests of the Python files that changed since a commit: ``python tests/changed.py [COMMIT]``.
 
-By default this is the commit at which the branch left main. Changed documents are tested by ``make test-all`` only.
-``tests/`` mirrors the package: the test of ``p2p_labeldp/data/clustering.py`` is ``tests/data/test_clustering.py``. A
-module without such a file has the tests of its folder. A changed test is its own.
+By default this is the commit at which the branch left main. ``support/quick_tests.py`` says which tests belong to a
+file. A file without any is named on the standard error. Changed documents are tested by ``make test-all`` only.
 """
-
-from __future__ import annotations
 
 import subprocess
 import sys
 from pathlib import Path
+
+from support.quick_tests import quick_tests_of
 
 
 def git(*arguments: str) -> list[str]:
@@ -17,21 +16,15 @@ def git(*arguments: str) -> list[str]:
     return ended.stdout.splitlines()
 
 
-def tests_of(path: Path) -> Path | None:
-    """Returns the test file, or the folder of tests, that belongs to a file of the project."""
-    if path.suffix != ".py":
-        return None
-    if path.parts[0] == "tests":
-        return path if path.name.startswith("test_") else path.parent
-    folder = Path("tests", *(path.parts[1:] if path.parts[0] == "p2p_labeldp" else path.parts)[:-1])
-    mirrored = folder / f"test_{path.stem}.py"
-    return mirrored if mirrored.exists() else folder
-
-
 def main() -> None:
     since = sys.argv[1] if len(sys.argv) > 1 else git("merge-base", "HEAD", "main")[0]
     changed = git("diff", "--name-only", since) + git("ls-files", "--others", "--exclude-standard")
-    found = {one for name in changed if (one := tests_of(Path(name))) and one.exists() and one != Path("tests")}
+    found: set[Path] = set()
+    for path in (Path(name) for name in changed if name.endswith(".py")):
+        tests = quick_tests_of(path)
+        if not tests and path.exists():
+            print(f"No quick test was found for {path}; `make test-all` runs all tests.", file=sys.stderr)
+        found.update(tests)
     print(*sorted(one for one in found if not found & set(one.parents)), sep="\n")
 
 

@@ -1,10 +1,10 @@
-"""Rules for the tests themselves: no test depends on another, and ``make test`` leaves out no folder."""
+"""Rules for the tests themselves: no test depends on another, and no folder or module is without a quick test."""
 
 import ast
-import re
 from pathlib import Path
 
 import pytest
+from support.quick_tests import has_a_quick_test, quick_tests_of
 
 TESTS = Path(__file__).parent
 OWN_NAMES = {path.stem for path in TESTS.iterdir() if path.is_dir() or path.suffix == ".py"} - {"support"}
@@ -32,15 +32,6 @@ def test_tests_import_shared_code_only_from_support():
     assert {path: names for path, names in found.items() if names} == {}
 
 
-def has_a_quick_test(source):
-    """Returns whether a source text has a test that is not marked as slow."""
-    body = ast.parse(source).body
-    if any(isinstance(node, ast.Assign) and re.match(r"pytestmark .*mark\.slow", ast.unparse(node)) for node in body):
-        return False
-    tests = [node for node in body if getattr(node, "name", "").startswith("test_")]
-    return any("pytest.mark.slow" not in map(ast.unparse, test.decorator_list) for test in tests)
-
-
 def test_both_ways_to_mark_a_test_as_slow_are_found():
     test = "def test_one(): ..."
     assert has_a_quick_test(test)
@@ -51,3 +42,25 @@ def test_both_ways_to_mark_a_test_as_slow_are_found():
 def test_every_folder_has_a_quick_test():
     for folder in {path.parent for path in TESTS.rglob("test_*.py")}:
         assert any(has_a_quick_test(path.read_text(encoding="utf-8")) for path in folder.glob("test_*.py")), folder
+
+
+@pytest.mark.slow
+def test_make_check_finds_quick_tests_for_every_module():
+    modules = [path.relative_to(TESTS.parent) for path in (TESTS.parent / "p2p_labeldp").rglob("*.py")]
+    assert modules
+    assert [module for module in modules if not quick_tests_of(module)] == []
+
+
+@pytest.mark.parametrize(
+    ("changed", "expected"),
+    [
+        ("p2p_labeldp/data/clustering.py", "data/test_clustering.py"),
+        ("p2p_labeldp/engines/processes/launcher.py", "engines/processes"),  # its own tests are all slow
+        ("p2p_labeldp/accounting/ledger/history.py", "accounting/test_ledger.py"),  # its folder has no mirror
+        ("p2p_labeldp/data/new_folder/new_module.py", "data"),
+        ("tests/support/quick_tests.py", "test_layout.py"),
+        ("tests/test_layout.py", "test_layout.py"),
+    ],
+)
+def test_make_check_selects_the_nearest_quick_tests(changed, expected):
+    assert Path("tests", expected) in quick_tests_of(Path(changed))

@@ -10,7 +10,8 @@ bugs/        planted bugs, which show that a check can fail
 suites/      tests that several implementations must pass
 soak/        programs that run many rounds with faults
 
-``public_names.py`` lists the public interface, for the tests in ``compatibility/``.
+``public_names.py`` lists the public interface, for the tests in ``compatibility/``. ``quick_tests.py`` finds
+the tests of a file, for ``make check``.
 
 Fixtures are in the ``conftest.py`` files, where pytest finds them without an import.
 """
