@@ -60,6 +60,8 @@ MESSAGES = [
     m.GetManifest("127.0.0.1", 7400, b"state id", True),
     m.GetColumns(),
     m.Columns(("age", "dose")),
+    m.GetReading(),
+    m.Reading(b'[{"kind":"number","name":"age"}]'),
     m.CallBack("127.0.0.1", 7400),
     m.ManifestReply(b"envelope", 1.5),
     m.Digest(ROUND_ID[:8], m.Topic.DIRECTORY, 3, b"123456", (b"record",), 77, PLACE, b""),
