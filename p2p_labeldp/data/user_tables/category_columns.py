@@ -19,6 +19,10 @@ _DURATION = re.compile(r"-?\d+ days?(,? \+?\d\d?:\d\d:[\d.]+)?|\d+:\d\d:[\d.]+")
 _ISO = re.compile(r"\d{4}-\d\d-\d\d.*")
 MOST_TEXTS = 1000
 """Maximum number of distinct texts whose spellings are compared. A column with more is not categorical."""
+FREE_TEXT = "; to learn from free texts or images, encode them as docs/guide/python.md#texts-and-images shows"
+"""End of a message about values that only a pretrained encoder can turn into features."""
+_WORDS_OF_A_SENTENCE = 4  # identifiers and most names have fewer
+_IMAGE = re.compile(r".+\.(jpe?g|png|gif|bmp|tiff?|webp)", re.IGNORECASE)
 
 
 def category_column(column: Column, *, hint: str = "") -> Decision:
@@ -38,6 +42,8 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
             hint = f"{hint}; to use its dates, add a column with a number of days"
         elif any(map(_DURATION.fullmatch, counts)):
             hint = f"{hint}; to use its durations, give them as numbers, for example of days"
+        elif 2 * sum(map(_needs_encoder, counts)) > len(counts):
+            hint += remedy(FREE_TEXT, python=FREE_TEXT)
         return column.left_out(why, hint=hint)
     if len(counts) == 1 and not column.missing:
         return column.left_out("it never changes")
@@ -54,6 +60,11 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     )
     summary = column.summary("category", categories=categories)
     return Decision(summary=summary, reading=reading, features=reading.columns(column.cells), findings=findings)
+
+
+def _needs_encoder(text: str) -> bool:
+    """Returns whether a cell looks like a sentence, or like the name of an image file."""
+    return len(text.split(maxsplit=_WORDS_OF_A_SENTENCE)) >= _WORDS_OF_A_SENTENCE or bool(_IMAGE.fullmatch(text))
 
 
 def _merge_notes(column: Column, spellings: dict[str, str]) -> list[Finding]:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables.category_columns import MAX_CATEGORIES, category_column
+from p2p_labeldp.data.user_tables.category_columns import FREE_TEXT, MAX_CATEGORIES, category_column
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.column_readings import ColumnReading, Floats
@@ -98,7 +98,9 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     found.notes = [finding.text for finding in found.findings if not finding.open]
     if not found.columns and not any(finding.open for finding in found.findings):
         other = f" other than {label!r}" if label else ""
-        raise table_error(f"no column{other} can be a feature; add a column whose values vary")
+        has_texts = any("different texts" in summary.why for summary in found.summaries)
+        advice = FREE_TEXT if has_texts else "; add a column whose values vary"
+        raise table_error(f"no column{other} can be a feature{advice}")
     return found
 
 

@@ -15,6 +15,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns, label_column, table_files
+from p2p_labeldp.data.user_tables.category_columns import FREE_TEXT
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import (
     READ,
@@ -262,7 +263,8 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     try:
         table = np.asarray(features if rows is None else (), dtype=np.float64)
     except (TypeError, ValueError) as exc:
-        raise ConfigurationError("numbers are needed; give a data frame if some columns have text", field="X") from exc
+        problem = "numbers are needed; give a data frame if some columns have text" + FREE_TEXT
+        raise ConfigurationError(problem, field="X") from exc
     shape = table.shape if rows is None else (len(features), len(rows.names))  # type: ignore[arg-type]  # a frame
     if len(shape) != 2 or 0 in shape or shape[0] != len(cells):
         raise ConfigurationError(f"shapes {shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y")
