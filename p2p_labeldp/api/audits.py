@@ -27,7 +27,7 @@ from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
-from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
+from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
 from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.results import central_mechanisms
@@ -50,7 +50,8 @@ class AuditResult(Tabular):
         threshold: P-value below which a test fails.
         failed: Names of the tests that failed.
         contract: For a user's mechanism, the result for each requirement that ``auditing.contract`` checks.
-        epsilon: Exact epsilon of resampling at ``delta``, or the epsilon that another mechanism states.
+        epsilon: Exact epsilon of resampling at ``delta``, or the epsilon that another mechanism states. With more than
+            two classes, it is an upper bound.
         pool: Number of members in the pool, if not all were. Every epsilon is then that of this pool.
         epsilon_measured: Estimate of epsilon; not a guarantee.
         epsilon_measured_low: Lower end of the estimate's confidence interval.
@@ -93,7 +94,7 @@ class AuditResult(Tabular):
     def __repr__(self) -> str:
         failed = f": {', '.join(self.failed)}" if self.failed else ""
         parts = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict + failed}
-        lines = (("measured", "method"), ("exact", "stated", "proved"), ("verdict", "finding"))
+        lines = (("measured", "method"), ("exact", "at most", "stated", "proved"), ("verdict", "finding"))
         said = ["; ".join(f"{name} {parts[name]}" for name in line if name in parts) for line in (("pool",), *lines)]
         return "\n".join(filter(None, said))
 
@@ -141,6 +142,7 @@ def audit(
     progress: Callable[[str], None] = silent,
     adversary: Adversary | None = None,
     pool: int | None = None,
+    num_classes: int = 2,
 ) -> AuditResult:
     """Checks an implementation by experiment: runs many rounds of one cluster, and measures epsilon from the reports.
 
@@ -172,6 +174,8 @@ def audit(
         adversary: ``curious``, the default, or ``malicious``: the rule that the peers of ``virtual`` or ``processes``
             follow, as ``exchange.adversary``.
         pool: Number of members that stay and form the pool, on the engine ``population`` or ``virtual``. Default: all.
+        num_classes: Number of classes, 2 to 256. More than two need built-in resampling on the engine ``population``,
+            without ``pool``, and get a lower bound but no estimate.
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
@@ -188,8 +192,15 @@ def audit(
     has_peers = table.named(engine).has_peers
     if trials is _TRIALS and kind not in (None, resampling.KIND, masked_counts.KIND):
         trials = RELEASES
+    resampling_itself = code is None and kind == resampling.KIND
     if pool is not None:
-        _check_pool(pool, cluster_size, engine, resampling_itself=code is None and kind == resampling.KIND)
+        _check_pool(pool, cluster_size, engine, resampling_itself=resampling_itself)
+    if check_classes(num_classes) > 2 and (has_peers or not resampling_itself or pool not in (None, cluster_size)):
+        raise ConfigurationError(
+            f"{num_classes} given, but more than two classes are audited only for built-in resampling on the population"
+            " engine, without a pool; leave it out",
+            field="num_classes",
+        )
     cluster = ClusterAudit(
         size=cluster_size,
         pool=None if pool in (None, cluster_size) else pool,
@@ -231,8 +242,10 @@ def audit(
             raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")
         with own_mechanism.blaming(code):
             return _result(_of_samples(code, cluster, flip_probability))
-    flip = _FLIP if flip_probability is None else check_flip_probability(flip_probability)
+    flip = _FLIP if flip_probability is None else check_flip_probability(flip_probability, num_classes)
     table.check_peers(engine, peers)
+    if num_classes > 2:
+        return _result(cluster.of_classes(flip, int(num_classes))[1])
     if not has_peers:
         return _result(cluster.of_resampling(None, flip)[1])
     network = NetworkSource(

@@ -8,6 +8,7 @@ lower_bound        Clopper-Pearson bounds on epsilon; ``LowerBound`` is a type o
 error_bars         measured epsilon with a confidence interval, for ``measure`` and ``audit``
 distinguisher      expected distributions, and the event that best separates two neighbouring data sets
 pools              the same, and the audit, if only a part of the roster is in the pool
+many_classes       the attack and the audit with three or more classes
 observations       rounds as arrays, and the interface of engines for audits
 transcripts        rounds from the events of any engine
 conformance        all distribution tests by name, with one verdict and one threshold

@@ -189,35 +189,6 @@ def audit_of_rounds(
     )
 
 
-def audit_of_classes(
-    draw_ones: DrawsOnes, rounds: Rounds, *, flip_probability: float, trials: int, delta: float, confidence: float
-) -> Audit:
-    """Audits resampling with more than two classes. The whole ``rounds`` are for the tests of the distribution.
-
-    The attack counts only the reports of class 1, while all members have class 0 or one of them has class 1. It ignores
-    the other classes, so the best attack can be stronger.
-    """
-    size = rounds.cluster_size
-    event = best_event(
-        cluster_size=size,
-        flip_probability=flip_probability,
-        trials=trials // 2,
-        delta=delta,
-        alpha=union_bound_alpha(confidence),
-        classes=rounds.classes,
-    )
-    samples = [
-        OnesSample(cluster_size=size, ones=ones, counts=draw_ones(ones=ones, rounds=half))
-        for ones, half in enumerate((trials - trials // 2, trials // 2))
-    ]
-    return Audit(
-        bound=lower_bound(tally(event, *samples), delta=delta, confidence=confidence),
-        events=(event,),
-        conformance=conformance(rounds, flip_probability=flip_probability),
-        trials=trials,
-    )
-
-
 def none_one_or_all(rows: int, cluster_size: int) -> Array:
     """Returns true labels, shape (rows, cluster_size). Rows cycle through: all 0, only the first label 1, all 1.
 

@@ -124,6 +124,9 @@ def measured_epsilon(
     half of the runs ranks the outcomes by likelihood ratio and chooses the best set of outcomes as the event. The
     second half counts how often this event occurs. A union bound covers all pairs.
 
+    If the other members are in neither a nor b, which needs three classes, a second outcome is tested in the same way:
+    the numbers of all outputs that equal a and that equal b. That is the attack on resampling of ``many_classes``.
+
     Args:
         cluster_size: Number of labels in one run. 1 is enough for a local mechanism.
         trials: Number of runs on each data set of each pair.
@@ -134,16 +137,21 @@ def measured_epsilon(
     classes = check_integer(mechanism.classes, "classes", least=2)
     other_labels = (0,) if cluster_size == 1 else (0, classes - 1)
     cases = [(a, b, other) for other in other_labels for a in range(classes) for b in range(classes) if a != b]
-    alpha = union_bound_alpha(confidence, len(cases))
+    alpha = union_bound_alpha(confidence, len(cases) + sum(other not in (a, b) for a, b, other in cases))
     tallies = []
     for a, b, other in cases:
-        outcomes = []
+        outcomes, pairs = [], []
         for victim in (a, b):
             row = np.full(cluster_size, other, dtype=np.int64)
             row[0] = victim
             parts = _runs(mechanism, row, trials, rng)
             outcomes.append(np.concatenate([_outcomes(outputs, a, cluster_size) for outputs in parts]))
+            if other not in (a, b):
+                pairs += [_count_pairs(outputs, a, b) for outputs in parts]
         tallies.append(_split_tally(f"{a} against {b}", outcomes[0], outcomes[1], delta, alpha))
+        if pairs:
+            numbered = np.unique(np.concatenate(pairs), return_inverse=True)[1]  # few of the possible pairs occur
+            tallies.append(_split_tally(f"{a} against {b}", numbered[:trials], numbered[trials:], delta, alpha))
     return lower_bound(*tallies, delta=delta, confidence=confidence)
 
 
@@ -169,6 +177,12 @@ def _outcomes(outputs: Array, label: int, cluster_size: int) -> Array:
     others = np.count_nonzero(outputs[:, 1:] == label, axis=1)
     own: Array = outputs[:, 0].astype(np.int64)
     return np.asarray(own * cluster_size + others)
+
+
+def _count_pairs(outputs: Array, a: int, b: int) -> Array:
+    """Encodes each row as one number: how many outputs equal ``a``, and how many equal ``b``."""
+    of_a, of_b = (np.count_nonzero(outputs == label, axis=1) for label in (a, b))
+    return np.asarray(of_a * (outputs.shape[1] + 1) + of_b)
 
 
 def _split_tally(name: str, favoured: Array, other: Array, delta: float, alpha: float) -> Tally:

@@ -31,6 +31,9 @@ then has as many clusters as --peers allows, and in a third of the clusters all 
 With --pool M, only M of the members stay, and a member sends no report if it has selected one of the others. The
 measured and the exact epsilon are then those of these M members. On the virtual engine, the other peers really leave.
 
+With --classes above 2, one member has label 0 or 1, and all others have label 2. The attack compares the numbers of
+reports of 0 and of 1. The output has the accountant's upper bound and the attack's lower bound, but no estimate.
+
 --mechanism audits another mechanism at --epsilon: one such as cluster_rr, or your own class with a method `release`.
 The audit sees the labels that the mechanism releases for one cluster, and fails if its lower bound is above the stated
 epsilon. An object with `classes` and `sample(labels, rng)` is first tested for the requirements of all mechanisms. If
@@ -44,6 +47,7 @@ Examples:
 \b
     p2p-labeldp audit --cluster-size 10 --flip 0.1 --trials 100000
     p2p-labeldp audit --cluster-size 48 --pool 30
+    p2p-labeldp audit --cluster-size 16 --classes 10 --flip 0.47
     p2p-labeldp audit --cluster-size 16 --flip 0.1 --trials 16 --engine processes --peers 128
     p2p-labeldp audit --cluster-size 16 --epsilon 0.5 --mechanism mine.py:Mine
 """
@@ -57,7 +61,7 @@ def command(
     ] = None,
     flip: Annotated[
         float | None,
-        typer.Option(metavar="F", help="Flip probability, 0 to 1/2. Default: 0.1, or that of --mechanism."),
+        typer.Option(metavar="F", help="Flip probability, 0 to 1 - 1/K. Default: 0.1, or that of --mechanism."),
     ] = None,
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
     confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of interval and bound.")] = 0.99,
@@ -82,6 +86,7 @@ def command(
         bool, typer.Option("--exit-status", help="Exit with status 1 if the verdict is fail.")
     ] = False,
     pool: Annotated[int | None, typer.Option(metavar="M", help="Members that stay in the pool. Default: all.")] = None,
+    classes: Annotated[int, typer.Option(metavar="K", help="Number of classes, 2 to 256.")] = 2,
 ) -> None:
     with refusing():
         clock, conditions, adversary = _settings(overrides or [], engine)
@@ -115,6 +120,7 @@ def command(
             adversary=adversary,
             steps=steps,
             pool=pool,
+            num_classes=classes,
             progress=measuring.progress_lines(quiet),
             on_round=measuring.round_lines(quiet),
             **given,

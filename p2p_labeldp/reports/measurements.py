@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
+from p2p_labeldp.auditing import many_classes
 from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
 
@@ -39,7 +40,8 @@ def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
         lines["method"] = METHODS[record["method"]]
     if record["epsilon"] is not None:
         claim = f", {record['claim']}" if record.get("claim") else ""
-        lines["exact" if record["conformance"] and not claim else "stated"] = places_up(record["epsilon"]) + claim
+        computed = "at most" if record.get("attack") == many_classes.ATTACK else "exact"
+        lines[computed if record["conformance"] and not claim else "stated"] = places_up(record["epsilon"]) + claim
     lines["proved"] = (
         f"epsilon is at least {places_down(record['epsilon_lower'])} at delta {digits_up(record['delta'])},"
         f" confidence {record['confidence']:g}; a lower bound, not a guarantee"

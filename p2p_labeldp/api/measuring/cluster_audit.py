@@ -5,7 +5,7 @@
 | resampling on the population engine, or a user's variant | many plain rounds | umbrella sampling |
 | real peers, on ``virtual`` or ``processes`` | a few rounds of many clusters | their flip rate |
 | resampling with a pool that lacks some members | the same, for the score of ``auditing.pools`` | the same |
-| resampling with more than two classes | many plain rounds | none |
+| resampling with more than two classes | many plain rounds, for the score of ``auditing.many_classes`` | none |
 | masked counts | one noisy count | none |
 | any other mechanism | the labels that it releases | none |
 """
@@ -22,11 +22,15 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting import cluster, one_pool
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.accounting.views import views
 from p2p_labeldp.auditing import audit as audits
-from p2p_labeldp.auditing import pools
+from p2p_labeldp.auditing import many_classes, pools
+from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.error_bars.estimate import Estimate, NoInterval
 from p2p_labeldp.auditing.error_bars.flip_rate import by_flip_rate
 from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
+from p2p_labeldp.auditing.lower_bound import lower_bound
 from p2p_labeldp.auditing.mechanism import CHUNK, Mechanism, Sampler, Source, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count
 from p2p_labeldp.auditing.observations import Array, Rounds
@@ -130,33 +134,38 @@ class ClusterAudit:
             assert rounds.reports is not None
             fewer, more = (pools.counts_of(rounds.reports[first::3]) for first in range(2))
         else:
-            rng, drawn = np.random.default_rng([self.seed, self.size, 3]), self._counting(self.trials)
-
-            def counts(row: Array, rounds: int) -> Array:
-                batches = []
-                for start in range(0, rounds, batch := max(1, CHUNK // self.size)):
-                    batches.append(pools.counts_of(code.sample(np.tile(row, (min(batch, rounds - start), 1)), rng)))
-                    drawn(batches[-1].shape[1])
-                return np.concatenate(batches, axis=1)
-
-            fewer, more = map(counts, neighbours[:, :pool], (self.trials - self.trials // 2, self.trials // 2))
+            fewer, more = self._counted(code, neighbours[:, :pool], pools.counts_of)
             rounds = code.draw_rounds(labels=audits.nobody_or_everybody(self._shown, self.size))
         at: dict[str, Any] = {"flip_probability": flip, "delta": delta, "confidence": self.confidence}
         return pools.audit_pool(attack, (fewer, more), rounds, **at), rounds
 
-    def of_classes(self, flip: float, classes: int, *, stated: float) -> tuple[audits.Audit, dict[str, Any]]:
-        """Like ``of_resampling``, for more than two classes on the population engine. ``stated`` is an upper bound."""
-        engine = self._engine(flip, classes=classes)
-        source = Source(mechanism=engine, cluster_size=self.size, rng=np.random.default_rng([self.seed, self.size, 3]))
-        rounds = engine.draw_rounds(labels=np.repeat(np.arange(self._shown)[:, None] % classes, self.size, axis=1))
+    def of_classes(self, flip: float, classes: int) -> tuple[audits.Audit, dict[str, Any]]:
+        """Like ``of_resampling``, for more than two classes on the population engine. ``epsilon`` is an upper bound."""
         delta = audits.default_delta(self.size) if self.delta is None else self.delta
-        audit = audits.audit_of_classes(
-            source.ones, rounds, flip_probability=flip, trials=self.trials, delta=delta, confidence=self.confidence
-        )
-        record: dict[str, Any] = audit.record() | {"epsilon": stated, "steps": self.steps}
-        if audit.bound.epsilon_lower > stated:
+        at: dict[str, Any] = {"flip_probability": flip, "delta": delta}
+        stated = views(cluster_size=self.size, num_classes=classes, colluders=(), rule=Rule.ALL_ANSWER, **at)[0].epsilon
+        engine = self._engine(flip, classes=classes)
+        counts = self._counted(engine, many_classes.neighbours(self.size), many_classes.counts_of)
+        rounds = engine.draw_rounds(labels=np.repeat(np.arange(self._shown)[:, None] % classes, self.size, axis=1))
+        audit = many_classes.audit_classes(counts, rounds, confidence=self.confidence, **at)
+        record = audit.record() | {"epsilon": stated, "attack": many_classes.ATTACK}
+        # The attack can reach the stated epsilon, so at the user's confidence correct code would fail now and then.
+        if lower_bound(audit.bound.tally, delta=delta, confidence=1 - SIGNIFICANCE).epsilon_lower > stated:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
         return audit, record | {"no_interval": "an estimate needs two classes"}
+
+    def _counted(self, code: Mechanism, neighbours: Array, counts_of: Callable[[Array], Array]) -> tuple[Array, Array]:
+        """Runs half of the trials on each of two data sets. Returns the counts of their reports, a column per round."""
+        rng, drawn = np.random.default_rng([self.seed, self.size, 3]), self._counting(self.trials)
+
+        def counts(row: Array, rounds: int) -> Array:
+            batches = []
+            for start in range(0, rounds, batch := max(1, CHUNK // self.size)):
+                batches.append(counts_of(code.sample(np.tile(row, (min(batch, rounds - start), 1)), rng)))
+                drawn(batches[-1].shape[1])
+            return np.concatenate(batches, axis=1)
+
+        return counts(neighbours[0], self.trials - self.trials // 2), counts(neighbours[1], self.trials // 2)
 
     @property
     def _shown(self) -> int:

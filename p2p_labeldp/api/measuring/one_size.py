@@ -308,19 +308,18 @@ def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Play
     flip, delta = claimed_flip(settings, size), roster_delta(size)
     classes, pool = settings.classes, audit.pool
     if pool is None:
-        alone, with_colluder, *_ = views(
-            cluster_size=size, flip_probability=flip, num_classes=classes, rule=Rule.ALL_ANSWER
-        )
+        with_colluder = views(cluster_size=size, flip_probability=flip, num_classes=classes, rule=Rule.ALL_ANSWER)[1]
     else:
         rule = Rule.of(settings.config.exchange.adversary or "curious")
         plan = RosterPlan(size=size, delta=delta, holding_minimum=pool, flip_probability=flip)
-        alone, with_colluder, *_ = roster_views(plan=plan.under(rule))
+        with_colluder = roster_views(plan=plan.under(rule))[1]
     if classes == 2:
         audited, record = audit.of_resampling(_tested(settings, size, flip, playing), flip)
         record["paper_epsilon"] = published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip)
         record["shuffle_epsilon"] = shuffle.epsilon(cluster_size=pool or size, flip_probability=flip, delta=delta)
     else:
-        audited, record = audit.of_classes(flip, classes, stated=alone.epsilon)
+        audited, record = audit.of_classes(flip, classes)
+        record["steps"] = audit.steps  # a saved row is recognised by its settings
     return record | {
         "flip_probability": flip,
         "delta": delta,

@@ -50,7 +50,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Direction of the test, chosen before the data: ``add`` or ``remove``."""
     trials: int
     """Number of audited rounds of a cluster. In half of them one member has label 1, in the others none. With real
-    peers these are a third each, and in the last third all members have label 1."""
+    peers these are a third each, and in the last third all members have label 1. With more than two classes, the
+    other members have label 2."""
     counted: int
     """Number of trials that ``epsilon_lower`` uses: at most one member had label 1, and all reported."""
     engine: str
@@ -87,7 +88,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     steps: int | None = None
     """Length of umbrella sampling; 0 for real peers, and null in rows that were saved without an estimate."""
     attack: str | None = None
-    """What was measured, in words."""
+    """What was measured, in words. With more than two classes, it is the attack behind ``epsilon_lower``."""
     no_interval: str | None = None
     """The reason, if there is no estimate."""
     claim: str | None = None
