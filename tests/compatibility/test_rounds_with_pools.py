@@ -1,15 +1,15 @@
-"""Runs, manifests and interrupted rounds of versions 0.3.0 and 0.4.0 can be used.
+"""Runs, manifests and interrupted rounds of versions 0.3.0 to 0.5.0 can be used.
 
-Each ``stored-VERSION/`` was written by that version, commit e2de3da4 or e5d9c479. Its deployed rounds are those of
-``support.rounds.deployed_rounds`` against a malicious learner, and their keys protect no data. Those of 0.4.0 have a
-quorum and a day's patience. Never regenerate these folders.
+Each ``stored-VERSION/`` was written by that version, commit e2de3da4, e5d9c479 or 3129413d. Its deployed rounds are
+those of ``support.rounds.deployed_rounds`` against a malicious learner, and their keys protect no data. From 0.4.0 on,
+they have a quorum and a day's patience. Never regenerate these folders.
 
     run/, updates/            local runs of 24 peers with an agreed pool, and of 40 peers of private updates
     round.manifest            a deployed round of resampling at epsilon 1
     signed/, flipped.state    that round's result with its signed guarantee, and the state of peer 0 after it
     interrupted-pool/         all states in such a round when the learner had stored the pool, but not yet sent it
     interrupted-reports/      ... when the learner had stored the first report, but not yet sent its receipt
-    interrupted-rosters/      ... when the learner had stored the rosters, but not yet sent them; only for 0.4.0
+    interrupted-rosters/      ... when the learner had stored the rosters, but not yet sent them; from 0.4.0 on
 """
 
 from pathlib import Path
@@ -19,7 +19,7 @@ from support.rounds.deployed_rounds import SUM, Round
 from support.rounds.stored_rounds import continued, said, statuses, work_in_copy_of
 
 
-@pytest.fixture(autouse=True, params=["0.3.0", "0.4.0"])
+@pytest.fixture(autouse=True, params=["0.3.0", "0.4.0", "0.5.0"])
 def _stored(request, tmp_path, monkeypatch):
     work_in_copy_of(Path(__file__).with_name(f"stored-{request.param}"), tmp_path, monkeypatch)
 
@@ -52,6 +52,6 @@ def test_an_interrupted_round_is_finished(phase):
     assert len(continued(f"interrupted-{phase}", since=18.0).learner.reports) == 3
 
 
-@pytest.mark.parametrize("_stored", ["0.4.0"], indirect=True)
-def test_a_round_is_finished_although_its_learner_stored_no_records():
+@pytest.mark.parametrize("_stored", ["0.4.0", "0.5.0"], indirect=True)
+def test_a_round_is_finished_after_its_rosters_were_stored():
     assert len(continued("interrupted-rosters", since=18.0).learner.reports) == 3
