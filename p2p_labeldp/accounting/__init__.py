@@ -26,7 +26,7 @@ Entry points:
 - ``cluster``: exact epsilon and delta of one cluster against the learner
 - ``shuffle``: the same with a trusted shuffler
 - ``coalition``: the learner with members that follow the protocol
-- ``multiclass``: a certified bound for more than two classes
+- ``multiclass``: certified bounds for more than two classes, if all members answer
 - ``repeated_rounds``: several rounds with fresh flips, through dp-accounting
 - ``ledger``: different releases of the same labels added up: label rounds, DP-SGD, updates
 - ``dp_sgd``: training with Gaussian noise
@@ -37,6 +37,7 @@ Used by ``planning``:
 - ``flip_search`` finds the flip probabilities of many sizes together, rounded as in ``five_digits``
 - ``pool_search`` does this for more than two classes, one size at a time
 - ``two_class_rosters`` and ``multiclass_rosters`` decide whether a roster meets an epsilon and a delta
+- ``multiclass_pool`` bounds the delta of one pool with more than two classes
 - ``roster_cases`` names the cases that they decide: an agreed pool, or missing and late members
 - ``roster_colluders`` says what colluders leave of a roster
 - ``added_delta`` adds the terms that their formulas omit; ``legacy.cut_off`` has the one for peers that are cut off

@@ -1,19 +1,23 @@
-"""Proven upper bound on delta for K-ary randomized response, followed by r draws from the s flipped labels.
+"""Proven upper bounds on delta for K-ary randomized response, followed by r draws from the s flipped labels.
+
+``delta`` and ``epsilon`` return the smallest of several bounds. That of ``multiclass_pool`` is usually the best by far.
+But its tables are made for about one report of each member, and for at most 1,500 members with a fair bit. Beyond that,
+the simpler bound of this module can be smaller.
 
 Each member keeps its label with probability 1 - f and outputs each other class with probability q = f/(K-1). The
 victim's label is a or b.
 
-**Bound.** Each other member outputs a uniform label with probability Kq, and otherwise its true label (1 - f >= 1/K).
-Let the learner see which others output their true label or a uniform label other than a, b, and these outputs. It also
-sees whether the victim's output is in {a, b}. The remaining n ~ Bin(s-1, 2q) others drew a or b uniformly. The learner
-sees which reports come from the group of these n and the victim. Only the labels in these reports depend on the
-victim's label, and only if the victim output a or b. So with N ~ Bin(r, (n+1)/s) such reports,
+**The simpler bound.** Each other member outputs a uniform label with probability Kq, and otherwise its true label (1 -
+f >= 1/K). Let the learner see which others output their true label or a uniform label other than a, b, and these
+outputs. It also sees whether the victim's output is in {a, b}. The remaining n ~ Bin(s-1, 2q) others drew a or b
+uniformly. The learner sees which reports come from the group of these n and the victim. Only the labels in these
+reports depend on the victim's label, and only if the victim output a or b. So with N ~ Bin(r, (n+1)/s) such reports,
 
     delta(eps) <= (1-f+q) E_{n,N} [ HS_eps of T_a ],  T_a ~ Bin(N, M_a/(n+1)),
     M_a = Bin(n, 1/2) + the victim's bit, which is the right one with probability (1-f)/(1-f+q).
 
 Relabelling a and b swaps the two distributions, so one direction covers both. For a permutation N = n + 1 and
-T_a = M_a, and the bound is attained for K >= 3, where all others have a third label.
+T_a = M_a.
 
 For large clusters, n and N are grouped into cells. A cell is bounded by its smallest n (fewer others hide less) and its
 largest N (leaving reports out is post-processing). N has the distribution of the cell's largest n, because N grows with
@@ -26,9 +30,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from p2p_labeldp.accounting import pool_search
 from p2p_labeldp.accounting.distributions.binomial import Floats, half_width, likely_range, pmf, pmf_by_share
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.reported_ones import given_label
+from p2p_labeldp.accounting.multiclass_pool import PoolBound
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.log_odds import factor_of
@@ -83,7 +89,8 @@ def delta(classes: Classes, epsilon: float) -> float:
     take part, so its delta can be too small for a real round, in which some may be missing.
     """
     point = check_epsilon(epsilon)
-    return min(shuffled(classes).delta(point), resampled_bound(classes).delta(point), classes.local_delta(point))
+    simpler = min(shuffled(classes).delta(point), resampled_bound(classes).delta(point))
+    return min(simpler, pool_delta(classes, point))
 
 
 def epsilon(classes: Classes, delta: float) -> float:
@@ -100,14 +107,38 @@ def epsilon(classes: Classes, delta: float) -> float:
 
 def inverse(classes: Classes) -> Callable[[float], float]:
     """Returns ``epsilon`` as a function of delta. It computes the distributions only once."""
-    local = local_epsilon(classes.flip_probability, classes.num_classes)
     of_shuffle = shuffled(classes).inverse()  # first, because it refuses a cluster that is too large
     of_bound = resampled_bound(classes).inverse()
-    return lambda delta: min(of_bound(delta), of_shuffle(delta), local)
+    return lambda delta: _tightened(min(of_bound(delta), of_shuffle(delta)), classes, delta, shuffler=False)
+
+
+def shuffled_delta(classes: Classes, epsilon: float) -> float:
+    """Returns an upper bound on delta if a trusted shuffler reports every flipped label once."""
+    return min(shuffled(classes).delta(epsilon), pool_delta(classes, epsilon, shuffler=True))
+
+
+def shuffled_epsilon(classes: Classes, delta: float) -> float:
+    """Returns an upper bound on epsilon if a trusted shuffler reports every flipped label once."""
+    return _tightened(shuffled(classes).epsilon(delta), classes, delta, shuffler=True)
+
+
+def pool_delta(classes: Classes, epsilon: float, *, shuffler: bool = False) -> float:
+    """Returns the bound of ``multiclass_pool`` for a pool of all members. It is at most the delta of a flip alone."""
+    size = classes.cluster_size
+    bound = PoolBound(classes.num_classes, classes.flip_probability, epsilon, pools=(size, size), selectable=size)
+    return bound.delta(size, selections=None if shuffler else classes.reports or size)
+
+
+def _tightened(epsilon: float, classes: Classes, delta: float, *, shuffler: bool) -> float:
+    """Returns the smallest of ``epsilon``, the local epsilon, and the epsilon at which ``pool_delta`` is ``delta``."""
+    known = min(epsilon, local_epsilon(classes.flip_probability, classes.num_classes))
+    if classes.num_classes == 2 or classes.flip_probability == 0 or known == 0 or delta == 0:
+        return known  # no third class hides the victim, or there is nothing to gain
+    return pool_search.least_epsilon_of(lambda point: pool_delta(classes, point, shuffler=shuffler), delta, most=known)
 
 
 def shuffled(classes: Classes) -> Pair:
-    """Returns the two output distributions of a shuffle, which reports every flipped label once in random order."""
+    """Returns the two distributions of the simpler bound for a shuffle, which reports every flipped label once."""
     others = classes.cluster_size - 1
     return clones(others, 2 * classes.other, classes.pair_flip, classes.pair_mass)
 

@@ -10,11 +10,14 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from p2p_labeldp.accounting import five_digits
-from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsilon
+
+if TYPE_CHECKING:
+    from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 
 LEAST_FLIP = 1e-12
 LEAST_EPSILON = 1e-9
@@ -48,7 +51,32 @@ def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) ->
 
     The roster must miss ``delta`` at epsilon 0, and the flip probability must be above 0.
     """
-    local = local_epsilon(flip_probability, roster.num_classes)
+    return _least_epsilon(
+        local_epsilon(flip_probability, roster.num_classes),
+        lambda epsilon, pool: roster.excess(pool, flip_probability, epsilon, delta),
+        lambda epsilon: roster.failing_pool(flip_probability, epsilon, delta),
+        _usual_pool(roster),
+    )
+
+
+def least_epsilon_of(profile: Callable[[float], float], delta: float, *, most: float) -> float:
+    """Returns the smallest epsilon at which the ``profile`` of a single pool is at most ``delta``, or else ``most``.
+
+    It tries the same values as ``least_epsilon``, so that a cluster in which all answer has one epsilon everywhere.
+    Both ``delta`` and ``most`` must be above 0.
+    """
+
+    def excess(epsilon: float, _pool: int) -> float:
+        found = profile(epsilon)
+        return math.log(found / delta) if found else -math.inf
+
+    return 0.0 if profile(0.0) <= delta else _least_epsilon(most, excess, lambda _: None, 0)
+
+
+def _least_epsilon(
+    most: float, excess: Callable[[float, int], float], failing_pool: Callable[[float], int | None], pool: int
+) -> float:
+    """Searches up to ``most``, an epsilon that is known to hold. ``_least_step`` explains the other arguments."""
 
     def step_of(epsilon: float) -> int:
         return round(math.log(epsilon) / PRECISION)
@@ -56,16 +84,8 @@ def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) ->
     def value(step: int) -> float:
         return math.exp(step * PRECISION)
 
-    step = _least_step(
-        value,
-        step_of,
-        (step_of(LEAST_EPSILON), step_of(local) + 1),
-        local / 2,
-        lambda epsilon, pool: roster.excess(pool, flip_probability, epsilon, delta),
-        lambda epsilon: roster.failing_pool(flip_probability, epsilon, delta),
-        _usual_pool(roster),
-    )
-    return min(local, value(step))
+    between = step_of(LEAST_EPSILON), step_of(most) + 1
+    return min(most, value(_least_step(value, step_of, between, most / 2, excess, failing_pool, pool)))
 
 
 def _usual_pool(roster: ClassRoster) -> int:

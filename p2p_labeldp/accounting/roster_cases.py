@@ -40,6 +40,17 @@ class Case(Enum):
     """The members agree on one pool that has at least the holding minimum. This is the only case of such a roster."""
 
 
+def as_roster(rule: Rule, num_classes: int) -> Rule:
+    """Returns ``rule``, or for ``all_answer`` a rule whose roster is the same experiment if it tolerates no loss.
+
+    For more than two classes, that is the agreed pool, which has the tighter bound. Two classes keep the numbers that
+    released versions had for them.
+    """
+    if rule is not Rule.ALL_ANSWER:
+        return rule
+    return Rule.MALICIOUS if num_classes > 2 else Rule.VERSION_0_2
+
+
 @takes_flags("late_members", "pool")
 def cases(size: int, holding_minimum: int, *, rule: Rule = Rule.VERSION_0_2) -> tuple[Case, ...]:
     """Returns the cases of a roster. No member can be late if all have to hold an answer."""

@@ -12,6 +12,7 @@ from p2p_labeldp.accounting.bisection import smallest_integer
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import fair_bits
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target
+from p2p_labeldp.accounting.roster_cases import as_roster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
 from p2p_labeldp.errors import ConfigurationError
@@ -79,7 +80,7 @@ def plan(
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
     classes = check_classes(num_classes)
     if holding is None and classes > 2:  # the bound for several classes is that of a roster which tolerates no loss
-        planner = _Planner(size, classes, size, target_delta, Rule.VERSION_0_2)
+        planner = _Planner(size, classes, size, target_delta, as_roster(rule, classes))
     else:
         planner = _Planner(size, classes, holding, target_delta, rule)
     if tolerated_loss is not None and target_delta == 1 / size**2:  # a round's faster search can end a little higher

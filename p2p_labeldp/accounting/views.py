@@ -199,11 +199,11 @@ class _Release:
         if self.num_classes > 2:
             classes = Classes(cluster_size=size, num_classes=self.num_classes, flip_probability=f, reports=self.reports)
             if self.exchange == PERMUTE:
-                epsilon = min(local_epsilon(f, self.num_classes), multiclass.shuffled(classes).epsilon(delta))
+                epsilon = multiclass.shuffled_epsilon(classes, delta)
                 method = f"{code}: permutation"
             else:
                 epsilon = multiclass.epsilon(classes, delta)
-                code, method = "bound", f"certified bound: resampling, {self.num_classes} classes"
+                method = f"certified bound: resampling, {self.num_classes} classes"
         elif self.exchange == PERMUTE:
             epsilon = shuffle.epsilon(cluster_size=size, flip_probability=f, delta=delta)
             method = f"{code}: permutation"
@@ -219,10 +219,10 @@ class _Release:
 
     @property
     def kind(self) -> MethodCode:
-        """``exact``, or ``bound`` for two classes in a cluster that is too large for the exact calculation."""
+        """``exact``, or ``bound`` for more than two classes and for a cluster that is too large for an exact value."""
         reports = None if self.exchange == PERMUTE else self.reports
         large = Cluster(pool=self.size, reports=reports, flip_probability=min(self.flip, 0.5))
-        return "exact" if self.num_classes > 2 or is_exact(large) else "bound"
+        return "exact" if self.num_classes == 2 and is_exact(large) else "bound"
 
     def coalition(self, coalition_size: int, delta: float | None) -> Guarantee:
         if self.fresh or self.each != self.size:

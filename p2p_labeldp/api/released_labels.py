@@ -22,6 +22,7 @@ from p2p_labeldp.accounting.ledger.history import check_peers
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target
+from p2p_labeldp.accounting.roster_cases import as_roster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warn_of_default
 from p2p_labeldp.api import array_warnings, own_mechanism
@@ -213,8 +214,7 @@ def release_labels(
     sizes, delta = np.bincount(cluster).tolist(), 0.0
     release: LabelRounds | PureRelease | MaskedSums | None
     if rule is not None:
-        # Released versions planned a cluster in which all answer as a roster that tolerates no loss, which is enough.
-        planned = Rule.VERSION_0_2 if rule is Rule.ALL_ANSWER else rule
+        planned = as_roster(rule, len(values))
         plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values), rule=planned)
         flips = [plan.flip_probability for plan in plans]
         members = (Members(size=size, flip_probability=flip) for size, flip in zip(sizes, flips, strict=True))

@@ -122,7 +122,7 @@ def _epsilon_without_losses(run: SavedRun, s: int, f: float, num_classes: int) -
         return shuffled_epsilon(s, f, delta, num_classes)
     if num_classes == 2:
         return resampling.epsilon(cluster_size=s, flip_probability=f, delta=delta)
-    return planning.roster_epsilon(s, s, f, delta, num_classes=num_classes, rule=Rule.VERSION_0_2)
+    return planning.roster_epsilon(s, s, f, delta, num_classes=num_classes, rule=Rule.MALICIOUS)
 
 
 def _among_sites(run: SavedRun) -> bool:
@@ -154,8 +154,7 @@ def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], flo
     classes = Classes(cluster_size=s, num_classes=num_classes, flip_probability=f)
     if run.mechanism == "permute":
         if num_classes > 2:
-            distribution = multiclass.shuffled(classes)
-            return (lambda at: min(distribution.delta(at), classes.local_delta(at))), False
+            return (lambda at: multiclass.shuffled_delta(classes, at)), False
         return (lambda at: shuffle.profile(cluster_size=s, flip_probability=f, epsilons=[at])[0].delta), False
     holding = run.happened.holding.get(cluster.id)
     if holding is None:
@@ -165,6 +164,5 @@ def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], flo
     if s <= ROSTER_SIZE and quick if num_classes == 2 else s <= CLASS_ROSTER_SIZE:
         return (lambda at: _roster_profile(s, holding, f, at, num_classes=num_classes, rule=rule)), True
     if num_classes > 2:
-        bound = multiclass.resampled_bound(classes)
-        return (lambda at: min(bound.delta(at), classes.local_delta(at))), False
+        return (lambda at: multiclass.pool_delta(classes, at)), False
     return (lambda at: resampling.profile(cluster_size=s, flip_probability=f, epsilons=[at])[0].delta), False

@@ -103,7 +103,7 @@ def of_views(
             guarantees = _roster_views(plan, cluster.epsilon, without_pool)
         for guarantee in guarantees:
             by_view.setdefault(guarantee.view, []).append(guarantee)
-    return [_worst(guarantees) for guarantees in by_view.values()]
+    return [worst_view(guarantees) for guarantees in by_view.values()]
 
 
 @lru_cache(maxsize=1024)
@@ -119,7 +119,7 @@ def plan_permutation(size: int, target_epsilon: float, num_classes: int = 2) -> 
     def holds(flip: float) -> bool:
         if num_classes > 2:
             classes = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip)
-            return min(multiclass.shuffled(classes).delta(target_epsilon), classes.local_delta(target_epsilon)) <= limit
+            return multiclass.shuffled_delta(classes, target_epsilon) <= limit
         [loss] = shuffle.profile(cluster_size=size, flip_probability=flip, epsilons=[target_epsilon])
         return loss.delta <= limit
 
@@ -207,8 +207,7 @@ def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_class
     """Returns epsilon against the learner alone if a trusted shuffler permutes the cluster's flipped labels."""
     if num_classes > 2:
         classes = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip_probability)
-        local = randomized_response.local_epsilon(flip_probability, num_classes)
-        return min(local, multiclass.shuffled(classes).epsilon(delta))
+        return multiclass.shuffled_epsilon(classes, delta)
     return shuffle.epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
 
 
@@ -261,7 +260,7 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, without_pool: Rule) -
     return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value", method_code="local")
 
 
-def _worst(guarantees: list[Guarantee]) -> ViewResult:
+def worst_view(guarantees: list[Guarantee]) -> ViewResult:
     """Returns the weakest guarantee of all clusters, naming the method that gave the largest epsilon."""
     worst, largest = worst_of_clusters(guarantees), max(guarantees, key=lambda guarantee: guarantee.epsilon)
     method = largest.method if len(guarantees) == 1 else f"{largest.method}; {worst.method}"

@@ -45,7 +45,8 @@ def test_enumeration_of_all_data_finds_nothing_worse_than_the_bound(num_classes,
 @pytest.mark.slow
 def test_a_thousand_members_have_the_tabulated_values():
     classes = Classes(cluster_size=1000, num_classes=3, flip_probability=0.02)
-    assert multiclass.epsilon(classes, 1e-6) == pytest.approx(1.786, abs=5e-4)
+    assert multiclass.resampled_bound(classes).epsilon(1e-6) == pytest.approx(1.786, abs=5e-4)
+    assert multiclass.epsilon(classes, 1e-6) == pytest.approx(1.725, abs=5e-4)
     assert local_epsilon(0.02, 3) == pytest.approx(4.585, abs=5e-4)
 
 
@@ -111,4 +112,4 @@ def test_a_shuffle_too_large_for_memory_is_refused_and_a_window_changes_nothing(
 
 def test_reports_that_fit_into_no_table_get_the_bound_of_a_shuffle():
     classes = Classes(cluster_size=1000, num_classes=3, flip_probability=0.1, reports=10**10)
-    assert multiclass.epsilon(classes, 1e-6) == multiclass.shuffled(classes).epsilon(1e-6)
+    assert multiclass.epsilon(classes, 1e-6) == multiclass.shuffled_epsilon(classes, 1e-6)

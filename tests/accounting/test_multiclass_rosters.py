@@ -8,12 +8,14 @@ from itertools import product
 import pytest
 from support.exact import brute_force
 
-from p2p_labeldp.accounting import multiclass, multiclass_rosters, planning
+from p2p_labeldp.accounting import multiclass, planning
+from p2p_labeldp.accounting.distributions import bit_draws
 from p2p_labeldp.accounting.distributions.binomial import pmf
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.legacy import class_bounds
 from p2p_labeldp.legacy.cut_off import cut_off_delta
 from p2p_labeldp.legacy.research import bounds
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -149,14 +151,15 @@ def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
 
 def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch):
     fine = ClassRoster(150, 143, 0, 3).delta(0.3, 0.3)
-    for name, value in (("FINE", 8), ("LARGEST_N", 5), ("REPORT_CELLS", 2)):
+    coarser_settings = [(bit_draws, "FINE", 8), (class_bounds, "LARGEST_N", 5), (class_bounds, "REPORT_CELLS", 2)]
+    for module, name, value in coarser_settings:
         with monkeypatch.context() as coarser:
-            coarser.setattr(multiclass_rosters, name, value)
-            multiclass_rosters._grid.cache_clear()
-            multiclass_rosters._bit_sums.cache_clear()
+            coarser.setattr(module, name, value)
+            bit_draws.grid.cache_clear()
+            bit_draws.bit_sums.cache_clear()
             coarse = ClassRoster(150, 143, 0, 3).delta(0.3, 0.3)
-        multiclass_rosters._grid.cache_clear()
-        multiclass_rosters._bit_sums.cache_clear()
+        bit_draws.grid.cache_clear()
+        bit_draws.bit_sums.cache_clear()
         assert fine * (1 - 1e-9) <= coarse < 20 * fine
         assert coarse != fine
 

@@ -124,7 +124,9 @@ def test_more_classes_are_planned_by_the_bound_of_a_roster_without_losses():
     assert found.holding_minimum is None
     assert (found.binding, found.local_epsilon) == ("learner", local_epsilon(found.flip_probability, 3))
     assert 0.99 < found.epsilon <= 1
-    assert found.flip_probability == planning.plan_roster(30, 1.0, 0.0, num_classes=3, rule="0.2.0").flip_probability
+    assert (
+        found.flip_probability == planning.plan_roster(30, 1.0, 0.0, num_classes=3, rule="malicious").flip_probability
+    )
     local = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=0.1, rule="all_answer")
     assert local.binding == "local"
     assert local.local_epsilon <= 0.1

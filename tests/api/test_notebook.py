@@ -65,7 +65,9 @@ def test_accounting_and_planning_return_the_values_of_the_library():
     planned = p2p_labeldp.plan(cluster_size=100, epsilon=1.0, rule="all_answer")
     assert planned.flip_probability == pytest.approx(0.0235, abs=1e-4)
     assert planned.local_epsilon == local_epsilon(planned.flip_probability)
-    assert p2p_labeldp.plan(cluster_size=100, epsilon=1.0, num_classes=10, rule="all_answer").flip_probability > 0.5
+    assert (
+        p2p_labeldp.plan(cluster_size=100, epsilon=1.0, num_classes=10, rule="all_answer").flip_probability == 0.33357
+    )
 
 
 @pytest.mark.slow

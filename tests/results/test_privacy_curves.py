@@ -36,12 +36,13 @@ def test_curves_of_more_than_two_classes_agree_with_the_accountant(exchange, siz
     f, delta = 0.05, 1 / size**2
     classes = Classes(cluster_size=size, num_classes=3, flip_probability=f)
     if exchange == "permute":
-        promised = multiclass.shuffled(classes).epsilon(delta)
+        promised = multiclass.shuffled_epsilon(classes, delta)
     else:
         promised = planning.roster_epsilon(
-            size, planning.holding_minimum(size, 0.05), f, delta, num_classes=3, rule="0.2.0"
+            size, planning.holding_minimum(size, 0.05), f, delta, num_classes=3, rule="malicious"
         )
-    one = cluster(size=size, flip_probability=f, epsilon=promised, delta=delta, local_epsilon=math.log(0.95 * 2 / f))
+    stated = {"epsilon": promised, "delta": delta, "local_epsilon": math.log(0.95 * 2 / f)}
+    one = cluster(size=size, flip_probability=f, adversary="malicious", **stated)
     run = kept(changed(clusters=[one]), happened=[], exchange={"kind": exchange})
     found = privacy_curves.profile(run)
     learner, local = dict(found.learner), dict(found.local)
@@ -64,11 +65,11 @@ def test_epsilon_by_size_has_points_for_more_than_two_classes(exchange):
     curve = privacy_curves.by_size(kept(changed(clusters=[one]), happened=[], exchange={"kind": exchange}))
     assert (curve[0][0], curve[-1][0], len(curve)) == (20, 180, privacy_curves.CLASS_POINTS)
     size, epsilon = curve[0]
-    shuffled = multiclass.shuffled(Classes(cluster_size=size, num_classes=3, flip_probability=0.05))
+    classes = Classes(cluster_size=size, num_classes=3, flip_probability=0.05)
     if exchange == "permute":
-        assert epsilon == min(one.local_epsilon, shuffled.epsilon(1 / size**2))
+        assert epsilon == multiclass.shuffled_epsilon(classes, 1 / size**2)
     else:
-        assert epsilon == planning.roster_epsilon(size, size, 0.05, 1 / size**2, num_classes=3, rule="0.2.0")
+        assert epsilon == planning.roster_epsilon(size, size, 0.05, 1 / size**2, num_classes=3, rule="malicious")
 
 
 def test_curves_of_gaussian_noise_stay_at_or_above_the_stated_delta():

@@ -20,6 +20,7 @@ from p2p_labeldp.accounting.ledger.privacy_profile import EPSILONS
 from p2p_labeldp.accounting.ledger.releases import Release, colluders_of
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.ranges import check_count, check_flip
+from p2p_labeldp.accounting.roster_cases import as_roster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE, RESAMPLE, views
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
@@ -152,7 +153,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
                 self.target_epsilon,
                 planning.roster_delta(members.size),
                 num_classes=self.num_classes,
-                rule=Rule.of(members.adversary),  # if all answer, a roster without losses gives a bound
+                rule=as_roster(members.rule, self.num_classes),
             )
             for members in self.clusters
         )
@@ -187,7 +188,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         if self.exchange == PERMUTE:
             rest = self._classes(members, members.size - colluders, None)
             if self.num_classes > 2:
-                return min(multiclass.shuffled(rest).delta(epsilon), rest.local_delta(epsilon))
+                return multiclass.shuffled_delta(rest, epsilon)
             return loss_at_epsilon(_binary(rest), epsilon).delta
         if colluders:
             return coalition.delta(self._coalition(members, colluders), epsilon)

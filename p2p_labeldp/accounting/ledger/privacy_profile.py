@@ -46,6 +46,8 @@ MOST_VARIANCE = 2e4
 """Largest variance of the reported ones at which the whole profile of a cluster is evaluated."""
 _NEGLIGIBLE = 1e-16
 """Delta below which the points of a profile are left out."""
+_STRIDE, _DENSE = 8, 0.005
+"""With more than two classes, the best bound is evaluated at every eighth epsilon, down to this share of the last."""
 
 
 def _points() -> npt.NDArray[np.int64]:
@@ -137,7 +139,15 @@ def of_classes(classes: Classes, *, shuffled: bool = False) -> Floats:
     bounds = [local(classes), of_pair(multiclass.shuffled(classes))]
     if not shuffled:
         bounds.append(of_pair(multiclass.resampled_bound(classes)))
-    return _convex(np.minimum.reduce(bounds))
+    profile = np.minimum.reduce(bounds)
+    # The best bound takes milliseconds for each epsilon, so it gets only some points, and the chords between them.
+    end = min(int(np.count_nonzero(profile > _NEGLIGIBLE)), EPSILONS.size - 1)
+    for index in range(end, -1, -_STRIDE):
+        profile[index] = min(profile[index], multiclass.pool_delta(classes, float(EPSILONS[index]), shuffler=shuffled))
+        if EPSILONS[index] < _DENSE * EPSILONS[end]:
+            break
+    profile[0] = min(profile[0], multiclass.pool_delta(classes, 0.0, shuffler=shuffled))
+    return _convex(profile)
 
 
 def local(classes: Classes) -> Floats:

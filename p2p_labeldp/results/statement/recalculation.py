@@ -137,6 +137,11 @@ def _calculated(
             return masked_rounds.of_rosters(mechanism, {group.id: group.size for group in statement.clusters})
         return central_mechanisms.guarantees(kind, mechanism, sizes)
     rosters = [_roster(cluster, config) for cluster in statement.clusters]
+    if classes > 2 and statement.versions.get("p2p_labeldp") != __version__:
+        from p2p_labeldp.legacy import class_statements  # legacy: versions up to 0.5.0 had a looser bound
+
+        if class_statements.has_earlier_bound(statement.versions):
+            return class_statements.calculated(rosters, config, classes, without_pool=without_pool)
     clusters = round_guarantees.of_clusters(rosters, config, classes, without_pool=without_pool)
     return clusters, round_guarantees.of_views(rosters, clusters, config, classes, without_pool=without_pool)
 
