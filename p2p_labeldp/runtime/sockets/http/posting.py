@@ -1,5 +1,6 @@
 """Sends one HTTP POST with aiohttp and reads the response. Knows nothing about signatures."""
 
+import base64
 import socket
 import ssl
 import sys
@@ -106,17 +107,32 @@ async def post(
         async with open_session(local_host=local_host) as own:
             return await post(host, port, path, fields, body, longest=longest, tls=tls, session=own, proxy=proxy)
     url = _url("http" if tls is None else "https", host, port, path)
+    via, login = (None, {}) if proxy is None else _without_login(proxy)
+    # With TLS, the login belongs to the request for a tunnel, and must not travel through that tunnel to the server.
+    fields, to_proxy = ({**fields, **login}, None) if tls is None else (fields, login)
     try:
         async with session.post(
-            url, data=body, headers=fields, allow_redirects=False, ssl=tls or True, proxy=proxy
+            url, data=body, headers=fields, allow_redirects=False, ssl=tls or True, proxy=via, proxy_headers=to_proxy
         ) as response:
             return await _read(response, longest)
-    except aiohttp.ClientHttpProxyError as exc:  # its text has the proxy's URL, which can contain a password
+    except aiohttp.ClientHttpProxyError as exc:
         raise Unreadable(f"the proxy answered with status {exc.status}") from exc
     except aiohttp.ClientError as exc:
         if isinstance(exc, OSError):
             raise
+        if login:  # the error quotes what was received, and that can be an echo of the request
+            raise Unreadable(f"no HTTP response through the proxy: {type(exc).__name__}") from None
         raise Unreadable(f"no HTTP response: {str(exc) or type(exc).__name__}") from exc
+
+
+def _without_login(proxy: str) -> tuple[URL, dict[str, str]]:
+    """Moves user and password from a proxy's URL into a header field, because aiohttp's errors quote the URL."""
+    url = URL(proxy)
+    if url.user is None and url.password is None:
+        return url, {}
+    login = f"{url.user or ''}:{url.password or ''}"
+    encoded = base64.b64encode(login.encode("latin-1" if max(login) <= "\xff" else "utf-8"))
+    return url.with_user(None), {"Proxy-Authorization": f"Basic {encoded.decode()}"}
 
 
 async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:

@@ -23,6 +23,9 @@ def proxy_for(host: str, *, secure: bool) -> URL | None:
         url = URL(text if "://" in text else f"http://{text}")
     except ValueError:
         url = URL()
-    if url.scheme != "http" or not url.host:  # the value is not shown, because it can have a password
-        raise ConfigurationError("http://[USER:PASSWORD@]HOST:PORT is needed", field=f"{scheme.upper()}_PROXY")
+    # After an unescaped / in a password, its beginning would count as the port, which messages show.
+    if url.scheme != "http" or not url.host or "@" in url.path_qs + url.fragment:
+        needed = "http://[USER:PASSWORD@]HOST:PORT is needed"  # the value is not shown, because of the password
+        escapes = "; in a password, write / as %2F, ? as %3F and # as %23" if "@" in text else ""
+        raise ConfigurationError(needed + escapes, field=f"{scheme.upper()}_PROXY")
     return url
