@@ -5,6 +5,7 @@ The learner opens no new round then. It listens for a while, so that peers which
 
 import asyncio
 import base64
+import json
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -16,9 +17,10 @@ import typer
 
 from p2p_labeldp.cli import update_learner
 from p2p_labeldp.cli.options import exit_status as statuses
-from p2p_labeldp.config import Config
+from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.experiment import public_round
+from p2p_labeldp.errors import ConfigurationError, ProtocolError
+from p2p_labeldp.experiment import preparation, public_round, tolerated_colluders
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network.learner import LearnerSetup, hosting
 from p2p_labeldp.protocol import manifest as manifests
@@ -62,17 +64,54 @@ def end_if_over(
     """Ends the command if ``out`` holds the result of this learner's round, after it has told returning peers.
 
     The status is that of the result with ``exit_status``, and otherwise 0.
+
+    Raises:
+        ConfigurationError: The result has other settings, so it is not what this command asks for.
     """
     if setup.store is None or (manifest := _manifest_in(out, is_hex=isinstance(chosen, PublicRun))) is None:
         return
     if setup.proposal is not None and setup.proposal.envelope != manifest:
         return
+    try:
+        saved = json.loads(Path(out, "config.json").read_bytes())
+        asked, columns, differing = _asked_for(chosen, manifest, setup.keys)
+    except (OSError, ValueError, ProtocolError):  # it is no result of this learner, so ``--out`` will be refused
+        return
+    if Path(out, "result.json").exists() and (differing := _differing_keys(saved, asked) or differing):
+        raise ConfigurationError(
+            f"{out!r} holds the result of a round that differs in {', '.join(differing)}; a new round needs another"
+            " directory",
+            field="--out",
+        )
+    setup = replace(setup, columns=columns)
     tell = partial(_tell_returning_peers, Path(out), manifest, chosen, setup, stopping, say=say, supervised=exit_status)
     end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
     try:
         end_if_saved(out, learner=setup.keys.peer_id, store=setup.store, say=say, first=tell)
     except typer.Exit as ending:
         raise ending if exit_status else typer.Exit() from None
+
+
+def _asked_for(
+    chosen: Config | PublicRound | PublicRun, signed: bytes, keys: Keys
+) -> tuple[Config, tuple[str, ...], list[str]]:
+    """Returns the configuration that the command would save, its columns, and where its data contradict a manifest."""
+    if isinstance(chosen, PublicRun):
+        run, reading = open_federation(signed, keys=keys, learner=keys.peer_id).manifest, chosen.public.reading
+        return chosen.config, reading.features, ["classes"] * (run.classes != reading.classes)
+    manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
+    prepared = tolerated_colluders.as_signed(public_round.prepare_deployed(chosen), manifest)
+    terms = prepared.deployed_terms
+    differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(terms, name)]
+    return preparation.for_real_parties(prepared.config), public_round.reading_of(prepared).features, differing
+
+
+def _differing_keys(saved: dict[str, dict[str, object]], asked: Config) -> list[str]:
+    before, now = (
+        {f"{section}.{key}": value for section, values in tree.items() for key, value in values.items()}
+        for tree in (saved, json.loads(canonical_json(asked)))
+    )
+    return sorted(key for key in before | now if before.get(key) != now.get(key))
 
 
 def _manifest_in(out: str, *, is_hex: bool) -> bytes | None:
@@ -104,11 +143,7 @@ def _tell_returning_peers(
     if machine.missing is None or machine.missing:
         until = clock_time(machine.until - elapsed)
         say(f"some peers may have missed the end; the learner tells those that return, at most until {until}")
-    if isinstance(chosen, PublicRun):
-        reading = chosen.public.reading
-    else:
-        reading = public_round.reading_of(public_round.prepare_deployed(chosen))
-    listening = replace(setup, store=None, sink=None, columns=reading.features)
+    listening = replace(setup, store=None, sink=None)
     event_loop.run(stopping.around(partial(_answer, machine, listening, opened_at)))
 
 

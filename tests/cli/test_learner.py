@@ -4,6 +4,7 @@ import errno
 import json
 import logging
 import os
+import re
 import signal
 import tempfile
 from pathlib import Path
@@ -100,6 +101,18 @@ def test_signal_keeps_the_round_and_no_report_fails_also_after_a_restart(monkeyp
     assert "the round is over, and its result is in out" in capsys.readouterr().err
     main(["keygen", "other"])
     assert learner(*TABLE, *KEPT, "--key", "other") == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", [[], ["--set=updates.rounds=1", "--set=data.peers=3"]], ids=["labels", "updates"])
+def test_result_with_other_settings_is_not_shown_as_the_new_one(monkeypatch, capsys, kind):
+    terminate_when_open(monkeypatch)
+    same = [*TABLE, *kind, "--key", "k", "--out", "out"]
+    assert learner(*same) == 0
+    for other, named in [(["--epsilon", "2"], "epsilon"), (["--classes", "ill,well", "--exit-status"], "classes")]:
+        assert learner(*same, *other) == 2
+        assert re.search(f"--out: .* differs in .*{named}", capsys.readouterr().err)
+    assert learner(*same) == 0
 
 
 def test_result_of_an_earlier_round_does_not_erase_the_unfinished_one(monkeypatch):
