@@ -25,8 +25,9 @@ PrivacyWarning               a warning: the data or the arguments reveal more th
 import math
 import sys
 import warnings
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from contextvars import ContextVar
 from numbers import Integral
 from types import FrameType
 
@@ -271,8 +272,25 @@ def check_integer(value: int, field: str, *, least: int, most: int | None = None
     return int(value)
 
 
+_print_warning: ContextVar[Callable[[str], None] | None] = ContextVar("print_warning", default=None)
+
+
+@contextmanager
+def printing_warnings(say: Callable[[str], None]) -> Iterator[None]:
+    """Gives the sentences of ``warn_caller`` to ``say`` inside the block, because a command has no caller to warn."""
+    token = _print_warning.set(say)
+    try:
+        yield
+    finally:
+        _print_warning.reset(token)
+
+
 def warn_caller(sentences: Iterable[str], category: type[Warning]) -> None:
     """Issues a warning for each sentence, at the line that called this package."""
+    if (say := _print_warning.get()) is not None:
+        for sentence in sentences:
+            say(sentence)
+        return
     frame: FrameType | None = sys._getframe()  # importing `inspect` would slow the start of every peer
     level = 1
     while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "p2p_labeldp":

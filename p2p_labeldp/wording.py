@@ -1,6 +1,7 @@
 """Writes counts, times and the texts of other parties for people, and paces lines of progress."""
 
 import math
+import re
 import time
 from datetime import UTC, datetime, timedelta
 from decimal import ROUND_CEILING, Context
@@ -8,6 +9,17 @@ from decimal import ROUND_CEILING, Context
 SECONDS_BETWEEN_LOOKS = 2.0
 """How often a learner looks at its progress, so that thousands of reports do not cause thousands of lines."""
 MOST_SILENT_SECONDS = 15.0
+
+# A byte order mark as Python sees it: decoded, undecodable in an argument, read as Latin-1, or replaced.
+_MARKS = "\ufeff|\udcff\udcfe|\udcfe\udcff|\udcef\udcbb\udcbf|\xff\xfe|\xfe\xff|\xef\xbb\xbf|\ufffd{2,3}"
+
+
+def as_typed(text: str) -> str:
+    """Returns an id or address without what a file adds to it: a byte order mark, a line end and the zeros of UTF-16.
+
+    Users write ``$(cat learner.id)@HOST:PORT``, and a file from Windows brings all three along.
+    """
+    return re.sub(r"[\r\n]+(?=[@:])", "", re.sub(f"\0|{_MARKS}", "", text)).strip()
 
 
 def counted(number: int, thing: str, *, separators: bool = False) -> str:

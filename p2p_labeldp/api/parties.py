@@ -19,11 +19,12 @@ from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Event
-from p2p_labeldp.network import column_names, options
+from p2p_labeldp.network import column_names, options, secret_or_id
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.remedies import for_python
 from p2p_labeldp.runtime.address import parse_place
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
+from p2p_labeldp.wording import as_typed
 
 _T = TypeVar("_T")
 _ARGUMENTS = {
@@ -132,6 +133,7 @@ def names_of(row: Any) -> tuple[str, ...]:
 
 def place_of(listen: str) -> tuple[str, int]:
     """Splits ``host:port``, where the port can be 0."""
+    listen = as_typed(listen)
     if listen.endswith(":0"):
         return parse_place(f"{listen[:-1]}1", field="listen")[0], 0
     return parse_place(listen, field="listen")
@@ -139,6 +141,7 @@ def place_of(listen: str) -> tuple[str, int]:
 
 def secret_in(key: Path) -> bytes:
     """Returns the secret in a key file. A missing one is created, with a warning, because the path may be a mistake."""
+    secret_or_id.check_name(str(key), field="key")
     with refusing_path(key, "written", field="key"):
         if not key.exists():
             array_warnings.warn([_about_new_key(key)], UserWarning)

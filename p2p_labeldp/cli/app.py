@@ -9,6 +9,7 @@ import os
 import reprlib
 import sys
 from collections.abc import Container, Sequence
+from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Annotated, Any
@@ -19,7 +20,7 @@ from typer.core import TyperCommand, TyperGroup
 from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.options import paths
 from p2p_labeldp.cli.options.dashboard import Watchable
-from p2p_labeldp.errors import ConfigurationError, LabelDPError
+from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.plain_values import plain
 from p2p_labeldp.runtime.sockets import open_files
 from p2p_labeldp.wording import printable
@@ -192,7 +193,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     words = sys.argv[1:] if arguments is None else [str(word) for word in plain(list(arguments))]
     try:
         _check_installed(words)
-        status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)
+        with printing_warnings(cache(_print_warning)):  # each once, although a command can read a file twice
+            status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)
     except ConfigurationError as exc:
         return _print_error(str(exc), BAD_INPUT)
     except ModuleNotFoundError as exc:
@@ -250,6 +252,10 @@ def _message(error: Any) -> str:
     given = str(cause["input"])
     point = "; the decimal sign is a point" if "," in given and needed == "a number" else ""
     return message.replace(error.message, f"{reprlib.repr(given)} given; {needed} is needed{point}")
+
+
+def _print_warning(sentence: str) -> None:
+    print(f"warning: {printable(sentence)}", file=sys.stderr)
 
 
 def _print_error(text: str, status: int) -> int:

@@ -9,7 +9,7 @@ import typer
 
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
-from p2p_labeldp.network.options import peer_id
+from p2p_labeldp.network.options import keys_of, peer_id
 
 HELP = """\
 The peer presents this file to join rounds that require enrolments. A round requires them if its manifest names the id
@@ -32,9 +32,11 @@ def command(
     out: Annotated[str, typer.Option(metavar="FILE", help="New file for the enrolment.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print what was signed as one JSON object.")] = False,
 ) -> None:
+    from p2p_labeldp.network import secret_or_id
     from p2p_labeldp.protocol import admission
 
     enrolled = peer_id(peer, field="PEER_ID")
+    secret_or_id.check_apart(keys_of(key)[0], [enrolled])
     keys = keys_in(key)
     new_file.write(out, admission.enrol(enrolled, keys), mode=0o666, field="--out", kind=new_file.ENROLMENT)
     found = {"peer": enrolled.hex(), "enrolment_key": keys.peer_id.hex(), "file": out}

@@ -3,6 +3,7 @@
 peers.py, learner.py     run the peers of a process, or a learner
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 manifest_request.py      asks the learner for the manifest, and for the names of its features
+secret_or_id.py          notices an id that is given as a key, and a key that is given as an id
 column_names.py          matches a peer's named features with those of the round
 peer_causes.py           says why a peer did not report; visits.py says when it must come back
 store.py                 state files; key_state.py opens the one of a key

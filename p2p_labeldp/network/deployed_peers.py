@@ -15,7 +15,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
-from p2p_labeldp.network import key_state, options
+from p2p_labeldp.network import key_state, options, secret_or_id
 from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
@@ -59,6 +59,7 @@ def opened(
             an option does not fit whether the peer has a port.
     """
     _check_port(place, contacts=contacts, bind=bind, once=once)
+    secret_or_id.check_apart(secret, [policy.enrolment_key, *(one.peer_id for one in (learner, *contacts))])
     host, port = place or NOWHERE
     randomness = Secret(secret)
     keys, signed = Keys(randomness.identity()), b""

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, refusing_path, renaming_field
 from p2p_labeldp.remedies import with_options
+from p2p_labeldp.wording import as_typed
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.peer.policy import Policy
@@ -39,14 +40,15 @@ def bytes_of(text: str) -> bytes | None:
 
 def keys_of(file: str) -> tuple[bytes, str]:
     """Returns the secret in a key file, and the id (hex) that derives from it."""
-    from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.randomness import Secret
+    from p2p_labeldp.network import secret_or_id
 
+    secret_or_id.check_name(file, field="--key")
     with refusing_path(file, "read", field="--key"):
         secret = bytes_of(Path(file).read_text(encoding="ascii", errors="replace").strip())
     if secret is None:
         raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
-    return secret, Keys(Secret(secret).identity()).peer_id.hex()
+    secret_or_id.check_secret(secret, Path(file), field="--key")
+    return secret, secret_or_id.id_of(secret).hex()
 
 
 def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
@@ -121,7 +123,7 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
 
 def learner_of(text: str, field: str) -> tuple[Address, bool]:
     """Parses ``id@host:port`` or ``id@https://host[:port]``. Returns the address, and whether it asks for TLS."""
-    name, is_secure, place = text.partition("@https://")
+    name, is_secure, place = as_typed(text).partition("@https://")
     if is_secure:
         place = place.removesuffix("/")
         text = f"{name}@{place}" if place.rpartition(":")[2].isdigit() and ":" in place else f"{name}@{place}:443"
@@ -158,15 +160,23 @@ def bind_of(address: str | None) -> str | None:
 
 def peer_id(text: str, *, field: str) -> bytes:
     """Parses a peer id, or the id in ``id@host:port``."""
+    from p2p_labeldp.network import secret_or_id
+
+    text = as_typed(text)
     found = bytes_of(text.partition("@")[0])
     if found is None:
         raise ConfigurationError(f"{text[:200]!r} given; an id of 64 hexadecimal digits is needed", field=field)
+    secret_or_id.check_id(found, field=field)
     return found
 
 
 def address_of(text: str, field: str) -> Address:
     """Parses an option of the form ``id@host:port``."""
+    from p2p_labeldp.network import secret_or_id
     from p2p_labeldp.runtime.address import Address
 
     with renaming_field({"address": field}):
-        return Address.parse(text)
+        address = Address.parse(text)
+    if field != "FILE":  # `deploy` has written the thousands of addresses in the file of a shard
+        secret_or_id.check_id(address.peer_id, field=field)
+    return address

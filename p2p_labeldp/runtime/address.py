@@ -13,6 +13,7 @@ import msgspec
 
 from p2p_labeldp.crypto.identity import ID_BYTES
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.wording import as_typed
 
 # Given the id of an authenticated sender and a body, returns the body of the reply, at once.
 Handler: TypeAlias = Callable[[bytes, bytes], bytes]
@@ -22,7 +23,7 @@ MAX_HOST_LENGTH = 253  # of a DNS name in text form
 _LABEL = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?"  # names of containers can have underscores, which DNS allows
 _NAME = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 _DIGITS = re.compile(r"[0-9.]+")
-_ADDRESS = re.compile(r"([0-9a-f]{64})@(?:\[([^\[\]@]+)\]|([^\[\]@:]+)):([0-9]{1,5})")
+_ADDRESS = re.compile(r"([0-9a-fA-F]{64})@(?:\[([^\[\]@]+)\]|([^\[\]@:]+)):([0-9]{1,5})")
 
 NOWHERE = "not-listening.invalid", 1
 """Placeholder address of a peer that accepts no connections. This version never looks it up. A learner of an earlier
@@ -106,6 +107,7 @@ def parse_host(text: str) -> str:
     An IPv6 address can have brackets, capitals and leading zeros. It is returned in its usual form, because addresses
     are signed and compared as texts.
     """
+    text = as_typed(text)
     host = text[1:-1] if text.startswith("[") and text.endswith("]") else text
     if ":" in host:
         if "%" in host:
@@ -119,6 +121,7 @@ def parse_host(text: str) -> str:
 
 def parse_address(text: str) -> tuple[bytes, str, int]:
     """Splits ``id@host:port``, or raises ``ConfigurationError``. The id is in hex, an IPv6 address in brackets."""
+    text = as_typed(text)
     match = _ADDRESS.fullmatch(text)
     if match is None:
         needed = f"id@host:port is needed, with an id of {2 * ID_BYTES} hex digits"
@@ -130,6 +133,7 @@ def parse_address(text: str) -> tuple[bytes, str, int]:
 
 def parse_place(text: str, *, field: str = "address") -> tuple[str, int]:
     """Splits ``host:port``, or raises ``ConfigurationError``. An IPv6 address is in brackets."""
+    text = as_typed(text)
     host, colon, port = text.rpartition(":")
     has_port = colon and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535
     if not has_port or not host or (host.endswith(":") and not host.endswith("::")):  # "::1" is not ":" and the port 1

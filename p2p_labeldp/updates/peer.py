@@ -19,7 +19,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
 from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
-from p2p_labeldp.network import column_names, key_state, options
+from p2p_labeldp.network import column_names, key_state, options, secret_or_id
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
 from p2p_labeldp.protocol import admission
@@ -176,6 +176,7 @@ def opened(
     Raises:
         ConfigurationError: The state file does not belong to the key, is in use, or has served for labels.
     """
+    secret_or_id.check_apart(secret, [policy.enrolment_key, learner.peer_id])
     randomness = Secret(secret)
     keys = Keys(randomness.identity())
     if isinstance(enrolment, str):

@@ -16,6 +16,7 @@ from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network import options
 from p2p_labeldp.runtime.waiting import PATIENCE_SECONDS
 from p2p_labeldp.updates import experiment, table_settings
 from p2p_labeldp.updates.engines.interface import FederationTerms
@@ -65,7 +66,8 @@ class PublicRun(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
         config = self.config
         check_deployable(config)
         local = experiment.parameters_for(config, self.public, peers=_peers_of(config), engine=_ENGINE)
-        key = None if config.policy.enrolment_key is None else bytes.fromhex(config.policy.enrolment_key)
+        named = config.policy.enrolment_key
+        key = None if named is None else options.peer_id(named, field="policy.enrolment_key")
         patience = PATIENCE_SECONDS if config.exchange.patience is None else float(config.exchange.patience)
         return replace(local, study=False, budget=config.updates.budget, enrolment_key=key, patience=patience)
 

@@ -27,9 +27,12 @@ KeyFile: TypeAlias = Annotated[str, typer.Option("--key", metavar="FILE", help="
 def keys_in(file: str, *, role: str = "", ids: Collection[bytes] = ()) -> Keys:
     """Reads the keys from a key file. If ``role`` is given, raises an error unless their peer id is in ``ids``."""
     from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.network import secret_or_id
     from p2p_labeldp.randomness import Secret
 
-    keys = Keys(Secret(keys_of(file)[0]).identity())
+    secret = keys_of(file)[0]
+    secret_or_id.check_apart(secret, ids)
+    keys = Keys(Secret(secret).identity())
     if role and keys.peer_id not in ids:
         raise ConfigurationError(f"{file!r} given; the key of the invitation's {role} is needed", field="--key")
     return keys

@@ -1,0 +1,106 @@
+"""Notices an id that is given as a secret key, and a secret that is given as an id.
+
+Both are 64 hexadecimal digits, so the text alone does not say which it is. Either mistake costs the guarantee: whoever
+knows a peer's secret can calculate its flip, and ids are sent to other parties and published in manifests.
+
+An id derives from its secret, so the pair proves which is which. The checks look for the other half among the other
+arguments, and in the small files nearby, because ``keygen NAME.key > NAME.id`` writes both into one folder. What is
+proved to be a mistake is refused. What only has a suspicious name gets a warning.
+"""
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import lru_cache
+from itertools import islice
+from pathlib import Path
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
+from p2p_labeldp.randomness import Secret
+from p2p_labeldp.wording import as_typed
+
+_MOST_ENTRIES = 200  # of each folder, so that a program with thousands of keys still starts quickly
+_MOST_SUBFOLDERS = 20
+_LONGEST_FILE_BYTES = 140  # 64 digits in UTF-16, with a byte order mark and a line end
+_DIGITS = re.compile("[0-9a-fA-F]{64}")
+_NAME_OF_AN_ID = re.compile(r"(?:^|[._-])(?:id|pub|public)(?:\.txt)?$", re.IGNORECASE)
+_PUBLIC = "an id is public, so anyone could act as this party and undo its privacy"
+_GIVE_THE_ID = "keep the secret to yourself, and give the id that `p2p-labeldp keygen` printed"
+
+
+@lru_cache(maxsize=4096)
+def id_of(secret: bytes) -> bytes:
+    """Returns the id that derives from a secret."""
+    return Keys(Secret(secret).identity()).peer_id
+
+
+def check_secret(secret: bytes, file: Path, *, field: str) -> None:
+    """Refuses a key file that holds the id of another key file, and warns of one that is named like an id."""
+    for other, content in _nearby(file):
+        if id_of(content) == secret:
+            problem = f"{str(file)!r} holds the id of the key {str(other)!r}; {_PUBLIC}; give that key file instead"
+            raise ConfigurationError(problem, field=field)
+    if _NAME_OF_AN_ID.search(file.name):
+        problem = f"{str(file)!r} is used as a secret key, but is named like an id; {_PUBLIC}"
+        warn_caller([f"{problem}; give the file that keygen created, or end its name with .key"], PrivacyWarning)
+
+
+def check_id(given: bytes, *, field: str, beside: Path | None = None) -> None:
+    """Refuses an id that is the secret of a key file nearby, or next to the file ``beside``. No message repeats it."""
+    files = dict(_nearby(beside))
+    if given in map(id_of, files.values()):
+        return
+    holders = [file for file, content in files.items() if content == given]
+    keys = [file for file in holders if file.suffix == ".key"]
+    if id_of(given) in files.values() or any(map(_is_private, keys)):
+        where = f"in {str(holders[0])!r}" if holders else "of a key"
+        raise ConfigurationError(f"the secret {where} is given, but an id is needed; {_GIVE_THE_ID}", field=field)
+    if keys:
+        problem = f"the id is the content of {str(keys[0])!r}, which is named like a secret key"
+        warn_caller([f"{problem}; if it is one, {_GIVE_THE_ID}"], PrivacyWarning)
+
+
+def check_apart(secret: bytes, ids: Iterable[bytes | None]) -> None:
+    """Refuses a party's own secret if it is also given as an id. One of the two arguments is then a mistake."""
+    if secret in ids:
+        problem = "its content is also given as an id, so either it is no secret key, or the secret would become public"
+        raise ConfigurationError(f"{problem}; give the key file here, and elsewhere what keygen printed", field="--key")
+
+
+def check_name(name: str, *, field: str) -> None:
+    """Refuses a known secret or id in place of the name of a key file, as after ``--key $(cat alice.key)``."""
+    if _DIGITS.fullmatch(digits := as_typed(name)) and not os.path.lexists(name):
+        given = bytes.fromhex(digits)
+        if any(given in (content, id_of(content)) for _, content in _nearby()):
+            raise ConfigurationError("a secret or an id is given; the name of the key file is needed", field=field)
+
+
+def _is_private(file: Path) -> bool:
+    """Whether only its owner can read a file, as ``keygen`` leaves a key. On Windows the answer is always no."""
+    return not file.stat().st_mode & 0o077
+
+
+def _nearby(file: Path | None = None) -> Iterator[tuple[Path, bytes]]:
+    """Yields the files of 64 digits next to ``file``, in the working directory and in its subfolders."""
+    here = _entries(Path())
+    folders = islice((path for path in here if not path.name.startswith(".") and os.path.isdir(path)), _MOST_SUBFOLDERS)
+    paths = []
+    if file is not None:
+        for name in dict.fromkeys([file, file.resolve()] if file.is_symlink() else [file]):
+            paths += [name.parent / f"{name.stem}.key", name.parent / name.stem, *_entries(name.parent)]
+    for path in dict.fromkeys([*paths, *here, *(path for folder in folders for path in _entries(folder))]):
+        with suppress(OSError, UnicodeError):
+            if 64 <= path.stat().st_size <= _LONGEST_FILE_BYTES and path.is_file():
+                text = as_typed(path.read_bytes().decode("latin-1"))
+                if _DIGITS.fullmatch(text):
+                    yield path, bytes.fromhex(text)
+
+
+def _entries(folder: Path) -> list[Path]:
+    try:
+        with os.scandir(folder) as entries:
+            return [folder / entry.name for entry in islice(entries, _MOST_ENTRIES)]
+    except OSError:
+        return []
