@@ -5,7 +5,8 @@
 Times are CPU seconds of one process. The generic distribution only compares label count 0 with its neighbour, on a grid
 of 1e-4. The accountant here covers or bounds all label counts in both directions and needs no grid.
 
-The second table has the planning of rosters. With --released-rule, the script also runs under version 0.2.0.
+The second table has the planning of rosters, and the third a peer's check of the largest rosters. With --released-rule,
+the script also runs under version 0.2.0.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from typing import Any
 from p2p_labeldp.accounting import cluster, planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.legacy.research import bounds
+from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 
 
 def timed(question: Callable[..., Any], *arguments: Any, **named: Any) -> tuple[Any, float]:
@@ -51,7 +53,7 @@ def rosters(long: bool, rule: Rule) -> None:
     print("\nrosters, eps 1: seconds to plan, for a peer to check, and for the exact delta")
     print(f"{'s':>14} {'classes':>7} {'loss':>5} {'flip':>10} {'plan':>9} {'fits':>9} {'profile':>9}")
     many = range(21, 712, 23)
-    for sizes, num_classes, loss in product(([20], [50], [100], [190], [1000], many), (2, 10), (0.05, 0.25)):
+    for sizes, num_classes, loss in product(([20], [50], [100], [190], [1000], many), (2, 3, 10, 100), (0.05, 0.25)):
         options = {"num_classes": num_classes, "rule": rule}
         plans, planned = timed(planning.plan_rosters, sizes, 1.0, loss, **options)
         size, flip = plans[-1].size, plans[-1].flip_probability
@@ -66,6 +68,19 @@ def rosters(long: bool, rule: Rule) -> None:
         print(row, flush=True)
 
 
+def largest_rosters() -> None:
+    """Times the check of the largest roster, at the flip probability at which the most pools have to be evaluated."""
+    print(f"\na peer checks a roster of {MAX_CLUSTER_SIZE} members")
+    print(f"{'classes':>7} {'eps':>5} {'loss':>5} {'flip':>10} {'fits':>9}")
+    for num_classes, epsilon, loss in product((3, 10, 256), (0.1, 1.0), (0.25, 0.99)):
+        options = {"num_classes": num_classes, "rule": Rule.CURIOUS}
+        plan = planning.plan_roster(MAX_CLUSTER_SIZE, epsilon, loss, **options)
+        planning._by_case.cache_clear()
+        question = (plan.size, plan.holding_minimum, plan.flip_probability, epsilon, plan.delta)
+        seconds = timed(planning.roster_fits, *question, **options)[1]
+        print(f"{num_classes:>7} {epsilon:>5} {loss:>5} {plan.flip_probability:>10} {seconds:>9.3f}", flush=True)
+
+
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--long", action="store_true", help="also clusters of 100,000 and 1,000,000 members")
@@ -75,3 +90,5 @@ if __name__ == "__main__":
     if not arguments.rosters:
         clusters(arguments.long)
     rosters(arguments.long, Rule.VERSION_0_2 if arguments.released_rule else Rule.CURIOUS)
+    if not arguments.released_rule:
+        largest_rosters()
