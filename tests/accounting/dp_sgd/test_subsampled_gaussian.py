@@ -85,3 +85,11 @@ def test_the_search_for_noise_reaches_its_stated_limit():
     assert 999 <= least_noise(lambda noise: 999 / noise, 1.0) <= 1000
     with pytest.raises(ConfigurationError, match=r"^epsilon: 1.0 "):
         least_noise(lambda noise: 1001 / noise, 1.0)
+
+
+def test_the_search_ends_early_if_even_the_least_noise_is_enough():
+    tried = []
+    found = least_noise(lambda noise: tried.append(noise) or 1 / noise, 1000.0)
+    assert found == tried[-1] == 0.25000016525922053  # where all 21 steps of the bisection lead
+    assert len(tried) == 5
+    assert 0.998 * 3.99 <= 1 / least_noise(lambda noise: 1 / noise, 3.99) <= 3.99
