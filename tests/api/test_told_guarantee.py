@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from support.commands import unhurried
+from support.network import own_clock
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.cli import main
@@ -51,7 +52,7 @@ class Round:
                 Path(f"{i}.enrolment").write_bytes(admission.enrol(keys_in(f"{i}.key").peer_id, keys_in(office)))
         with warnings.catch_warnings(record=True) as caught:
             warnings.simplefilter("always", UserWarning)
-            asyncio.run(self._run(settings, office, limits))
+            own_clock.run(self._run(settings, office, limits), step=0.05, limit=10**4)
         self.warnings = " ".join(str(one.message) for one in caught)
 
     async def _run(self, settings, office, limits):

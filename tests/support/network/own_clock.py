@@ -13,17 +13,33 @@ NOON = datetime(2100, 1, 1, 12, tzinfo=UTC).timestamp()
 
 
 class _Clock(selectors.DefaultSelector):
-    """Moves on when no socket has anything to do. So the speed of the computer does not matter."""
+    """Moves on when no socket has anything to do and no thread computes. So the computer's speed does not matter."""
 
     def __init__(self, step):
         super().__init__()
         self.now, self._step = 0.0, step
+        self.computing = set()
 
     def select(self, timeout=None):
         events = super().select(0 if timeout == 0 else 0.001)
-        if not events and timeout != 0:
+        if not events and timeout != 0 and not self.computing:
             self.now += self._step
         return events
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    """Tells the clock about the work of ``asyncio.to_thread``, such as the training of a model."""
+
+    def __init__(self, clock):
+        super().__init__(clock)
+        self._computing = clock.computing
+
+    def run_in_executor(self, executor, *call):
+        future = super().run_in_executor(executor, *call)
+        if executor is None:
+            self._computing.add(future)
+            future.add_done_callback(self._computing.discard)
+        return future
 
 
 def run(coroutine, *, step, limit):
@@ -33,7 +49,7 @@ def run(coroutine, *, step, limit):
         mock.patch.multiple(time, time=lambda: NOON + clock.now, monotonic=lambda: clock.now),
         mock.patch.dict(HttpServer.__init__.__kwdefaults__, wall_clock=time.time, monotonic=time.monotonic),
         mock.patch.dict(HttpClient.__init__.__kwdefaults__, wall_clock=time.time),
-        asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(clock)) as runner,
+        asyncio.Runner(loop_factory=lambda: _Loop(clock)) as runner,
     ):
         # On Windows, the loop would run every timer that is due within 16 ms at once, so this clock could stand still.
         runner.get_loop()._clock_resolution = 1e-9
