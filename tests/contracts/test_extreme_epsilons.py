@@ -35,7 +35,7 @@ Y, THREE = np.arange(60) * 7 % 11 % 2, np.arange(60) * 7 % 11 % 3
 TABLE = "t.csv --label y --classes 0,1"
 RUN = f"run {TABLE} --engine population --quiet --out run"
 MALICIOUS = f"{RUN} --engine virtual --set exchange.adversary=malicious"
-UPDATES = f"federate {TABLE} --quiet --out run --set updates.rounds=2"
+UPDATES = f"federate {TABLE} --engine virtual --quiet --out run --set updates.rounds=2"
 FEDERATED = "account federated --population 1000 --sampling 0.1 --rounds 5 --dimension 10"
 AUDIT = "audit --cluster-size 8 --trials 20 --steps 0 --quiet"
 CHECK = "manifest check round.manifest --learner {learner} --size 20"
