@@ -7,6 +7,7 @@ import re
 
 import pytest
 from hypothesis import HealthCheck, settings
+from support.file_times import FileTimes
 from support.inputs import tiny_images
 from support.rounds.synthetic_round import make_round
 
@@ -21,6 +22,10 @@ gc.set_threshold(50_000)  # allocations between garbage collections; the default
 os.environ["SSL_CERT_FILE"] = os.devnull
 
 ON_BOTH_LOOPS = re.compile(r"(^|\.)sockets\.(http\.|test_host$)")
+
+
+def pytest_configure(config):
+    config.pluginmanager.register(FileTimes())
 
 
 def pytest_asyncio_loop_factories(config, item):
@@ -40,8 +45,6 @@ FIRST = (
     "sites/test_twenty.py",
     "end_to_end/test_known_problems.py",
     "end_to_end/test_hosts.py",
-    "engines/processes/test_timekeeper.py",
-    "cli/test_shard.py",
     "systems/test_stand_ins.py",
 )
 """Files that compute for a minute, or wait for real deadlines. If one started last, a core would be idle at the end."""

@@ -1,6 +1,7 @@
 """Rules for the tests themselves: no test depends on another, and no folder or module is without a quick test."""
 
 import ast
+import re
 from pathlib import Path
 
 import pytest
@@ -42,6 +43,12 @@ def test_both_ways_to_mark_a_test_as_slow_are_found():
 def test_every_folder_has_a_quick_test():
     for folder in {path.parent for path in TESTS.rglob("test_*.py")}:
         assert any(has_a_quick_test(path.read_text(encoding="utf-8")) for path in folder.glob("test_*.py")), folder
+
+
+def test_the_files_that_start_first_exist_and_have_slow_tests():
+    listed = re.search(r"^FIRST = (\(.*?\))", (TESTS / "conftest.py").read_text(encoding="utf-8"), re.M | re.S)
+    for name in ast.literal_eval(listed[1]):
+        assert "mark.slow" in (TESTS / name).read_text(encoding="utf-8"), name
 
 
 @pytest.mark.slow
