@@ -16,12 +16,12 @@ Since precision is m T/(m T + (K-m) F), it follows that
 
 Resampling (Algorithm 2) has delta = 1/s^2, so its limit is m T/(m T + (K-m) (T - delta_r)/e^(r eps)) with the observed
 T. This is higher, and 1 if T <= delta_r. It matters in such small clusters: for m = 4, r = 1, eps = 0.5, Algorithm 2
-reaches 0.31, above the limit 0.29 for delta = 0.
+reaches 0.36, above the limit 0.29 for delta = 0.
 
 Claim: no mechanism here exceeds the limit with any reading, for r eps 0.5 to 6. As controls, true labels exceed it
 everywhere, and so does UniformRR with eps + 1. UniformRR reaches the limit with one member per cluster. Larger clusters
-allow more precision, because the limit depends on r eps. Only mechanisms whose curator counts labels use this: their
-precision rises with r. At eps = 0.5 the others, which randomize each label on its own, hardly gain.
+allow more precision, because the limit depends on r eps. Resampling and the mechanisms whose curator counts labels use
+this: their precision rises with r. At eps = 0.5 the others, which randomize each label on its own, hardly gain.
 
 Settings: K is 20, the seed is 80, and each cell has 4,000 clusters. Three series have (m, r) = (1, 1), (4, 1) and (4,
 4), with r eps from 0.5 to 6. A fourth has m = 4 and eps = 0.5, with r from 1 to 12. With --quick there are 800
@@ -165,7 +165,7 @@ def flip_for(size: int, epsilon: float) -> float:
 
     def holds(flip: float) -> bool:
         classes = Classes(cluster_size=size, num_classes=K, flip_probability=flip)
-        return multiclass.epsilon(classes, 1 / size**2) <= epsilon
+        return multiclass.delta(classes, epsilon) <= 1 / size**2
 
     return least_flip(holds, K)
 
