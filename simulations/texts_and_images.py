@@ -1,0 +1,154 @@
+"""Accuracy by epsilon on texts and images, with a pretrained encoder: resampling beside randomized response.
+
+Each SOURCE becomes one panel of the figure. It is a CSV file with the columns text and label, which may be compressed
+as .gz, or a folder of images with one subfolder for each class.
+
+Features are public, so an encoder that was trained on other data costs no privacy. Texts go through
+sentence-transformers/all-MiniLM-L6-v2, and images through facebook/dinov2-small. Both are loaded by name from Hugging
+Face, and give 384 features. A label that a reader can tell from its text or image is not protected by any of this. That
+is so in the usual benchmarks, which therefore measure only the accuracy.
+
+Each point is the mean of three runs of ``simulate``, with the seeds 1 to 3, and its bar spans these runs. A fifth of
+the rows tests the model. Resampling has the flips of a real round, against a malicious learner and with a tolerated
+loss of 0.25, and otherwise the defaults. Its guarantee is (epsilon, 1/s^2) against the learner alone. That of
+randomized response (uniform_rr) is stronger: it has delta = 0 and holds against everybody.
+
+    pip install sentence-transformers pillow
+    OPENBLAS_NUM_THREADS=1 python simulations/texts_and_images.py SOURCE... [--quick] [--out simulations/results]
+
+The script writes texts_and_images.csv and .svg. It checks no claim, because the data are yours. Features and finished
+runs are saved in --work, so an interrupted run continues.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+import p2p_labeldp
+from lib import encoders
+from lib.finished import Finished, Value, finish
+from lib.frame import Simulation, arguments, legend_below
+from p2p_labeldp.errors import LabelDPError
+
+EPSILONS, SEEDS = (0.2, 0.5, 1.0, 2.0, 4.0), (1, 2, 3)
+QUICK_EXAMPLES = 500
+REAL_ROUND: dict[str, Any] = {"adversary": "malicious", "tolerated_loss": 0.25}
+CURVES = {"resampling": "resampling", "uniform_rr": "randomized response"}
+"""Name in the figure of each mechanism."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Run:
+    """One call of ``simulate``."""
+
+    mechanism: str
+    epsilon: float
+    seed: int
+
+    @property
+    def key(self) -> str:
+        """Name under which the result is saved."""
+        return f"{self.mechanism} {self.epsilon:g} {self.seed}"
+
+
+def runs(*, quick: bool) -> list[Run]:
+    """Returns all runs on one source."""
+    epsilons, seeds = (EPSILONS[1::2], SEEDS[:1]) if quick else (EPSILONS, SEEDS)
+    return [Run(mechanism=key, epsilon=epsilon, seed=seed) for key in CURVES for epsilon in epsilons for seed in seeds]
+
+
+def simulated(features: encoders.Features, labels: Sequence[str], run: Run) -> Value:
+    """Returns the held-out accuracy of one run, and the epsilon that holds if all other peers help the learner."""
+    options = REAL_ROUND if run.mechanism == "resampling" else {}
+    done = p2p_labeldp.simulate(
+        X=features, y=labels, mechanism=run.mechanism, epsilon=run.epsilon, seed=run.seed, **options
+    )
+    return {
+        "accuracy": f"{done.result.accuracy.private:.4f}",
+        "accuracy_non_private": f"{done.result.accuracy.non_private:.4f}",
+        "local_epsilon": f"{done.local_epsilon:.4g}",
+    }
+
+
+def rows_of(source: Path, work: Path, *, quick: bool) -> list[dict[str, Any]]:
+    """Encodes one source, and returns a row of the table for each run."""
+    examples = encoders.read(source, QUICK_EXAMPLES if quick else None)
+    features, wanted = encoders.features(examples, work / "features"), runs(quick=quick)
+    name = source.resolve().name.partition(".")[0]
+    about = {"source": name, "encoder": examples.encoder, "rows": len(features), "classes": len(set(examples.labels))}
+    digest = hashlib.sha256(features.tobytes()).hexdigest()
+    settings = {"features": digest, "labels": examples.labels, "version": p2p_labeldp.__version__}
+    with Finished(work / "finished.jsonl", settings) as kept:
+        finish(name, wanted, partial(simulated, features, examples.labels), kept=kept, jobs=1)
+    return [
+        about | {"mechanism": run.mechanism, "epsilon": run.epsilon, "seed": run.seed} | kept.values[run.key]
+        for run in wanted
+    ]
+
+
+def accuracies(rows: Sequence[dict[str, Any]], mechanism: str) -> dict[float, list[float]]:
+    """Returns the accuracies of a mechanism's runs by epsilon."""
+    found: dict[float, list[float]] = {}
+    for row in rows:
+        if row["mechanism"] == mechanism:
+            found.setdefault(float(row["epsilon"]), []).append(float(row["accuracy"]))
+    return found
+
+
+def without_privacy(rows: Sequence[dict[str, Any]]) -> float:
+    """Returns the mean accuracy of the models that were trained on true labels."""
+    return float(np.mean([float(row["accuracy_non_private"]) for row in rows]))
+
+
+def draw(axis: Any, rows: Sequence[dict[str, Any]]) -> None:
+    """Draws the panel of one source."""
+    for (mechanism, name), marker in zip(CURVES.items(), "os", strict=True):
+        by_epsilon = accuracies(rows, mechanism)
+        values = np.array(list(by_epsilon.values()))
+        means = values.mean(axis=1)
+        spans = np.abs([means - values.min(axis=1), values.max(axis=1) - means])
+        axis.errorbar(list(by_epsilon), means, spans, marker=marker, capsize=3, label=name)
+    axis.axhline(without_privacy(rows), color="grey", linestyle="--", label="without privacy")
+    title = "{source}: {rows:,} examples, {classes} classes\n{encoder}".format(**rows[0])
+    axis.set_title(title, fontsize=10, parse_math=False)
+    axis.set(xscale="log", xlabel=r"$\varepsilon$", ylabel="held-out accuracy", ylim=(0, 1))
+    axis.set_xticks(list(by_epsilon), [f"{epsilon:g}" for epsilon in by_epsilon])
+    axis.minorticks_off()
+    axis.grid(alpha=0.3)
+
+
+def main() -> int:
+    """Runs everything that is not finished, writes the table and the figure, and prints the mean accuracies."""
+    parser = arguments(__doc__, quick=f"{QUICK_EXAMPLES} examples, two epsilons and one seed")
+    parser.add_argument("sources", metavar="SOURCE", type=Path, nargs="+", help="table of texts, or folder of images")
+    parser.add_argument("--work", type=Path, default=Path("runs/texts_and_images"), help="folder for finished parts")
+    given = parser.parse_args()
+    simulation, panels = Simulation.of(__file__, given), []
+    for source in given.sources:
+        try:
+            panels.append(rows_of(source, given.work, quick=given.quick))
+        except LabelDPError as exc:
+            parser.exit(2, f"{source}: {exc}\n")
+    simulation.write_table((row for rows in panels for row in rows), header=[f"p2p_labeldp {p2p_labeldp.__version__}"])
+    with simulation.figure(1, len(panels), size=(1 + 4.5 * len(panels), 4), squeeze=False) as (figure, axes):
+        for axis, rows in zip(axes[0], panels, strict=True):
+            draw(axis, rows)
+        legend_below(figure, columns=3)
+    for rows in panels:
+        print(f"{rows[0]['source']}, without privacy {without_privacy(rows):.3f}; accuracy by epsilon:")
+        for mechanism, name in CURVES.items():
+            means = (f"{epsilon:g}: {np.mean(values):.3f}" for epsilon, values in accuracies(rows, mechanism).items())
+            print(f"  {name:21s}" + "  ".join(means))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
