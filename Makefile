@@ -2,6 +2,7 @@ PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
 OLDEST ?= .venv-oldest
+UV := .venv-uv/bin/uv
 WINE_SECONDS ?= $(if $(TESTS),3600,900)
 BASE ?= p2p-labeldp-base
 # make.py has the steps that Windows needs too, because it has no make.
@@ -10,7 +11,7 @@ TESTING := $(STEP) testing
 # Many slow tests wait for deadlines, so they get more workers than there are cores. Each worker collects all tests.
 WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
 
-.PHONY: help install package versions demo docs generated check test test-all test-windows coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
+.PHONY: help install package versions demo docs generated check test test-slow test-all test-windows coverage uv oldest test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -31,10 +32,19 @@ versions:  ## installs the newest releases and writes tests/versions.txt; run `m
 	mv $(VENV)/peer.txt configs/deploy/peer-requirements.txt
 	touch $(BIN)/.installed
 
-test-oldest:  ## the tests with the oldest releases that pyproject.toml allows, in .venv-oldest; TESTS=... selects tests
-	$(PYTHON) -m venv $(OLDEST)
-	$(OLDEST)/bin/pip install --quiet uv
-	$(OLDEST)/bin/uv pip install --quiet --python $(OLDEST) --resolution lowest-direct --editable '.[test]'
+# uv fills the further environments of the checks. It downloads each release once, and links its files into all of them.
+uv: $(UV)
+$(UV):
+	$(PYTHON) -m venv .venv-uv
+	.venv-uv/bin/pip install --quiet uv
+
+oldest: $(OLDEST)/.installed
+$(OLDEST)/.installed: pyproject.toml | $(UV)
+	$(PYTHON) -m venv --clear $(OLDEST)
+	$(UV) pip install --quiet --python $(OLDEST) --resolution lowest-direct --editable '.[test]'
+	touch $@
+
+test-oldest: oldest  ## the tests with the oldest releases that pyproject.toml allows, in .venv-oldest; TESTS=... selects tests
 	$(TESTING) $(OLDEST)/bin/pytest $(or $(TESTS),$(WORKERS)) -W default
 
 demo:  ## installs only the package, and runs one round with 455 peers
@@ -62,8 +72,11 @@ check: lint types  ## for contributors: style, types, and the quick tests of wha
 test: install  ## style, types, and the quick tests of every folder; under five minutes
 	@$(STEP) test
 
-test-all: test  ## make test, and then the slow tests; up to forty minutes
-	$(TESTING) $(BIN)/pytest $(WORKERS) -m slow
+test-slow: install  ## the slow tests, and the times of the slowest tests and files
+	$(TESTING) $(BIN)/pytest $(WORKERS) -m slow --durations 40
+
+test-all: test  ## make test, and then make test-slow
+	@$(MAKE) --no-print-directory test-slow
 
 # A test that hangs ends only its worker, and a run that hangs is ended as a whole. No process of Wine is left.
 test-windows:  ## sockets, state files and rounds on a Windows Python under Wine; .ci/wine says what it needs; TESTS=... selects tests
@@ -91,4 +104,4 @@ soak-kubernetes: install  ## deletes, drains and kills pods during rounds, on a 
 	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes $(SOAK)
 
 clean:  ## remove what make made
-	rm -rf $(VENV) $(OLDEST) build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
+	rm -rf $(VENV) $(OLDEST) .venv-uv build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
