@@ -93,10 +93,11 @@ def with_settings(
     model: str,
     seed: int | None,
     method: str | None = None,
+    engine: str = "population",
 ) -> Config:
     """Returns the configuration ``base``, overridden by the arguments that ``simulate`` and ``compare`` share.
 
-    For a user's ``table``, the number of clusters defaults to one that suits the number of rows.
+    For a user's ``table``, the number of clusters defaults to one that suits its rows and classes, and the ``engine``.
     """
     epsilon, test_size = (float(one) if isinstance(one, DefaultShare) else one for one in (epsilon, test_size))
     method = base.learner.method if method is None else method
@@ -120,5 +121,6 @@ def with_settings(
         len(table.label_space),
         kind=base.mechanism.kind,
         target_epsilon=epsilon,
+        most=suggested_clusters.most_on(engine, split),
     )
     return msgspec.structs.replace(config, clusters=configs.Clusters(count=count, minimum_size=minimum_size))

@@ -139,7 +139,7 @@ class Simulated(Tabular):
         """Returns a score for each class, shape (m, K), ordered as ``classes_``. ``X`` is read as by ``predict``.
 
         The scores of a row add up to 1. With the method ``risk``, they are estimated risks, the same that the predict
-        command writes. With ``plain``, do not read them as probabilities of the true class. ``result.learner.method``
+        command writes. Otherwise, do not read them as probabilities of the true class. ``result.learner.method``
         says which method was used.
 
         Raises:
@@ -246,9 +246,10 @@ def simulate(
             labels are protected and no accuracy is measured.
         model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
             ``nearest_neighbours``.
-        method: ``plain`` trains on each report as it is. ``risk`` gives calibrated risks, and needs two classes.
-            Default: as ``data`` says; otherwise ``risk`` for your own rows wherever it is possible, and ``plain`` for a
-            built-in data set. ``result.learner`` names the method that was used, and says whether the fit converged.
+        method: ``plain`` trains on each report as it is. ``means`` pairs it with the mean row of its cluster. ``risk``
+            gives calibrated risks, and needs two classes. Default: as ``data`` says; otherwise ``risk`` or ``means``
+            for your own rows where they suit, and ``plain`` for a built-in data set. ``result.learner`` names the
+            method that was used, and says whether the fit converged.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
@@ -301,6 +302,7 @@ def simulate(
         model=model,
         method=method,
         seed=number,
+        engine=engine,
     )
     faults = {f"conditions.{name}": getattr(config.conditions, name) for name in conditions or {}}
     arguments = {"epsilon": epsilon, "tolerated_loss": tolerated_loss, "test_size": test_size}

@@ -66,7 +66,9 @@ def command(
     with answers.refusing(**source.options):
         comparing.check(chosen, seed=source.seed, trials=trials)
         if source.own:
-            chosen, found = table_notes.chosen_clusters(chosen, seed=source.seed, fixed=source.fixed, say=not quiet)
+            chosen, found = table_notes.chosen_clusters(
+                chosen, seed=source.seed, fixed=source.fixed, say=not quiet, engine="population"
+            )
             if not quiet and not source.fixed:
                 typer.echo(f"note: {table_notes.sentence(found, noise=True)}", err=True)
         else:

@@ -112,7 +112,9 @@ def command(
         experiment.check_engine(engine)
         check_watchable(dashboard, engine)
         if source.own:
-            chosen, suggestion = table_notes.chosen_clusters(chosen, seed=seed, fixed=source.fixed, say=not quiet)
+            chosen, suggestion = table_notes.chosen_clusters(
+                chosen, seed=seed, fixed=source.fixed, say=not quiet, engine=engine
+            )
             noise = table_notes.planned(chosen)
             sentence = table_notes.sentence(suggestion, noise=noise)
             if suggest:

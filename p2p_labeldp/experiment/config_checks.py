@@ -8,6 +8,7 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.public_features import refuse_updates
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
@@ -17,7 +18,7 @@ from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
-from p2p_labeldp.protocol import letters
+from p2p_labeldp.protocol import letters, manifest_size
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.results import central_mechanisms
@@ -82,6 +83,12 @@ def check_mail(config: Config, sizes: list[int]) -> None:
         )
 
 
+def check_manifest(count: int, split: Split, engine: str) -> None:
+    """Refuses more clusters than fit into a manifest, if the engine has peers that receive one."""
+    if table.named(engine).has_peers:
+        manifest_size.check_count(count, split.train_features.shape[1], split.label_space.classes)
+
+
 def majority_notes(config: Config) -> list[str]:
     """Returns a note if the tolerated loss promises more than a round against a malicious learner can survive."""
     loss = config.mechanism.tolerated_loss
@@ -129,7 +136,8 @@ def check_method(config: Config, num_classes: int, mechanism: object = None) -> 
         return
     if num_classes != 2:
         raise ConfigurationError(
-            f"'risk' given, which needs two classes, but there are {num_classes}; use 'plain'", field="learner.method"
+            f"'risk' given, which needs two classes, but there are {num_classes}; use 'means' or 'plain'",
+            field="learner.method",
         )
     if not isinstance(mechanism, UniformRR | no_privacy.NoPrivacy | MaskedCounts | MaskedFeatureSums | None):
         raise no_risks()

@@ -5,14 +5,17 @@ suggestion is 0.65 sqrt(n) clusters: about 30 members each at n = 455, and 60 at
 exceed 150 members (300 with more than two classes), because planning larger ones is slow. There are fewer if a cluster
 would be below the minimum size.
 
-This rule did well on the bundled data sets. On digits-10 at epsilon 1, the accuracy with 1, 5, 10, 15, 20, 30 and 60
-clusters is 0.11, 0.41, 0.55, 0.62, 0.67, 0.64 and 0.59. Choosing the best number for a user's table would use its
+Many classes need more clusters than that, because a class that has no cluster of its own is rarely predicted. So with
+three or more classes, the number is raised to four for each class, as far as the clusters keep 40 / sqrt(epsilon)
+members, and at least 25. These rules did well on many tables. Choosing the best number for a user's table would use its
 labels.
 
 Masked counts have the same noise in every count, whatever the size of the cluster. Smaller clusters mix fewer classes.
-So the size of a cluster is ten times the scale of the noise, and at least 20. This rule is used only if it gives more
-clusters than the first. On digits-10 (mean of four seeds) at epsilon 2, its 71 clusters give 0.92 and the first rule's
-25 give 0.90. At epsilon 0.1, its 7 clusters would give 0.55, and 25 give 0.67.
+So the size of a cluster is ten times the scale of the noise, and at least 20. This rule replaces that for many
+classes, and is used only if it gives more clusters than the first. On digits-10 (mean of four seeds) at epsilon 2, its
+71 clusters give 0.92 and the first rule's 25 give 0.90. At epsilon 0.1, its 7 would give 0.55, and 25 give 0.67.
+
+Peers get the centres of the clusters in a manifest, so a round with peers never gets more than fit into one.
 """
 
 from __future__ import annotations
@@ -27,13 +30,19 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.clustering import Clustered
+from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.mechanisms import kinds, masked_counts
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import largest_flip
+from p2p_labeldp.protocol import manifest_size
 
 FACTOR = 0.65
 MOST_MEMBERS, MOST_MEMBERS_OF_CLASSES = 150, 300
+CLUSTERS_PER_CLASS = 4
+MEMBERS_AT_EPSILON_1, LEAST_MEMBERS = 40, 25
+"""The size to which many classes may shrink a cluster: at epsilon 1, and at any epsilon."""
 MEMBERS_BY_SCALE, LEAST_COUNTED = 10, 20
 """Suggested cluster size for masked counts: its ratio to the noise scale, and its minimum."""
 MUCH = 0.8
@@ -65,18 +74,34 @@ class Suggestion:
 
 
 def count_for(
-    rows: int, minimum_size: int, num_classes: int = 2, *, kind: str = kinds.RESAMPLING, target_epsilon: float = 1.0
+    rows: int,
+    minimum_size: int,
+    num_classes: int = 2,
+    *,
+    kind: str = kinds.RESAMPLING,
+    target_epsilon: float = 1.0,
+    most: int | None = None,
 ) -> int:
     """Returns the suggested number of clusters for so many training rows, and the mechanism ``kind``.
 
-    Only masked counts need ``target_epsilon``.
+    ``most`` is the number that fits into the manifest, if the round has one.
     """
-    most = MOST_MEMBERS if num_classes == 2 else MOST_MEMBERS_OF_CLASSES
-    count = max(round(FACTOR * math.sqrt(rows)), rows // most)
+    largest = MOST_MEMBERS if num_classes == 2 else MOST_MEMBERS_OF_CLASSES
+    count = max(round(FACTOR * math.sqrt(rows)), rows // largest)
     if kind == masked_counts.KIND.key:
         scale = MaskedCounts.calibrated(num_classes=num_classes, epsilon=target_epsilon).noise_scale
         count = max(count, rows // max(LEAST_COUNTED, round(MEMBERS_BY_SCALE * scale)))
-    return max(1, min(count, rows // minimum_size))
+    elif num_classes > 2:
+        members = max(LEAST_MEMBERS, MEMBERS_AT_EPSILON_1 / math.sqrt(target_epsilon))
+        count = max(count, min(CLUSTERS_PER_CLASS * num_classes, int(rows / members)))
+    return max(1, min(count, rows // minimum_size, count if most is None else most))
+
+
+def most_on(engine: str, split: Split) -> int | None:
+    """Returns how many clusters of these rows fit into a manifest; None for an engine without peers, which has none."""
+    if not engine_table.named(engine).has_peers:
+        return None
+    return manifest_size.most_clusters(split.train_features.shape[1], split.label_space.classes)
 
 
 def suggest(
@@ -88,16 +113,18 @@ def suggest(
     minimum_size: int,
     seed: int,
     kind: str = kinds.RESAMPLING,
+    most: int | None = None,
 ) -> Suggestion:
     """Suggests clusters for the features of the training rows, shape (n, d).
 
-    ``seed`` is that of KMeans. Epsilon, loss, size and kind are the settings of the same names.
+    ``seed`` is that of KMeans. Epsilon, loss, size and kind are the settings of the same names. ``most`` is as
+    for ``count_for``.
 
     Raises:
         ConfigurationError: Fewer rows than one cluster needs.
     """
     config_checks.check_one_cluster(len(features), minimum_size)
-    count = count_for(len(features), minimum_size, num_classes, kind=kind, target_epsilon=target_epsilon)
+    count = count_for(len(features), minimum_size, num_classes, kind=kind, target_epsilon=target_epsilon, most=most)
     fitted = clustering.clustered(features, count=count, minimum_size=minimum_size, seed=seed)
     sizes = sorted(np.bincount(fitted.clusters).tolist())
     plans = planning.plan_rosters(

@@ -1,7 +1,8 @@
 """The model of an experiment, and how well it does on the held-out rows.
 
-``learner.method`` chooses between two ways to train: ``plain`` is in ``learning.erm``, and ``risk`` is in
-``learning.risk_model``. Both read only the mechanism's output, so the choice costs no privacy.
+``learner.method`` chooses among three ways to train: ``plain`` is in ``learning.erm``, ``means`` in
+``learning.cluster_means``, and ``risk`` in ``learning.risk_model``. All read only the mechanism's output, so the choice
+costs no privacy.
 """
 
 from __future__ import annotations
@@ -11,17 +12,21 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.config import Learner
+from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun
-from p2p_labeldp.learning import convergence, erm
+from p2p_labeldp.learning import cluster_means, convergence, erm, penalty
 from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.label_sums import LabelSums
+from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
@@ -31,13 +36,32 @@ from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
 from p2p_labeldp.results.verdict import Verdict, commonest_class, verdict_of
 
 
-def has_risks(prepared: PreparedRun) -> bool:
-    """Returns whether the learner uses the method ``risk``, provided that it knows the mechanism's noise.
+def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) -> LearnerMethod:
+    """Returns the method for a user's table: the configured one, or else the one that suits its classes and model."""
+    if learner.method is not None:
+        return learner.method
+    if classes == 2:
+        return "risk"
+    return "means" if resamples and learner.model == erm.CORRECTED else "plain"
 
-    This is the default for a user's table with two classes. Built-in data sets keep the paper's method, ``plain``.
-    """
-    method = prepared.config.learner.method
-    return _is_table_of_two_classes(prepared) if method is None else method == "risk"
+
+def chosen_method(prepared: PreparedRun) -> LearnerMethod:
+    """Returns the method of a run. By default, built-in data sets keep the paper's method, ``plain``."""
+    learner, split = prepared.config.learner, prepared.split
+    if split.name != user_tables.NAME:
+        return learner.method or "plain"
+    return method_for_table(learner, len(split.label_space), resamples=prepared.mechanism is None)
+
+
+def with_method(prepared: PreparedRun, method: LearnerMethod) -> PreparedRun:
+    """Returns the same run with another method."""
+    learner = msgspec.structs.replace(prepared.config.learner, method=method)
+    return replace(prepared, config=msgspec.structs.replace(prepared.config, learner=learner))
+
+
+def has_risks(prepared: PreparedRun) -> bool:
+    """Returns whether the learner uses the method ``risk``, provided that it knows the mechanism's noise."""
+    return chosen_method(prepared) == "risk"
 
 
 def _is_table_of_two_classes(prepared: PreparedRun) -> bool:
@@ -52,6 +76,7 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
         label_space=prepared.split.label_space,
         mechanism=prepared.mechanism,
         risks=has_risks(prepared),
+        means=_has_means(prepared, noisy),
         seed=prepared.public_seed,
     )
     if model is not None and prepared.config.learner.method == "risk" and method_of(model) != "risk":
@@ -59,8 +84,15 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
     return model
 
 
+def _has_means(prepared: PreparedRun, noisy: NoisyReports) -> bool:
+    """Reports of a user's function have no flips. They need not be resampled, so ``means`` is not their default."""
+    return chosen_method(prepared) == "means" and (noisy.flips is not None or prepared.config.learner.method == "means")
+
+
 def method_of(model: Any) -> str:
-    """Returns the method with which ``fit_reports`` has trained a model: ``plain`` or ``risk``."""
+    """Returns the method with which ``fit_reports`` has trained a model: ``plain``, ``means`` or ``risk``."""
+    if cluster_means.is_fitted_to_means(model):
+        return "means"
     return "risk" if hasattr(model, "calibration_") else "plain"
 
 
@@ -71,10 +103,13 @@ def described(
     if model is None:
         return None
     method, logistic = method_of(model), model_name == erm.CORRECTED
-    if noisy.counts is not None or isinstance(mechanism, MaskedFeatureSums):
+    summed = noisy.counts is not None or isinstance(mechanism, MaskedFeatureSums)
+    if method == "means" and summed:
+        fitted_to = "the noisy sums with the mean features of each cluster"
+    elif summed:
         to_sums = logistic and (method == "risk" or noisy.targets is not None)
         fitted_to = "the noisy sums" if to_sums else "labels that are derived from the noisy sums"
-    elif logistic and method == "risk" and noisy.flips is not None:
+    elif method == "means" or (logistic and method == "risk" and noisy.flips is not None):
         fitted_to = "each report with the mean features of its cluster"
     elif logistic and method == "plain" and noisy.targets is not None:
         fitted_to = "each report with the mechanism's corrected loss"
@@ -99,6 +134,7 @@ def fit_reports(
     mechanism: object = None,
     risks: bool = True,
     seed: int = PUBLIC_SEED,
+    means: bool = False,
 ) -> Any:
     """Returns a model fitted to a mechanism's output; None if there are no reports. Every learner calls this function.
 
@@ -109,16 +145,30 @@ def fit_reports(
         mechanism: The mechanism; None for resampling.
         risks: Whether to fit a ``RiskModel``. It also needs two classes, and a mechanism whose noise is known here.
         seed: Public seed of the training.
+        means: Whether to use the method ``means``, whatever ``risks`` says.
     """
     if not len(noisy.labels):
         return None
+    if means:
+        shares = None if noisy.counts is None else noisy.targets
+        return erm.fit_means(
+            model_name, noisy.features, noisy.labels, noisy.clusters, label_space=label_space, seed=seed, shares=shares
+        )
     if risks and len(label_space) == 2 and (sums := _label_sums(noisy, mechanism)) is not None:
         from p2p_labeldp.learning import risk_model
 
         return risk_model.fit(model_name, noisy.features, noisy.labels, sums, label_space=label_space, seed=seed)
     if noisy.targets is not None and model_name == erm.CORRECTED:
         return erm.fit_targets(noisy.features, noisy.targets)
-    return erm.fit(model_name, noisy.features, noisy.labels, label_space=label_space, seed=seed)
+    noise = _label_noise(noisy, mechanism, len(label_space))
+    return erm.fit(model_name, noisy.features, noisy.labels, label_space=label_space, seed=seed, noise=noise)
+
+
+def _label_noise(noisy: NoisyReports, mechanism: object, classes: int) -> float:
+    """Returns how noisy the reported labels are, as ``penalty`` measures it."""
+    if noisy.counts is not None or isinstance(mechanism, MaskedFeatureSums):
+        return penalty.SUMMED
+    return penalty.noise_at(mechanism.epsilon, classes) if isinstance(mechanism, LabelMechanism) else penalty.RESAMPLED
 
 
 def _label_sums(noisy: NoisyReports, mechanism: object) -> LabelSums | None:
@@ -157,8 +207,10 @@ def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
 
 
 def non_private_model(prepared: PreparedRun) -> Any:
-    """Returns the model that is fitted in the same way to the true labels."""
+    """Returns the model that is fitted in the same way to the true labels, except that each keeps its own row."""
     split = prepared.split
+    if chosen_method(prepared) == "means":
+        prepared = with_method(prepared, "plain")
     true = prepared.reported(split.train_labels.astype(np.int64))
     with convergence.watched() as fits:
         model = fit(replace(prepared, mechanism=NoPrivacy(num_classes=len(split.label_space))), true)

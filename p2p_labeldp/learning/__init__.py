@@ -1,6 +1,7 @@
 """Trains models on reported labels, and baseline models for which a trusted curator sees the true labels.
 
-- ``erm``: any scikit-learn classifier on reported labels
+- ``erm``: any scikit-learn classifier on reported labels; ``penalty`` chooses the penalty of logistic regression
+- ``cluster_means``: the same classifiers, fitted to the mean row of each report's cluster
 - ``risk_model``: for two classes, a model whose scores are risks (importing it imports scikit-learn); it uses ``terms``
   of the features, ``label_sums`` to fit to a mechanism's output, and ``calibration`` for risks and their threshold
 - ``convergence``: tells the user, once for a run, that a fit did not converge

@@ -18,22 +18,23 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.learning import convergence
+from p2p_labeldp.learning import cluster_means, convergence, penalty
 from p2p_labeldp.learning.dp_sgd import Labels, check_examples
+from p2p_labeldp.learning.penalty import LOGISTIC_C as LOGISTIC_C
 from p2p_labeldp.randomness import Stream
 
 CORRECTED = "logistic_regression"
 """The only model that a corrected loss can be fitted with. The others learn the noisy labels themselves."""
-LOGISTIC_C = 0.1
-"""Inverse strength of the L2 penalty: a tenth of scikit-learn's default, because the labels are noisy.
-
-With the default configuration and seeds 100 to 179, the accuracy is 0.946 on private and 0.975 on true labels, compared
-with 0.941 and 0.978 at C = 1.
-"""
 
 
 def fit(
-    model_name: str, features: npt.NDArray[np.float64], labels: Labels, *, label_space: LabelSpace, seed: int
+    model_name: str,
+    features: npt.NDArray[np.float64],
+    labels: Labels,
+    *,
+    label_space: LabelSpace,
+    seed: int,
+    noise: float = 0.0,
 ) -> Any:
     """Fits standard scaling and a classifier.
 
@@ -46,6 +47,7 @@ def fit(
         labels: Reported labels as indices into ``label_space``, shape (n,).
         label_space: The public classes.
         seed: Seed of the run. The classifier's ``random_state`` derives from it (``Stream.DATA``, number 2).
+        noise: How noisy the labels are, as ``penalty`` measures it. More noise strengthens the penalty.
 
     Returns:
         A fitted scikit-learn pipeline. ``predict`` takes unscaled rows, as given here.
@@ -54,19 +56,43 @@ def fit(
         ConfigurationError: The model is unknown, there are no rows, lengths differ, or a label is outside the label
             space.
     """
+    from sklearn.pipeline import make_pipeline
+    from sklearn.preprocessing import StandardScaler
+
+    model = _untrained(model_name, features, labels, label_space, seed, noise)
+    with reporting_limit(model):
+        return make_pipeline(StandardScaler(), model).fit(features, labels)
+
+
+def fit_means(
+    model_name: str,
+    features: npt.NDArray[np.float64],
+    labels: Labels,
+    clusters: npt.NDArray[np.int64],
+    *,
+    label_space: LabelSpace,
+    seed: int,
+    shares: npt.NDArray[np.float64] | None = None,
+) -> Any:
+    """Like ``fit``, but with the mean row of each report's cluster. ``cluster_means.fit`` has the other arguments."""
+    model = _untrained(model_name, features, labels, label_space, seed, penalty.RESAMPLED)
+    with reporting_limit(model):
+        return cluster_means.fit(model, features, labels, clusters, shares=shares)
+
+
+def _untrained(
+    model_name: str, features: npt.NDArray[np.float64], labels: Labels, label_space: LabelSpace, seed: int, noise: float
+) -> Any:
     if model_name not in MODELS:
         raise ConfigurationError(f"{model_name!r} given; it must be one of {', '.join(MODELS)}", field="learner.model")
     check_examples(features, labels, len(label_space))
     from sklearn.dummy import DummyClassifier
-    from sklearn.pipeline import make_pipeline
-    from sklearn.preprocessing import StandardScaler
 
     if len(np.unique(labels)) == 1:
-        model = DummyClassifier(strategy="most_frequent")
-    else:
-        model = MODELS[model_name](randomness.generator_seed(seed, Stream.DATA, 2), len(labels))
-    with reporting_limit(model):
-        return make_pipeline(StandardScaler(), model).fit(features, labels)
+        return DummyClassifier(strategy="most_frequent")
+    model = MODELS[model_name](randomness.generator_seed(seed, Stream.DATA, 2), len(labels))
+    c = penalty.inverse_strength(classes=len(label_space), features=features.shape[1], noise=noise)
+    return model.set_params(**l2_penalty(c)) if model_name == CORRECTED and c < LOGISTIC_C else model
 
 
 @contextmanager
@@ -93,7 +119,7 @@ def allowing_constant_features() -> np.errstate:
 
 
 def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float64]) -> Any:
-    """Fits standard scaling and the corrected logistic regression, with the same penalty as in ``MODELS``.
+    """Fits standard scaling and the corrected logistic regression, with the penalty that suits the targets' noise.
 
     Args:
         features: Feature matrix, shape (n, d), finite.
@@ -108,8 +134,9 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
     from p2p_labeldp.learning.corrected_logistic import CorrectedLogisticRegression
 
     rows, classes = targets.shape
+    c = penalty.inverse_strength(classes=classes, features=features.shape[1], noise=penalty.noise_of_targets(targets))
     # For two classes scikit-learn penalises one weight vector. The softmax splits it into two halves.
-    l2 = (2 if classes == 2 else 1) / (LOGISTIC_C * rows)
+    l2 = (2 if classes == 2 else 1) / (c * rows)
     scaler = StandardScaler().fit(features)
     model = CorrectedLogisticRegression(l2=l2)
     with reporting_limit(model):

@@ -160,8 +160,13 @@ class OpenedManifest:
 
 def sign(manifest: Manifest, keys: KeyRing) -> bytes:
     """Returns the signed envelope of a manifest."""
+    return keys.sign(KIND, encoded(manifest))
+
+
+def encoded(manifest: Manifest) -> bytes:
+    """Returns the bytes of a manifest that are signed."""
     fields = {name: value for name, value in msgspec.structs.asdict(manifest).items() if value or name != "mail"}
-    return keys.sign(KIND, msgspec.msgpack.encode(fields))
+    return msgspec.msgpack.encode(fields)
 
 
 def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedManifest:

@@ -9,6 +9,7 @@ import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
+from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking, nonce_for
 
@@ -96,10 +97,12 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
             raise ConfigurationError(f"{self.mail} given; it needs the adversary malicious", field="exchange.mail")
         fields = self.published()
         nonce = nonce_for(fields.pop("patience"), os.urandom(16))
-        return Manifest(
+        manifest = Manifest(
             **fields,
             round_key=round_key,
             opened=opened,
             nonce=nonce,
             admission=Admission.OPEN if self.enrolment_key is None else Admission.ALLOWLIST,
         )
+        manifest_size.check_encoded(manifest)
+        return manifest

@@ -122,7 +122,7 @@ class LearnerResult(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     method: str
-    """``plain`` or ``risk``: the value of ``learner.method`` that was used, also if the configuration names none."""
+    """``plain``, ``means`` or ``risk``: the ``learner.method`` that was used, also if the configuration names none."""
     model: str
     """The classifier, as in ``learner.model``."""
     fitted_to: str

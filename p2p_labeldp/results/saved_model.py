@@ -14,7 +14,7 @@ from __future__ import annotations
 import io
 import zipfile
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass, fields, replace
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +25,7 @@ from scipy.special import softmax
 
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.learning import cluster_means
 from p2p_labeldp.learning.calibration import Calibration, score_of_shares
 from p2p_labeldp.learning.terms import Terms
 from p2p_labeldp.results.result import NoisyReports
@@ -108,6 +109,8 @@ def files(model: Any, noisy: NoisyReports, reading: TableReading) -> dict[str, s
     ``model`` is a pipeline that ``erm`` or ``risk_model`` fitted to ``noisy``.
     """
     scaler, fitted = (step for _, step in model.steps)
+    if cluster_means.is_fitted_to_means(model):  # nearest neighbours are saved as the rows that they were fitted to
+        noisy = replace(noisy, features=cluster_means.mean_rows(noisy.features, noisy.clusters))
     arrays = {"version": VERSION, "present": fitted.classes_, **_parameters(fitted, noisy, scaler)}
     if hasattr(scaler, "mean_"):
         arrays |= {"mean": scaler.mean_, "scale": scaler.scale_}

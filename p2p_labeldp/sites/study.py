@@ -125,7 +125,7 @@ class Study(Part, frozen=True, kw_only=True):
     model: ModelName = "logistic_regression"
     """As ``learner.model`` in a configuration."""
     method: LearnerMethod | None = None
-    """As ``learner.method`` in a configuration. Default: ``risk`` for two classes, and otherwise ``plain``."""
+    """As ``learner.method`` in a configuration. The default is that of a user's table."""
     networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()
     """Private networks in which sites may be called, such as ``10.8.0.0/16``. Default: only public addresses."""
     phase_seconds: Annotated[float, Meta(gt=0, le=3600)] = 600.0
@@ -140,7 +140,8 @@ class Study(Part, frozen=True, kw_only=True):
             LabelSpace(classes=self.classes)
         if self.method == "risk" and len(self.classes) != 2:
             raise ConfigurationError(
-                f"'risk' given, which needs two classes, but there are {len(self.classes)}; use 'plain'", field="method"
+                f"'risk' given, which needs two classes, but there are {len(self.classes)}; use 'means' or 'plain'",
+                field="method",
             )
         if not self.start.least <= self.start.enough <= len(self.sites):
             allowed = f"start.least ({self.start.least}) to the number of sites ({len(self.sites)})"

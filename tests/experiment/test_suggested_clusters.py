@@ -15,11 +15,24 @@ ASKED = {"num_classes": 2, "target_epsilon": 1.0, "tolerated_loss": 0.05, "minim
 
 
 @pytest.mark.parametrize(
-    ("rows", "classes", "count"), [(20, 2, 1), (100, 2, 5), (455, 2, 14), (1437, 10, 25), (10_000, 2, 66),
+    ("rows", "classes", "count"), [(20, 2, 1), (100, 2, 5), (455, 2, 14), (1437, 3, 25), (10_000, 2, 66),
     (10**5, 2, 666), (10**5, 10, 333)]
 )  # fmt: skip
 def test_the_number_of_clusters_grows_with_the_rows(rows, classes, count):
     assert count_for(rows, 20, classes) == count
+
+
+@pytest.mark.parametrize(
+    ("rows", "classes", "epsilon", "count"),
+    [(1437, 10, 1.0, 35), (1437, 10, 0.2, 25), (1437, 10, 4.0, 40), (10_000, 77, 1.0, 250), (5000, 77, 9.0, 200)],
+)
+def test_many_classes_get_four_clusters_each_as_far_as_the_rows_allow(rows, classes, epsilon, count):
+    assert count_for(rows, 20, classes, target_epsilon=epsilon) == count
+
+
+def test_the_minimum_size_and_the_manifest_limit_the_number():
+    assert count_for(10_000, 100, 77) == 100
+    assert count_for(10_000, 20, 77, most=30) == count_for(10_000, 20, 77, kind="masked_counts", most=30) == 30
 
 
 @pytest.mark.parametrize(
@@ -30,8 +43,8 @@ def test_clusters_for_masked_counts_have_ten_members_by_scale_of_the_noise(rows,
     assert count_for(rows, 5, classes, kind="masked_counts", target_epsilon=epsilon) == count
 
 
-def test_masked_counts_never_get_fewer_clusters_than_resampling():
-    assert count_for(1437, 20, 10, kind="masked_counts", target_epsilon=0.1) == count_for(1437, 20, 10) == 25
+def test_masked_counts_never_get_fewer_clusters_than_the_root_of_the_rows_gives():
+    assert count_for(1437, 20, 10, kind="masked_counts", target_epsilon=0.1) == count_for(1437, 20) == 25
 
 
 def test_suggestions_depend_on_the_mechanism():

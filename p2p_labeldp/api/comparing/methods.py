@@ -1,7 +1,7 @@
 """The rows of a comparison, and DP-SGD, which only a comparison runs.
 
-All have the same epsilon, but it holds against different adversaries. No setting depends on the user's labels: those of
-DP-SGD were chosen on the bundled data sets.
+All have the same epsilon, but it holds against different adversaries. The settings of DP-SGD do not depend on the
+user's labels: they were chosen on the bundled data sets.
 """
 
 from __future__ import annotations

@@ -35,7 +35,7 @@ class Compared:
         releases: Output of the mechanism.
         guarantee: The guarantee as a sentence.
         auc: Mean AUC on held-out rows; None unless there are two classes.
-        method: ``plain`` or ``risk``, as in ``learner.method``; None for a row that trains on no released labels.
+        method: The ``learner.method`` of its models; None for a row that trains on no released labels.
         converged: Whether the fits of all trials converged.
 
     Example:

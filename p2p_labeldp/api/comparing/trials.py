@@ -65,9 +65,13 @@ class _Data(NamedTuple):
 
 
 class _Trial(NamedTuple):
-    """Results of one trial: for each mechanism's key a score, or the reason why it could not run."""
+    """Results of one trial: for each mechanism's key a score, or the reason why it could not run.
+
+    If resampling gets the method ``means`` by default, ``on_means`` has the others' scores with that method too.
+    """
 
     scores: dict[str, _Score]
+    on_means: dict[str, _Score]
     refusals: dict[str, str]
     sizes: list[int]
     trained_on: int
@@ -156,7 +160,8 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
         no_privacy.KIND.key: _score(trial, partial(training.non_private_model, trial)),
         methods.MAJORITY.key: _Score(majority_accuracy, 0.5 if _has_auc(split) else None),
     }
-    refusals = {}
+    refusals, on_means = {}, {}
+    tries_means = trial.config.learner.method is None and training.chosen_method(trial) == "means"
     for kind in [one for one in (*own, *kinds.table().values()) if one.key not in scores]:
         try:
             mechanism = central_mechanisms.created(kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes))
@@ -173,7 +178,11 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
         guarantees = central_mechanisms.guarantees(kind, mechanism, sizes)[0]
         score = _score(trial, partial(training.fit, released, noisy), guarantees)
         scores[kind.key] = score._replace(converged=score.converged and in_round.converged)
-    return _Trial(scores, refusals, sizes, len(split.train_labels), len(split.test_labels), split.label_space.classes)
+        if tries_means:
+            score = _score(trial, partial(training.fit, training.with_method(released, "means"), noisy), guarantees)
+            on_means[kind.key] = score._replace(converged=score.converged and in_round.converged)
+    trained_on, held_out = len(split.train_labels), len(split.test_labels)
+    return _Trial(scores, on_means, refusals, sizes, trained_on, held_out, split.label_space.classes)
 
 
 def _trained(data: _Data, trainer: DPSGD, delta: float, number: int) -> _Score:
@@ -219,8 +228,19 @@ def _trainer_rng(seed: int | None) -> np.random.Generator:
     return found
 
 
+def _better_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
+    """Returns a mechanism's scores with the method that was more accurate over all trials.
+
+    The cluster means help a mechanism with much noise, and harm one with little. Choosing on the held-out rows favours
+    the other mechanisms slightly, so resampling never wins only because it was trained in a better way.
+    """
+    usual = [trial.scores[kind.key] for trial in trials]
+    on_means = [trial.on_means[kind.key] for trial in trials if kind.key in trial.on_means]
+    return max(usual, on_means or usual, key=lambda scores: fmean(one.accuracy for one in scores))
+
+
 def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
-    scores = [trial.scores[kind.key] for trial in trials]
+    scores = _better_scores(kind, trials)
     accuracies, aucs = tuple(one.accuracy for one in scores), [one.auc for one in scores if one.auc is not None]
     low, high = interval(accuracies, held_out=trials[0].held_out, trained_on=trials[0].trained_on)
     worst = _worst(scores)

@@ -112,7 +112,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     table: str | None = None
     """SHA-256 of a user's table. It could confirm a guess of the labels, so only ``measure.jsonl`` has it."""
     learner_method: str | None = None
-    """``plain`` or ``risk``: how the models behind ``accuracy`` were trained; null without an accuracy."""
+    """The ``learner.method`` with which the models behind ``accuracy`` were trained; null without an accuracy."""
     converged: bool | None = None
     """Whether the fits of all these models converged, those on true labels included."""
     no_accuracy: str | None = None

@@ -12,7 +12,8 @@ from p2p_labeldp.cli.output import progress
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable, UserTable, diagnostics
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment.suggested_clusters import Suggestion, suggest
+from p2p_labeldp.experiment import config_checks
+from p2p_labeldp.experiment.suggested_clusters import Suggestion, most_on, suggest
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.wording import counted
 
@@ -62,14 +63,17 @@ def _print_revealing(table: UserTable) -> None:
 
 
 def chosen_clusters(
-    config: Config, *, seed: int | None, fixed: bool, say: bool, brief: bool = False
+    config: Config, *, seed: int | None, fixed: bool, say: bool, brief: bool = False, engine: str = "processes"
 ) -> tuple[Config, Suggestion]:
     """Prints notes about the user's table. Returns the configuration to use, and the suggested clustering.
 
-    The configuration gets the suggested number of clusters, unless the user gave one (``fixed``).
+    The configuration gets the suggested number of clusters, unless the user gave one (``fixed``). The default
+    ``engine`` also stands for a deployment.
     """
     table = read_aloud(config, say=say, brief=brief)
     split = experiment.split_of(config, seed=seed)
+    if fixed:
+        config_checks.check_manifest(config.clusters.count, split, engine)
     with progress.long_step("finding clusters and planning their noise", say=say):
         found = suggest(
             split.train_features,
@@ -79,6 +83,7 @@ def chosen_clusters(
             minimum_size=config.clusters.minimum_size,
             seed=experiment.PUBLIC_SEED if seed is None else seed,
             kind=config.mechanism.kind,
+            most=most_on(engine, split),
         )
     return config if fixed else replace(config, clusters=replace(config.clusters, count=found.count)), found
 
