@@ -19,7 +19,7 @@ from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Event
-from p2p_labeldp.network import column_names, options, secret_or_id
+from p2p_labeldp.network import options, secret_or_id
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.remedies import for_python
 from p2p_labeldp.runtime.address import parse_place
@@ -121,14 +121,6 @@ def numbers(features: Any, *, dimensions: int) -> npt.NDArray[np.float64]:
     if hasattr(features, "columns") or hasattr(features, "keys"):  # a frame, or one of its rows
         array_warnings.warn(array_warnings.about_index(features.columns if found.ndim == 2 else features.keys()))
     return found
-
-
-def names_of(row: Any) -> tuple[str, ...]:
-    """Returns the names of the features in a row of a frame or in a named tuple; none if it has no names."""
-    fields = getattr(row, "_fields", ())
-    if any(name.startswith("_") for name in fields):  # pandas has replaced a name that is no identifier
-        return ()
-    return column_names.real(list(row.keys()) if hasattr(row, "keys") else fields)
 
 
 def place_of(listen: str) -> tuple[str, int]:

@@ -19,6 +19,7 @@ from p2p_labeldp.cli import update_learner
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import preparation, public_round, tolerated_colluders
 from p2p_labeldp.experiment.public_round import PublicRound
@@ -83,27 +84,27 @@ def end_if_over(
             " directory",
             field="--out",
         )
-    setup = replace(setup, columns=columns)
+    store, setup = setup.store, replace(setup, columns=columns)
     tell = partial(_tell_returning_peers, Path(out), manifest, chosen, setup, stopping, say=say, supervised=exit_status)
     end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
     try:
-        end_if_saved(out, learner=setup.keys.peer_id, store=setup.store, say=say, first=tell)
+        end_if_saved(out, learner=setup.keys.peer_id, store=store, say=say, first=tell)
     except typer.Exit as ending:
         raise ending if exit_status else typer.Exit() from None
 
 
 def _asked_for(
     chosen: Config | PublicRound | PublicRun, signed: bytes, keys: Keys
-) -> tuple[Config, tuple[str, ...], list[str]]:
+) -> tuple[Config, Columns, list[str]]:
     """Returns the configuration that the command would save, its columns, and where its data contradict a manifest."""
     if isinstance(chosen, PublicRun):
         run, reading = open_federation(signed, keys=keys, learner=keys.peer_id).manifest, chosen.public.reading
-        return chosen.config, reading.features, ["classes"] * (run.classes != reading.classes)
+        return chosen.config, reading.columns, ["classes"] * (run.classes != reading.classes)
     manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
     prepared = tolerated_colluders.as_signed(public_round.prepare_deployed(chosen), manifest)
     terms = prepared.deployed_terms
     differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(terms, name)]
-    return preparation.for_real_parties(prepared.config), public_round.reading_of(prepared).features, differing
+    return preparation.for_real_parties(prepared.config), public_round.reading_of(prepared).columns, differing
 
 
 def _differing_keys(saved: dict[str, dict[str, object]], asked: Config) -> list[str]:

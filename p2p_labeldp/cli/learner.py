@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from contextlib import ExitStack, closing
 from dataclasses import asdict, replace
 from functools import partial
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -20,9 +21,15 @@ from p2p_labeldp.cli.options.serving import Serving, bind_of
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.errors import ConfigurationError
 
+if TYPE_CHECKING:
+    from p2p_labeldp.experiment.preparation import PreparedRun
+    from p2p_labeldp.network.learner import LearnerSetup
+    from p2p_labeldp.runtime.address import Address
+
 HELP = """\
 The labels come from the peers. The clusters are fitted to public features: those of a configuration's data set, or a
-TABLE without labels. A table needs --classes.
+TABLE without labels. A table needs --classes, and --label names the label, so that `predict` can test the model. The
+learner then prints what to send to every owner: an example to fill in, the allowed values, and the command of a peer.
 
 The reports are encrypted with a key that exists only for this round. With --manifest FILE the learner runs the round of
 that manifest instead of a new one, and reads the round's key from FILE.round-key, which it then deletes. `manifest
@@ -52,7 +59,7 @@ Examples:
 
 \b
     p2p-labeldp learner by-hand --listen 127.0.0.1:7800
-    p2p-labeldp learner features.csv --classes no,yes --epsilon 1 --key learner.key --out results/round-1
+    p2p-labeldp learner features.csv --label ill --classes no,yes --epsilon 1 --key learner.key --out results/round-1
     p2p-labeldp learner by-hand --dashboard
     p2p-labeldp manifest create by-hand --key learner.key --out round.manifest
     p2p-labeldp learner by-hand --key learner.key --manifest round.manifest
@@ -171,6 +178,7 @@ def command(
             )
             return
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
+        setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say))
         work = partial(lead, prepared, setup, say=say, progress=page, out=directory, how_to_end=to_end)
         done = event_loop.run(stopping.around(work, cancel=interruptible))
         if done is None:
@@ -190,3 +198,20 @@ def command(
         shown.callback(stay_until_interrupted, page)  # after the state file is closed and Ctrl-C is no longer caught
     if exit_status:
         statuses.end_with(reports=len(done.noisy.labels), members=done.result.peers, say=say)
+
+
+def _announce(
+    notice: str, prepared: PreparedRun, setup: LearnerSetup, say: Callable[[str], None], address: Address
+) -> None:
+    """Says how signals act and, for a user's table, how the owners take part in a round of labels."""
+    from p2p_labeldp.cli.output import owner_instructions
+    from p2p_labeldp.data import user_tables
+
+    say(notice)
+    if prepared.reading is not None and prepared.split.name == user_tables.NAME:
+        parameters = prepared.deployed_terms
+        options, is_enrolled = owner_instructions.options_for_labels(parameters), parameters.enrolment_key is not None
+        for line in owner_instructions.lines(
+            prepared.reading, address, options, is_enrolled=is_enrolled, has_tls=setup.tls is not None
+        ):
+            say(line)

@@ -17,15 +17,18 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.deployment import example_file
 from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.network.options import address_of, bind_of, keys_of, learner_of
+from p2p_labeldp.network.peer_causes import objection_in
 from p2p_labeldp.wording import clock_time
 
 if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
+    from p2p_labeldp.data.user_tables.own_row import OwnRow
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.network.polling_peer import PollingPeer
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
@@ -35,8 +38,12 @@ if TYPE_CHECKING:
     from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 HELP = """\
-EXAMPLE is a JSON file: {"features": [17.99, 10.38, ...], "label": "malignant"}. The label leaves this process only
-encrypted for the learner. The learner sets the probability of a flip, or the amount of noise, and can set it to none.
+EXAMPLE is a JSON file: {"features": {"age": 63, "sex": "male", "pressure": null}, "label": "no"}. The values are
+written as in the learner's table, and null means unknown. A value that does not fit stops the peer before it joins.
+The features can also be a list of numbers, which are used as they are.
+
+The label leaves this process only encrypted for the learner. The learner sets the probability of a flip, or the amount
+of noise, and can set it to none.
 
 So give a limit, such as --max-epsilon 1. The peer computes the guarantee of the round itself and takes no part if a
 limit is exceeded. Without a limit it warns, and accepts even a round that reveals its true label. When it accepts a
@@ -60,7 +67,8 @@ spent. A round takes up to six such visits, or eight if members leave.
 
 With --updates the peer takes part in private updates instead, and in nothing else: its features stay private too. It
 only calls the learner, so it needs no --listen and no open port. --max-epsilon then limits one report, and
---max-local-epsilon the total of all its reports, in all runs.
+--max-local-epsilon the total of all its reports, in all runs. A value that does not fit then counts as unknown and only
+causes a warning, because the learner would see the peer stop.
 
 Example:
 
@@ -149,6 +157,10 @@ def command(
         bool, typer.Option("--updates", help="Take part in private updates, and never in a round of labels.")
     ] = False,
     once: Once = False,
+    keep: Annotated[
+        list[str] | None,
+        typer.Option(metavar="COLUMN", help="Accept this column's number even if it is unusual; may be repeated."),
+    ] = None,
     *,
     limits: Limits,
     serving: Serving,
@@ -157,13 +169,15 @@ def command(
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.output.visits import Returns
     from p2p_labeldp.network import deployed_peers
+    from p2p_labeldp.network.own_features import GivenRow
     from p2p_labeldp.runtime.address import parse_place
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
     if label_budget is not None:
         check_number(label_budget, "--label-budget", above=0)
     label_space = label_space_of(classes)
-    own_example = read_example(example, label_space, label_id=label_id)
+    own_example, row = _example_and_row(example, label_space, label_id=label_id, keep=keep or ())
+    given = GivenRow(row, lambda text: serving.say(f"warning: {text}"))
     policy, place = limits.policy(enrolment_key), serving.operator_place()
     its_learner, is_secure = learner_of(learner, "--learner")
     tls = serving.peer_tls(has_port=listen is not None, is_secure=is_secure)
@@ -183,6 +197,7 @@ def command(
             enrolment=enrolment,
             state=state,
             new_state=new_state,
+            given=given,
         )
         own_limits = update_peer.policy_of(policy, **unused, another_roster=another_roster)
         status = _send_updates(open_peer, own_limits, serving, tls=tls, as_json=as_json)
@@ -202,6 +217,7 @@ def command(
         new_state=new_state,
         another_roster=another_roster,
         label_budget=label_budget,
+        given=given,
         once=once,
     )
     on_event, as_text = None, not (serving.quiet or serving.log_json)
@@ -210,7 +226,8 @@ def command(
     elif as_text:
         on_event = Announcer(lambda line: typer.echo(f"{'':10}{line}", err=True), _say)
     ends: list[events.Ended] = []
-    returns = Returns(on_event)
+    objections = _Objections(on_event)
+    returns = Returns(objections)
 
     def outcome(ended: events.Ended) -> None:
         ends.append(ended)
@@ -223,7 +240,9 @@ def command(
         take_part([party], tell=returns, ended=outcome, stopping=stopping, operator=place, tls=tls)
         spent = party.spent
     ended = ends[0] if ends else None
-    status, line = peer_ending.of(ended, spent=spent, stopped=stopping.asked, interrupted=stopping.interrupted)
+    status, line = peer_ending.of(
+        ended, spent=spent, stopped=stopping.asked, interrupted=stopping.interrupted, objection=objections.last
+    )
     if returns:
         status, line = returns.ending(spent=spent, stopped=stopping.asked)
     if status and as_text:
@@ -231,6 +250,18 @@ def command(
     elif status and (stopping.asked or returns):  # the outcome alone does not say whether the round can be continued
         serving.say(line)
     return int(status) if exit_status or once else 0
+
+
+class _Objections:
+    """Passes on events, and remembers the ``last`` reason for which the round did not fit the peer."""
+
+    def __init__(self, tell: Callable[[events.Event], None] | None) -> None:
+        self._tell, self.last = tell, ""
+
+    def __call__(self, event: events.Event) -> None:
+        self.last = objection_in(event) or self.last
+        if self._tell is not None:
+            self._tell(event)
 
 
 def _send_updates(
@@ -247,7 +278,7 @@ def _send_updates(
     from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT
 
     log, as_text = serving.open_log(), not (serving.quiet or serving.log_json)
-    tell = log.hear if log else _say if as_text else None
+    tell = _Objections(log.hear if log else _say if as_text else None)
     ends: list[events.Ended] = []
     place, announce = serving.operator_place(), output.announcer(serving.say, budget=policy.budget)
     with open_peer(policy=policy, on_run=announce) as party, Stopping() as stopping:
@@ -257,7 +288,12 @@ def _send_updates(
         take_part([party], tell=tell, ended=ends.append, stopping=stopping, operator=place, tls=tls)
         spent = party.spent if sys.stderr.isatty() else None  # anything else may be a log
         status, line = output.ending(
-            ends[0], spent=spent, answered=party.has_answered, budget=policy.budget, stopped=stopping.asked
+            ends[0],
+            spent=spent,
+            answered=party.has_answered,
+            budget=policy.budget,
+            stopped=stopping.asked,
+            objection=tell.last,
         )
     tell_outcome(ends[0], as_json=as_json)
     if as_text:
@@ -336,8 +372,23 @@ def label_space_of(classes: str) -> LabelSpace:
         return LabelSpace(classes=tuple(name.strip() for name in classes.split(",")))
 
 
+def _example_and_row(
+    file: str, label_space: LabelSpace, *, label_id: str, keep: Sequence[str]
+) -> tuple[Example, OwnRow]:
+    """Reads the owner's file. The features of the example are settled later, from the row."""
+    from p2p_labeldp.data.user_tables.own_row import OwnRow
+
+    features, label = example_file.read(file, field="EXAMPLE")
+    if isinstance(features, dict):
+        row = OwnRow.of(features.values(), features, is_raw=True, keep=keep)
+    else:
+        row = OwnRow.of(features, keep=keep)
+    content = ShardContent(features=list(row.numbers), label=label)
+    return example_of(content, label_space, label_id=label_id, whose=f"in {file!r}", field="EXAMPLE"), row
+
+
 def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Example:
-    """Reads one example from a JSON file. Errors never contain the label.
+    """Reads one example with a list of features from a JSON file. Errors never contain the label.
 
     ``label_id`` names the example. The path is not used as its name, because one file can have several paths.
     """

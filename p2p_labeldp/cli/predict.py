@@ -30,8 +30,8 @@ threshold that finds its cases. With more classes a score is no probability. The
 A row that cannot be read, for example in another unit, has no prediction. Notes name such lines, the gaps that were
 filled, and values far outside those of the first table.
 
-If FILE has the label column, the command also says how many predictions are right. This tests the model only on rows
-that it was not trained on, such as those in the file held-out.csv of `deploy`.
+If FILE has the label column, the command also says how many predictions are right; `learner --label` names that column.
+This tests the model only on rows that it was not trained on, such as those in the file held-out.csv of `deploy`.
 
 Examples:
 
@@ -123,19 +123,21 @@ def scored(rows: Rows, found: NewRows, model: SavedModel, *, separator: str | No
 
 
 def _compared(rows: Rows, found: NewRows, model: SavedModel) -> str:
-    """Says how many predictions are right, in all and for each class. Empty if no scored row has a known label."""
+    """Says how many predictions are right, in all and for each class, or why that is unknown."""
     from p2p_labeldp.results.spreadsheet_text import as_text
 
     label, classes = rows.find(model.reading.label), model.reading.classes
-    if label is None or not len(found.kept):
+    if not len(found.kept):
         return ""
+    if label is None:
+        return f"the table has no label column {model.reading.label!r}, so the predictions are not tested"
     index = {text: i for i, name in enumerate(classes) for text in (name, as_text(name))}
     true = [index.get(text) for text in rows.column(label).rows(found.kept)]
     predicted = model.predicted(model.scores(found.features)).tolist()
     known = Counter(one for one in true if one is not None)
     right = Counter(one for one, best in zip(true, predicted, strict=True) if one == best)
     if not known:
-        return ""
+        return f"the column {label!r} has none of the model's classes, so the predictions are not tested"
     each = ", ".join(f"{classes[i]} {right[i]} of {known[i]}" for i in sorted(known))
     return (
         f"compared with the column {label!r}, {right.total()} of {known.total()} predictions are right"

@@ -8,15 +8,18 @@ from pathlib import Path
 import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
-from p2p_labeldp.cli.output import next_commands
+from p2p_labeldp.cli.output import next_commands, owner_instructions
+from p2p_labeldp.data import datasets
 from p2p_labeldp.network.learner import LearnerSetup
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.reports import updates_summary
 from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets import event_loop
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.updates import deployed_learner, learner, saved_run, shared_result, statement
+from p2p_labeldp.updates.engines.interface import FederationTerms
 from p2p_labeldp.updates.public_run import PublicRun
 
 
@@ -33,7 +36,16 @@ def lead(
     """Runs all rounds, prints the result, and then erases the run from the state file."""
     if out is None:
         say("warning: without --out, the model is not saved")
-    work = partial(deployed_learner.lead, run, setup, say=say, out=out)
+
+    def invite(address: Address, parameters: FederationTerms) -> None:
+        options, is_enrolled = deployed_learner.peer_options(parameters), parameters.enrolment_key is not None
+        for line in owner_instructions.lines(
+            run.public.reading, address, options, is_enrolled=is_enrolled, has_tls=setup.tls is not None
+        ):
+            say(line)
+
+    has_table = run.config.data.name not in datasets.known()
+    work = partial(deployed_learner.lead, run, setup, say=say, out=out, invite=invite if has_table else None)
     ended = event_loop.run(stopping.around(work, cancel=exit_status and setup.store is not None))
     if ended is None:
         statuses.end_stopped(say)

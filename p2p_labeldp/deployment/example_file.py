@@ -7,6 +7,7 @@ no column of a line either, because that can show the label's length.
 import json
 import re
 import sys
+from collections import Counter
 from collections.abc import Sequence
 from decimal import Decimal, InvalidOperation
 from pathlib import Path
@@ -14,15 +15,20 @@ from typing import Any
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 
-_FORM = '{"features": [numbers], "label": "class"}'
+_FORM = '{"features": {"name": value, ...}, "label": "class"}'
 _KEYS = ("features", "label")
 _SLIPS = {
     r",\s*[\]}]": "remove the comma before a closing bracket",
     r"[{,]\s*(['“”„]|[A-Za-z_]\w*\s*:)": 'put keys and texts in straight double quotes (")',
     r"[\[,:]\s*(True|False|None)\b": "write true, false and null in place of Python's words",
+    r":\s*-?\d+,\d+\s*[,}]": "write decimals with a point, or put the number in quotes",
+    r'"\s*:\s*(?!(true|false|null|NaN)\b)([^\W\d]|[“”„\']|-?[\d.]+ *[^\W\deE])': 'put texts in double quotes (")',
 }
 """Usual mistakes in JSON, with their remedies."""
-_KINDS = {str: "a text; write it as a number, without quotes", bool: "true or false; write 1 or 0"}
+_KINDS = {
+    str: "a text; write it as a number, without quotes, or give the features by name",
+    bool: "true or false; write 1 or 0",
+}
 _TRUTH = {"true": "1", "false": "0"}
 
 
@@ -30,8 +36,16 @@ class _Invalid(Exception):
     """The content is no example. The text says why."""
 
 
-def read(file: str, *, field: str) -> tuple[list[float], str]:
-    """Returns the features and the label. A label that is a number or a truth value is returned as its text."""
+class _Object(dict[str, Any]):
+    """A JSON object that remembers the keys that it had twice. JSON's reader would silently take the last value."""
+
+    def __init__(self, pairs: list[tuple[str, Any]]) -> None:
+        super().__init__(pairs)
+        self.repeated = [key for key, count in Counter(key for key, _ in pairs).items() if count > 1]
+
+
+def read(file: str, *, field: str) -> tuple[list[float] | dict[str, Any], str]:
+    """Returns the features, as a list or by name, and the label. A label that is no text is returned as its text."""
     with refusing_path(file, "read", field=field):
         data = Path(file).read_bytes()
     try:
@@ -66,7 +80,7 @@ def _parsed(data: bytes) -> dict[str, Any]:
     if not text.strip():
         raise _Invalid(f"it is empty; it must be {_FORM}")
     try:
-        content = json.loads(text)
+        content = json.loads(text, object_pairs_hook=_Object)
     except (ValueError, RecursionError) as exc:
         where = f" in line {exc.lineno}" if isinstance(exc, json.JSONDecodeError) else ""
         remedy = next((words for slip, words in _SLIPS.items() if re.search(slip, text)), f"it must be {_FORM}")
@@ -81,15 +95,21 @@ def _parsed(data: bytes) -> dict[str, Any]:
     return content
 
 
-def _features(given: Any) -> list[float]:
+def _features(given: Any) -> list[float] | dict[str, Any]:
+    if isinstance(given, _Object):
+        if given.repeated:
+            raise _Invalid(f"the feature {given.repeated[0][:40]!r} is given twice; give each name once")
+        return dict(given)
     if not isinstance(given, list):
-        raise _Invalid('"features" is no list; write the numbers in square brackets, in the order of the columns')
+        raise _Invalid(f'"features" has neither names nor a list; the file must be {_FORM}')
     return [_number(value, position) for position, value in enumerate(given, 1)]
 
 
 def _number(value: Any, position: int) -> float:
     if value is None or value != value:
-        raise _Invalid(f"feature {position} is missing (null or NaN); a peer needs a number for every feature")
+        raise _Invalid(
+            f"feature {position} is missing (null or NaN); a list needs all numbers, so give the features by name"
+        )
     if type(value) not in (int, float):
         raise _Invalid(f"feature {position} is {_KINDS.get(type(value), 'a list or an object; one number is needed')}")
     if not abs(value) <= sys.float_info.max:

@@ -79,4 +79,7 @@ def read(file: str) -> Shard:
 def read_content(file: str, *, field: str) -> ShardContent:
     """Reads the JSON file of one example. Errors name the option ``field``, and never the label."""
     features, label = example_file.read(file, field=field)
+    if isinstance(features, dict):
+        problem = f"{file!r} has its features by name, which only `peer` reads; give a list, as `examples` writes it"
+        raise ConfigurationError(problem, field=field)
     return ShardContent(features=features, label=label)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.events import Event, Rejected, Signed, SumEnded
 from p2p_labeldp.experiment import (
     config_checks,
@@ -150,7 +151,8 @@ async def lead(
     )
     linger = learner.LINGER_SECONDS if setup.linger is None else setup.linger
     listening = replace(setup, sink=on_event, announce=announce, retold=remember, linger=linger, watcher=status)
-    listening = replace(listening, columns=public_round.reading_of(prepared).features)
+    columns = public_round.reading_of(prepared).columns
+    listening = replace(listening, columns=columns)
     following = asyncio.create_task(status.follow())
     try:
         collected = await learner.run_learner(planned, listening, stopped)
@@ -160,6 +162,11 @@ async def lead(
     say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
     progress.learning()
     done = await asyncio.to_thread(train, collected, kept.events)
+    if unlikely := int(own_row.unlikely_rows(columns, done.noisy.features).sum()) if collected.reports else 0:
+        say(
+            f"warning: {unlikely:,} of {len(collected.reports):,} reports have a value that is impossible, or far"
+            " outside those of the table; the model is trained on them too"
+        )
     if out is not None and setup.store is not None:
         await asyncio.to_thread(save_run, done, out)
     elif out is not None:

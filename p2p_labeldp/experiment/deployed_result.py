@@ -36,6 +36,9 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {})
     open_to_all = admission.is_open_to_all(prepared.study.terms.enrolment_key, learner=keys.peer_id)
     traffic = [event for event in events if isinstance(event, Traffic)]
+    gossip = gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out)
+    if prepared.study.terms.mail and gossip is not None and not gossip.knew_cluster:
+        gossip = None  # peers without a port do not gossip, so nothing has failed
     result = _result(
         prepared.config,
         collected,
@@ -50,7 +53,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         unverified=not prepared.split.verified,
         verdict=verdict,
         learner=training.described(model, name, noisy, prepared.mechanism, converged=fits.converged),
-        gossip=gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out),
+        gossip=gossip,
     )
     return Run(
         result=result,

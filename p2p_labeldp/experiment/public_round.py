@@ -23,7 +23,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading, feature_columns
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import preparation, suggested_clusters
+from p2p_labeldp.experiment import low_turnout, preparation, suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
 
 SUFFIX = ".public.json"
@@ -125,24 +125,46 @@ def read(file: str, overrides: Sequence[str] = ()) -> PublicRound:
     return msgspec.structs.replace(public, config=settings)
 
 
-def of_table(config: Config, *, suggest: bool, say: Callable[[str], None]) -> PublicRound:
+def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label: str | None = None) -> PublicRound:
     """Reads the table ``data.csv`` as public features for the classes ``data.classes``, and calls ``of_features``.
 
-    Every column is a feature, unless it is left out. ``say`` receives notes on the table, and warnings.
+    Every column is a feature, unless it is left out. ``say`` receives notes on the table, and warnings. ``label`` is
+    the name of the label, which the table must not have.
 
     Raises:
         ConfigurationError: The table cannot be read or is ambiguous, or a setting does not fit it.
     """
-    return of_features(config, *features_in(config, say=say), suggest=suggest)
+    rows, reading = features_in(config, say=say, label=label)
+    found = of_features(config, rows, reading, suggest=suggest)
+
+    def sizes_with(count: int) -> list[int]:
+        clusters = msgspec.structs.replace(config.clusters, count=count)
+        return of_features(msgspec.structs.replace(config, clusters=clusters), rows, reading, suggest=False).sizes
+
+    has_margin = (config.exchange.quorum or len(rows)) != len(rows)
+    if not has_margin and (note := low_turnout.note(found.sizes, preparation.minimum_size(config), sizes_with)):
+        say(f"note: {note}")
+    return found
 
 
-def features_in(config: Config, *, say: Callable[[str], None]) -> tuple[npt.NDArray[np.float64], TableReading]:
+def features_in(
+    config: Config, *, say: Callable[[str], None], label: str | None = None
+) -> tuple[npt.NDArray[np.float64], TableReading]:
     """Returns the features of the table ``data.csv``, which has no labels, and how its columns were read."""
     assert config.data.csv is not None
     with renaming_field({"label space": "data.classes"}):
         classes = LabelSpace(classes=config.data.classes or ()).classes
     choices = preparation.choices_of(config.data)
     seen = user_tables.look(config.data.csv, choices=choices)
+    if label is not None and not label.strip():
+        raise ConfigurationError(
+            "an empty name is given; give the name that the label has in tables", field="data.label"
+        )
+    if label is not None and (column_name := seen.rows.find(label)) is not None:
+        problem = (
+            f"the table has the column {column_name!r}, but a learner must not have the labels; remove that column"
+        )
+        raise ConfigurationError(problem, field="data.label")
     if seen.questions:
         raise user_tables.UnsettledTable(seen.findings)
     found = feature_columns.features(seen.rows, label="", choices=choices)
@@ -152,7 +174,7 @@ def features_in(config: Config, *, say: Callable[[str], None]) -> tuple[npt.NDAr
     for column in found.readings:
         if isinstance(column, CategoryColumn) and known <= {name.casefold() for name in column.categories}:
             say(f"warning: column {column.name!r} holds the classes; if it is the label, a learner must not have it")
-    return found.matrix(), TableReading(label="label", classes=classes, columns=tuple(found.readings))
+    return found.matrix(), TableReading(label=label or "label", classes=classes, columns=tuple(found.readings))
 
 
 def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableReading, *, suggest: bool) -> PublicRound:

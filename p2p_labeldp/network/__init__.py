@@ -2,9 +2,9 @@
 
 peers.py, learner.py     run the peers of a process, or a learner
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
-manifest_request.py      asks the learner for the manifest, and for the names of its features
+manifest_request.py      asks the learner for the manifest, and for the description of its columns
 secret_or_id.py          notices an id that is given as a key, and a key that is given as an id
-column_names.py          matches a peer's named features with those of the round
+own_features.py          converts or checks the row of a peer's owner with that description
 peer_causes.py           says why a peer did not report; visits.py says when it must come back
 store.py                 state files; key_state.py opens the one of a key
 monitoring.py            health checks and metrics

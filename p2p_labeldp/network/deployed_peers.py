@@ -17,6 +17,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import key_state, options, secret_or_id
 from p2p_labeldp.network.monitoring import operating
+from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
@@ -45,13 +46,13 @@ def opened(
     new_state: bool = False,
     another_roster: bool = False,
     label_budget: float | None = None,
-    columns: tuple[str, ...] = (),
+    given: GivenRow | None = None,
     once: bool = False,
 ) -> Iterator[PeerSetup]:
     """Gives the setup of a peer, and keeps its state file open meanwhile.
 
     ``secret`` is the content of the file ``key``, and ``place`` has host and port, or is None for a peer without a
-    port. ``columns`` are the names of the features, if they have any. ``enrolment`` is the name of its file, or its
+    port. If the owner has ``given`` a row, the features come from it. ``enrolment`` is the name of its file, or its
     content in the file of a shard. The other arguments are the options of the command ``peer``.
 
     Raises:
@@ -62,17 +63,9 @@ def opened(
     secret_or_id.check_apart(secret, [policy.enrolment_key, *(one.peer_id for one in (learner, *contacts))])
     host, port = place or NOWHERE
     randomness = Secret(secret)
-    keys, signed = Keys(randomness.identity()), b""
-    if enrolment is not None:
-        if isinstance(enrolment, bytes):
-            name = "the enrolment of a peer"
-            signed, signer = (
-                enrolment,
-                options.enrolling_key(enrolment, expected_peer=keys.peer_id, name=name, field="FILE"),
-            )
-        else:
-            signed, signer = options.read_enrolment(enrolment, expected_peer=keys.peer_id)
-        policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
+    keys = Keys(randomness.identity())
+    signed, signer = options.enrolment_of(enrolment, expected_peer=keys.peer_id)
+    policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
     kept = key_state.open_beside(
         key,
         peer_id=keys.peer_id.hex(),
@@ -100,7 +93,7 @@ def opened(
             store=kept,
             enrolment=signed,
             bind=bind,
-            columns=columns,
+            given=given,
             once=once,
         )
 

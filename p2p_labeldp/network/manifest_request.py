@@ -1,4 +1,4 @@
-"""A peer's first request: it asks the learner for the manifest, again and again until the round is open."""
+"""A peer's first requests: for the manifest, again and again until the round is open, and then for the columns."""
 
 from __future__ import annotations
 
@@ -19,7 +19,16 @@ from p2p_labeldp.errors import (
     TransportError,
 )
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.messages import Columns, GetColumns, GetManifest, ManifestReply
+from p2p_labeldp.protocol.messages import (
+    Columns,
+    GetColumns,
+    GetManifest,
+    GetReading,
+    ManifestReply,
+    Message,
+    Reading,
+    Refusal,
+)
 from p2p_labeldp.runtime import retries
 from p2p_labeldp.runtime.address import Address, format_address
 from p2p_labeldp.runtime.sockets.http import HttpClient
@@ -130,19 +139,35 @@ async def fetch_columns(client: HttpClient, key: SigningKey, learner: Address) -
         ClockSkew: The clocks of peer and learner differ too much.
         PeerUnreachable: The learner did not answer.
     """
-    loop, post = asyncio.get_running_loop(), partial(client.post, key, learner, wire.encode(GetColumns()))
+    reply = await _final_reply(client, key, learner, GetColumns())
+    return reply.names if isinstance(reply, Columns) else ()
+
+
+async def fetch_reading(client: HttpClient, key: SigningKey, learner: Address) -> bytes | None:
+    """Returns the description of the round's columns; empty if the learner has none, and None if the round is over.
+
+    It raises what ``fetch_columns`` does, and ``MalformedMessage`` for a description that is too long.
+    """
+    reply = await _final_reply(client, key, learner, GetReading())
+    return reply.columns if isinstance(reply, Reading) else None if reply == Refusal("too_late") else b""
+
+
+async def _final_reply(client: HttpClient, key: SigningKey, learner: Address, request: Message) -> Message | None:
+    """Repeats a request until the learner has answered it. Returns None if its version does not know the request."""
+    loop, post = asyncio.get_running_loop(), partial(client.post, key, learner, wire.encode(request))
     began = loop.time()
     end = began + GONE_SECONDS  # the learner has just sent its manifest
     while loop.time() < end:
         try:
-            if isinstance(found := wire.decode(await first_reply(post, end, lambda: None)), Columns):
-                return found.names
+            reply: Message = wire.decode(await first_reply(post, end, lambda: None))
+            if not (isinstance(reply, Refusal) and reply.retry):
+                return reply
         except ClockSkew:
             raise
         except Refused as exc:
             if exc.status == HTTPStatus.BAD_REQUEST:
-                return ()
+                return None
         except TransportError:
             pass
         await asyncio.sleep(RETRY_SECONDS[0] + pause_after(loop.time() - began))
-    raise PeerUnreachable("the learner did not send the names of its features")
+    raise PeerUnreachable("the learner did not describe its features")

@@ -51,6 +51,18 @@ def keys_of(file: str) -> tuple[bytes, str]:
     return secret, secret_or_id.id_of(secret).hex()
 
 
+def enrolment_of(given: str | bytes | None, *, expected_peer: bytes) -> tuple[bytes, bytes | None]:
+    """Returns the enrolment of ``expected_peer`` and the id of its signer; an empty one and None if it has none.
+
+    ``given`` is the name of a file, or the enrolment itself, as the file of a shard has it.
+    """
+    if given is None:
+        return b"", None
+    if isinstance(given, str):
+        return read_enrolment(given, expected_peer=expected_peer)
+    return given, enrolling_key(given, expected_peer=expected_peer, name="the enrolment of a peer", field="FILE")
+
+
 def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
     """Returns the enrolment of ``expected_peer`` in a file, and the id of the key that signed it."""
     from p2p_labeldp.protocol import admission

@@ -1,8 +1,9 @@
 """Says in words why a deployed peer did not report. Commands and Python programs share these sentences."""
 
-from p2p_labeldp.events import Ended, Outcome, Reason
+from p2p_labeldp.events import Ended, Event, Outcome, Reason, Rejected
 from p2p_labeldp.remedies import with_options
 
+_POLICY = "policy: "  # begins the text of a refusal for which the round does not fit the peer
 _CAUSES: dict[Outcome | Reason, str] = {
     Outcome.LATE: "joining had ended, or the cluster had finished or could no longer report",
     Outcome.UNREACHABLE: with_options("the learner did not answer; check {}", "--learner"),
@@ -21,6 +22,14 @@ _CAUSES: dict[Outcome | Reason, str] = {
 }
 
 
-def cause_of(ended: Ended) -> str:
-    """Returns in words why a peer did not report."""
+def objection_in(event: Event) -> str:
+    """Returns why the round does not fit the peer, if the event says so; otherwise an empty text."""
+    about = event.about if isinstance(event, Rejected) else ""
+    return about.removeprefix(_POLICY) if about.startswith(_POLICY) else ""
+
+
+def cause_of(ended: Ended, objection: str = "") -> str:
+    """Returns in words why a peer did not report. ``objection`` is the last text of ``objection_in``."""
+    if ended.reason is Reason.POLICY and objection:
+        return f"the round does not fit this peer: {objection}"
     return _CAUSES.get(ended.reason or ended.outcome, "the exchange with the other members failed")

@@ -8,7 +8,7 @@ from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
-from p2p_labeldp.network import column_names
+from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.manifest import OpenedManifest
@@ -42,7 +42,7 @@ class PeerSetup:
         policy: Its privacy limits. Default: those of ``Policy``.
         store: Its state file. Peers of a local run have none.
         enrolment: Enrolment signed for this peer; empty for open rounds.
-        columns: Names of the features of its example, if they have any. They are matched with those of the round.
+        given: The row that its owner has given, from which it gets its features when it has the manifest.
         once: Whether a peer without a port stops as soon as it has done all that is possible for the moment.
     """
 
@@ -61,7 +61,7 @@ class PeerSetup:
     store: Store | None = None
     enrolment: bytes = b""
     bind: str | None = None
-    columns: tuple[str, ...] = ()
+    given: GivenRow | None = None
     once: bool = False
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
@@ -86,9 +86,14 @@ class PeerSetup:
             return bytes.fromhex(self.store.state_id)[:STATE_BYTES]
         return self.keys.peer_id[:STATE_BYTES] if self.study else self._start_id
 
-    def in_order(self, names: tuple[str, ...]) -> Self:
-        """Returns the setup with its features in the order of the round's ``names``."""
-        return replace(self, example=column_names.ordered(self.example, self.columns, names))
+    def with_features(self, features: tuple[float, ...]) -> Self:
+        """Returns the setup with these features in its example."""
+        return replace(self, example=replace(self.example, features=features))
+
+    def has_joined(self, round_id: bytes) -> bool:
+        """Whether the state file says that the peer has joined this round, which can have ended since."""
+        past = None if self.store is None else restart.read(self.store.facts())
+        return past is not None and past.joined.round_id == round_id
 
     def manifest_request(self) -> GetManifest:
         """Returns the peer's first message to the learner."""

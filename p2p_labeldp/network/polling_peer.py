@@ -6,6 +6,7 @@ from typing import Self
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Name
+from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine
@@ -23,7 +24,7 @@ class PollingPeer(ABC):
         study: Whether it belongs to a local run.
         store: Its state file; None saves nothing.
         patience: Seconds to wait for the learner's manifest. Default: as long as a peer with a label waits.
-        columns: Names of its features, if they have any. They are matched with those of the run.
+        given: The row that its owner has given, from which it gets its features when it has the manifest.
     """
 
     name: Name
@@ -32,16 +33,20 @@ class PollingPeer(ABC):
     study: bool = False
     store: Store | None = None
     patience: float | None = None
-    columns: tuple[str, ...] = ()
+    given: GivenRow | None = None
 
     @property
     def is_in_a_run(self) -> bool:
         """Whether the peer has taken part in a run, and has not seen its end."""
         return False
 
-    def in_order(self, names: tuple[str, ...]) -> Self:
-        """Returns the peer with its features in the order of ``names``. A peer with ``columns`` defines it."""
-        raise NotImplementedError  # not abstract, because a peer without ``columns`` has no names to match
+    def has_joined(self, round_id: bytes) -> bool:
+        """Whether the peer has answered in the run with this id."""
+        return self.store is not None and any(entry.run_id == round_id for entry in self.store.contributions())
+
+    def with_features(self, features: tuple[float, ...]) -> Self:
+        """Returns the peer with these features. A peer that takes a ``given`` row defines it."""
+        raise NotImplementedError  # not abstract, because any other peer has its features from the start
 
     @abstractmethod
     def machine(self, manifest: bytes) -> StateMachine:

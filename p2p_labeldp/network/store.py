@@ -35,6 +35,7 @@ from p2p_labeldp.protocol.stored_events import (
     Checkpoint,
     Closed,
     ContributedAs,
+    Described,
     EndedIn,
     JoinedAs,
     LeftRound,
@@ -239,8 +240,12 @@ class Store:
 
     def _append(self, event: Event) -> None:
         match event:
+            case Described():  # the peer may yet refuse the new round, and continue the one that it has joined
+                self._erase(
+                    "WHERE kind = 'Described'", keeping=self._joined() if self._joined() != event.round_id else None
+                )
             case JoinedAs() if self._joined() != event.round_id:
-                self._erase("")
+                self._erase("", keeping=event.round_id)
             case OpenedWith() | RunOpened():
                 self._erase("")
             case Checkpoint():
@@ -251,7 +256,8 @@ class Store:
                 if self._joined() != event.round_id:
                     return  # the peer never joined this round, so it has released nothing and can try again
                 rows = self._db.execute("SELECT fact FROM log WHERE kind = 'JoinedAs' ORDER BY n").fetchall()
-                self._erase("")  # overwrites whole pages; a page that stays in use can keep old copies of moved rows
+                # This overwrites whole pages; a page that stays in use can keep old copies of moved rows.
+                self._erase("", keeping=event.round_id)
                 for joined in stored_events.after_round(stored_events.decode(row[0]) for row in rows):
                     self._log(joined)
             case LeftRound():
@@ -266,18 +272,26 @@ class Store:
             "INSERT INTO log (kind, fact) VALUES (?, ?)", (type(event).__name__, stored_events.encode(event))
         )
 
-    def _erase(self, where: str) -> None:
+    def _erase(self, where: str, *, keeping: bytes | None = None) -> None:
+        """Erases events of the log, except for how the peer has read its row for the round with the id ``keeping``."""
+        rows = self._db.execute("SELECT fact FROM log WHERE kind = 'Described'").fetchall() if keeping else []
         self._db.execute(f"DELETE FROM log {where}")  # noqa: S608  constants
+        for event in (stored_events.decode(row[0]) for row in rows):
+            if isinstance(event, Described) and event.round_id == keeping:
+                self._log(event)
 
     def _joined(self) -> bytes | None:
         """Returns the id of the last round that the peer joined, or None."""
         joined = _latest(self._db, JoinedAs)
         return None if joined is None else joined.round_id
 
-    def forget(self) -> None:
-        """Erases the log. Call it when the results of the round are saved elsewhere. The ledger stays."""
+    def forget(self, *, keeping: bytes | None = None) -> None:
+        """Erases the log. Call it when the results of the round are saved elsewhere. The ledger stays.
+
+        So does the ``Described`` event of the run with the id ``keeping``.
+        """
         with self._transaction():
-            self._erase("")
+            self._erase("", keeping=keeping)
         self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
 
     def close(self) -> None:

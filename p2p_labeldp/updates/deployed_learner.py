@@ -48,6 +48,7 @@ async def lead(
     *,
     say: Callable[[str], None],
     out: RunDirectory | None = None,
+    invite: Callable[[Address, FederationTerms], None] | None = None,
 ) -> Led:
     """Opens a run as the learner of a deployment, or continues the one in its state file, and waits for its end.
 
@@ -57,6 +58,7 @@ async def lead(
         stopped: Ends the run early when it is set. The model is then that of the last finished round.
         say: Receives lines of progress. They count answers, but not reports: who was sampled must stay secret.
         out: Directory for the result.
+        invite: Is called when the learner listens, to tell the owners how to take part.
 
     Raises:
         ConfigurationError: The settings or the state file do not allow a run; none was opened.
@@ -72,9 +74,7 @@ async def lead(
         what = f"it resumes its run after round {status.finished}" if log else _invitation(parameters, run.join_seconds)
         say(f"the learner is {address!s}; {what}")
         say(f"classes: {','.join(parameters.classes)}")
-        report, total = parameters.epsilon_direction + parameters.epsilon_magnitude, parameters.budget or math.inf
-        limits = f"--max-epsilon {report:.12g} --max-local-epsilon {min(total, parameters.rounds * report):.12g}"
-        say(f"private updates; these options of a peer fit the run: --updates {limits}")
+        say(f"private updates; these options of a peer fit the run: {peer_options(parameters)}")
         if parameters.enrolment_key is None:
             say(
                 f"the first {parameters.population:,} keys to apply become the peers, no matter who owns them;"
@@ -82,13 +82,15 @@ async def lead(
             )
         if setup.announce is not None:
             setup.announce(address)
+        if invite is not None:
+            invite(address, parameters)
 
     def on_event(event: Event) -> None:
         status.hear(event)
         if setup.sink is not None:
             setup.sink(event)
 
-    async with hosting(replace(setup, announce=announce, sink=on_event, columns=run.public.reading.features)) as host:
+    async with hosting(replace(setup, announce=announce, sink=on_event, columns=run.public.reading.columns)) as host:
         following = asyncio.create_task(status.follow(host))
         try:
             aggregator = await learner.served(
@@ -122,6 +124,12 @@ async def lead(
         return done
 
     return Led(await asyncio.to_thread(conclude), aggregator.envelope, peers)
+
+
+def peer_options(parameters: FederationTerms) -> str:
+    """Returns the options with which a peer accepts the run, and none that reveals more."""
+    report, total = parameters.epsilon_direction + parameters.epsilon_magnitude, parameters.budget or math.inf
+    return f"--updates --max-epsilon {report:.12g} --max-local-epsilon {min(total, parameters.rounds * report):.12g}"
 
 
 def _has_too_few_reporters(aggregator: Aggregator) -> bool:

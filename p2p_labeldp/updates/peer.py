@@ -17,15 +17,15 @@ from typing import Self
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Ended, Event, Exchanged, Outcome
-from p2p_labeldp.network import column_names, key_state, options, secret_or_id
+from p2p_labeldp.network import key_state, options, secret_or_id
+from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.network.polling_peer import PollingPeer
-from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
-from p2p_labeldp.protocol.stored_events import RunClosed
+from p2p_labeldp.protocol.stored_events import Described, RunClosed
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.remedies import with_options
 from p2p_labeldp.runtime.address import Address
@@ -79,14 +79,15 @@ class UpdatePeer(PollingPeer):
     def is_in_a_run(self) -> bool:
         return self.has_answered and self.last_outcome() is None
 
-    def in_order(self, names: tuple[str, ...]) -> Self:
-        return replace(self, example=column_names.ordered(self.example, self.columns, names))
+    def with_features(self, features: tuple[float, ...]) -> Self:
+        example, policy = replace(self.example, features=features), replace(self.policy, features=len(features))
+        return replace(self, example=example, policy=policy)
 
     def machine(self, manifest: bytes) -> Contributor:
         opened = open_federation(manifest, keys=self.keys, learner=self.learner.peer_id)
         compute, dummy = computes_of(opened.manifest, self.example.features, self.example.label)
-        if self.store is not None and self.store.facts():
-            self.store.forget()  # the note that the last run is over
+        if self.store is not None and any(isinstance(event, RunClosed) for event in self.store.facts()):
+            self.store.forget(keeping=opened.run_id)  # the note that the last run is over
         if self.policy.against(opened, study=False) is None:
             self._warn_of_earlier_runs(opened.run_id)
             if self.on_run is not None:
@@ -167,27 +168,21 @@ def opened(
     state: str | Path | None = None,
     new_state: bool = False,
     on_run: Callable[[OpenedFederation], None] | None = None,
-    columns: tuple[str, ...] = (),
+    given: GivenRow | None = None,
 ) -> Iterator[UpdatePeer]:
     """Gives a deployed peer, and keeps its state file open meanwhile. See ``deployed_peers.opened``.
 
-    ``enrolment`` is the name of its file, or its content.
-
     Raises:
-        ConfigurationError: The state file does not belong to the key, is in use, or has served for labels.
+        ConfigurationError: The enrolment or the state file does not belong to the key, or the state file is in use or
+            has served for labels.
     """
     secret_or_id.check_apart(secret, [policy.enrolment_key, learner.peer_id])
     randomness = Secret(secret)
     keys = Keys(randomness.identity())
-    if isinstance(enrolment, str):
-        enrolment = options.read_enrolment(enrolment, expected_peer=keys.peer_id)[0]
-    if enrolment:
-        try:
-            policy = replace(policy, enrolment_key=policy.enrolment_key or admission.signer_of(enrolment, keys)[0])
-        except ProtocolError as exc:
-            raise ConfigurationError("is not valid; create one with `p2p-labeldp enrol`", field="enrolment") from exc
+    signed, signer = options.enrolment_of(enrolment, expected_peer=keys.peer_id)
+    policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
     with closing(key_state.open_beside(key, peer_id=keys.peer_id.hex(), state=state, new_state=new_state)) as store:
-        if not all(isinstance(event, RunClosed) for event in store.facts()):
+        if not all(isinstance(event, RunClosed | Described) for event in store.facts()):
             raise ConfigurationError(
                 "it has joined a round of labels, whose releases the limits of private updates do not count; use a"
                 " new key",
@@ -202,9 +197,9 @@ def opened(
             example=example,
             randomness=randomness,
             policy=policy.pinned(classes=label_space.classes, features=len(example.features), learner=learner.peer_id),
-            enrolment=enrolment or b"",
+            enrolment=signed,
             on_run=on_run,
-            columns=columns,
+            given=given,
         )
 
 

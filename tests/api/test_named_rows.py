@@ -1,7 +1,7 @@
 """``take_part`` matches named features with those of the round, says why it refuses, and awaits its callback."""
 
 import asyncio
-from http import HTTPStatus
+import warnings
 
 import pandas as pd
 import pytest
@@ -9,10 +9,7 @@ from support.commands import unhurried
 
 from p2p_labeldp import ConfigurationError, open_round, take_part
 from p2p_labeldp.api.parties import listening
-from p2p_labeldp.data.labels import Example
-from p2p_labeldp.network import column_names, manifest_request
 from p2p_labeldp.protocol import timetable
-from p2p_labeldp.runtime.sockets.http.client import Refused
 
 TABLE = pd.DataFrame({"age": [41.0, 52, 63], "cholesterol": [210.0, 250, 190]})
 LABELS = {"clusters.minimum_size": 3, "exchange.deadlines.join": 300, "exchange.deadlines.closing": 60}
@@ -64,18 +61,25 @@ async def test_a_refusal_names_its_cause_and_spends_nothing(updates):
             assert words in found.cause
 
 
-def test_names_that_only_count_are_none_and_repeated_ones_are_not_matched():
-    assert column_names.real(range(2)) == column_names.real(["x0", "x1"]) == ()
-    assert column_names.difference(["a", "b", "a"], ["a", "a", "b"]) is not None
-    assert column_names.ordered(Example(features=(1.0, 2.0), label=0), ["a", "b"], ()).features == (1.0, 2.0)
+@pytest.mark.slow
+async def test_names_that_only_count_are_none_and_a_dictionary_is_matched():
+    rows = [pd.Series([41.0, 210.0]), pd.Series({"x0": 52, "x1": 250}), {"cholesterol": "190", "age": 63}]
+    async with learner() as at:
+        with pytest.raises(ConfigurationError, match=r"^features: 'age' is 'old', but must be a number"):
+            await peer({"age": "old", "cholesterol": 190}, at, "2")
+        await asyncio.gather(*(peer(row, at, str(i)) for i, row in enumerate(rows)))
+        assert sorted((await at.result()).noisy.features.tolist()) == TABLE.to_numpy().tolist()
 
 
-async def test_an_older_learner_names_no_features():
-    class Client:
-        async def post(self, *_arguments, **_options):
-            raise Refused("unknown message", status=HTTPStatus.BAD_REQUEST)
-
-    assert await manifest_request.fetch_columns(Client(), None, None) == ()
+@pytest.mark.slow
+async def test_a_warning_about_a_secret_value_cannot_stop_the_peer(caplog):
+    async with learner(UPDATES) as at:
+        with warnings.catch_warnings():
+            warnings.filterwarnings("error", message=".*does not fit")
+            rows = [{"age": age, "cholesterol": 190} for age in (41, "old", 63)]
+            ends = await asyncio.gather(*(peer(row, at, str(i), updates=True) for i, row in enumerate(rows)))
+    assert [one.outcome for one in ends] == ["reported"] * 3
+    assert "'age' does not fit" in caplog.text
 
 
 async def test_a_callback_that_cannot_run_is_an_error():

@@ -21,6 +21,7 @@ from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import admission
 
 KEY = "5e" * 32
+MISPLACED = {"port": 0, "enrolment": admission.enrol(b"\xab" * 32, Keys(b"o" * 32)).hex()}
 
 
 def shard_of(**changes):
@@ -86,6 +87,8 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys, closed):
             "it must be one of malignant, benign",
         ),
         (shard_of(limits={"max_epsilon": -1}), "--max-epsilon: -1"),
+        (shard_of(peer=MISPLACED), "is the enrolment of peer abab"),
+        (shard_of(peer=MISPLACED, updates=True, limits={"max_local_epsilon": 18}), "is the enrolment of peer abab"),
         (shard_of(learner="nobody"), "id@host:port is needed"),
     ],
 )

@@ -42,13 +42,19 @@ NewState: TypeAlias = Annotated[
     bool, typer.Option("--new-state", help="Create a new state file if the key's old one is lost.")
 ]
 _PUBLIC = ".public.json"  # ``public_round.SUFFIX``, whose module is slow to import
-ORDER = "classes epsilon clusters leave_out keep read sheet separator decimal encoding"
+ORDER = "label classes epsilon clusters leave_out keep read sheet separator decimal encoding"
 """The ``RoundOptions`` that the commands have."""
 
 
 class RoundOptions(data_source.TableOptions):
     """Group of the options for a table that has features and no labels."""
 
+    label: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME", help="Name of the label, by which `predict` finds it. The table must not have it."
+        ),
+    ]
     classes: Annotated[
         str | None, typer.Option(metavar="A,B", help="Classes of the peers' labels, in order. Needed with a table.")
     ]
@@ -75,8 +81,8 @@ def round_or_run(
     asked = _subject(source, overrides, options)
     if asked is None or not update_source.is_asked_for(asked):
         return _of_labels(source, asked, overrides, options, say)
-    options = replace(options, label="label") if asked.own else options
-    return update_source.of_learner(update_source.for_updates(asked, options, overrides or ()), say)
+    named = replace(options, label="label") if asked.own else options
+    return update_source.of_learner(update_source.for_updates(asked, named, overrides or ()), say, label=options.label)
 
 
 def _subject(source: str, overrides: list[str] | None, options: RoundOptions) -> data_source.Subject | None:
@@ -116,7 +122,7 @@ def _of_labels(
         data_source.warn_of_keys(found.config, Use("learner", source="plan"), given, say)
         return found
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
-        found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say)
+        found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say, label=options.label)
     say(f"each peer's features, in order: {', '.join(found.reading.features)}")
     return found
 

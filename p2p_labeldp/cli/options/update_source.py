@@ -62,8 +62,11 @@ def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
     return found
 
 
-def of_learner(source: Subject, say: Callable[[str], None]) -> PublicRun:
-    """Returns the run of a configuration, or of a public table, which has labels only if ``data.label`` is set."""
+def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None = None) -> PublicRun:
+    """Returns the run of a configuration, or of a public table, which has labels only if ``data.label`` is set.
+
+    ``label`` names the label of a table that has none.
+    """
     from p2p_labeldp.experiment import preparation, public_round
     from p2p_labeldp.updates import public_run
     from p2p_labeldp.updates.public_rows import PublicRows
@@ -74,9 +77,10 @@ def of_learner(source: Subject, say: Callable[[str], None]) -> PublicRun:
     config, data = source.config, source.config.data
     with renaming_field({**source.options, "data.csv": "TABLE"}):
         if any(change.partition("=")[0].strip() == "data.label" for change in source.changes):
+            refuse_given({"label": label}, "given together with data.label, which names the label too; leave it out")
             public = PublicRows.of_table(source.title, label=data.label or "", choices=preparation.choices_of(data))
         else:
-            rows, reading = public_round.features_in(config, say=say)
+            rows, reading = public_round.features_in(config, say=say, label=label)
             public = PublicRows.of(reading, rows, (), "public rows")
         run = public_run.of_public_rows(config, public, given=given_updates(source.changes))
     say(f"note: {public.declaration}")

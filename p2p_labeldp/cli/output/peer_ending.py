@@ -4,17 +4,20 @@ from p2p_labeldp.cli.options.exit_status import INTERRUPTED
 from p2p_labeldp.events import Ended, Outcome, Reason
 from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.sites.endings import Exit
+from p2p_labeldp.wording import printable
 
 _LEFT_FREE = (
     "Label free: the same command joins again. If this peer had accepted a roster, it has left that round for good"
 )
 
 
-def of(ended: Ended | None, *, spent: bool, stopped: bool, interrupted: bool = False) -> tuple[Exit, str]:
+def of(
+    ended: Ended | None, *, spent: bool, stopped: bool, interrupted: bool = False, objection: str = ""
+) -> tuple[Exit, str]:
     """Returns a peer's exit status and the last line to print.
 
     ``spent`` says whether its label is recorded as released, and ``stopped`` whether a signal stopped the peer. If
-    it was only ``interrupted``, its round is still in its state file.
+    it was only ``interrupted``, its round is still in its state file. ``objection`` is that of ``cause_of``.
     """
     if ended is not None and ended.outcome is Outcome.REPORTED:
         return Exit.REPORTED, "reported"
@@ -30,4 +33,4 @@ def of(ended: Ended | None, *, spent: bool, stopped: bool, interrupted: bool = F
         status = Exit.REFUSED
     elif (ended.outcome, ended.reason) == (Outcome.FAILED, Reason.CRASHED):
         status = Exit.FAULT
-    return status, f"no report: {cause_of(ended)}. {label}"
+    return status, printable(f"no report: {cause_of(ended, objection)}. {label}")

@@ -12,6 +12,7 @@ from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.updates.protocol.contributor import LEAST_PATIENCE_SECONDS
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+from p2p_labeldp.wording import printable
 
 
 def announcer(say: Callable[[str], None], *, budget: float | None) -> Callable[[OpenedFederation], None]:
@@ -44,12 +45,18 @@ def _guarantees(run: OpenedFederation, budget: float | None) -> Iterator[str]:
 
 
 def ending(
-    ended: Ended | None, *, spent: float | None, budget: float | None, stopped: bool, answered: bool = True
+    ended: Ended | None,
+    *,
+    spent: float | None,
+    budget: float | None,
+    stopped: bool,
+    answered: bool = True,
+    objection: str = "",
 ) -> tuple[Exit, str]:
     """Returns the exit status and the last line of a peer.
 
     ``spent`` is the epsilon of its reports in all runs, or None if the line must not show it. ``answered`` says whether
-    the peer has answered any round, with a report or without.
+    the peer has answered any round, with a report or without. ``objection`` is that of ``cause_of``.
     """
     if spent is not None:
         ledger = f"Epsilon spent in all runs: {spent:.6g}" + ("" if budget is None else f" of {budget:.6g}")
@@ -63,8 +70,8 @@ def ending(
         return status, f"the run is over. {ledger}"
     if status is Exit.STOPPED or ended is None:
         return status, f"stopped by a signal; the same command continues. {ledger}"
-    cause = _CAUSES.get(ended.reason or ended.outcome) or cause_of(ended)
-    return status, f"left the run: {cause}. {ledger}"
+    cause = _CAUSES.get(ended.reason or ended.outcome) or cause_of(ended, objection)
+    return status, printable(f"left the run: {cause}. {ledger}")
 
 
 _CAUSES: dict[Outcome | Reason, str] = {

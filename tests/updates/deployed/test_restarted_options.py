@@ -41,6 +41,7 @@ CONFLICTS = {
 }
 OF_ANOTHER_PEER = {"--key", "--new-state"}  # such a start does not open the state file with the run
 FREE_TO_CHANGE = {
+    "--keep",  # it only concerns how the example is read
     "--learner",  # another run leaves this one as it is, and the ledger covers both
     "--max-delta",  # the delta of a report is 0
     *("--operator", "--tls-authority", "--tls-certificate", "--tls-key"),

@@ -1,0 +1,149 @@
+"""How a round has ended for a peer of ``take_part``, from the events that the peer has published."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING, Any
+
+from p2p_labeldp.api import array_warnings
+from p2p_labeldp.events import Adversary, Away, Ended, Event, Guaranteed, Outcome, Reason
+from p2p_labeldp.network import deployed_peers
+from p2p_labeldp.network.peer_causes import cause_of, objection_in
+from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.remedies import for_python, with_options
+from p2p_labeldp.reports import epsilon_scale
+from p2p_labeldp.results import peer_guarantee
+from p2p_labeldp.results.peer_guarantee import PeerGuarantee
+
+if TYPE_CHECKING:
+    from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PeerOutcome:
+    """How a round ended for a peer. The guarantees are None if it had no roster, or if a visit failed before using it.
+
+    If ``open_to_all`` is true, the learner could have added members of its own, and against them only ``local_epsilon``
+    holds.
+
+    For private updates, ``epsilon`` is that of one report, and ``local_epsilon`` the total of all the peer's reports in
+    all runs. Both hold against the learner and everyone else.
+
+    Args:
+        outcome: Equals a text such as ``reported``, ``abstained`` or ``refused``. It is ``waiting`` after a visit
+            with ``once``, if the round goes on.
+        reason: Why there is no report, such as ``policy`` or ``label_spent``.
+        spent: Whether the label has been released, in this round or an earlier one.
+        epsilon: Epsilon against the learner alone. If labels were exchanged under another rule than ``malicious``, a
+            learner could exceed the roster's epsilon. This is then the local epsilon, unless ``trust_learner`` was set.
+        delta: Delta of that guarantee; 0 for the local epsilon.
+        local_epsilon: Epsilon against the learner with all other members.
+        cause: Why there is no report, in words, such as the limit or the feature that did not fit; otherwise empty.
+        adversary: The rule of the roster: ``malicious`` or ``curious``. None for the rule of version 0.2.0, and where
+            no labels are exchanged.
+        open_to_all: Whether the learner could let anyone join the round of labels.
+        mechanism: ``resampling`` or ``masked_counts``, as the learner has chosen; None for private updates.
+        return_by: If the outcome is ``waiting``, the time by which to call ``take_part`` again; otherwise None. After a
+            failed visit it is the present time, and ``cause`` says what failed.
+        by_letter: Number of members whose encrypted calls with this peer the learner carries, because one of the two
+            has no open port. The learner can time these calls, and the guarantee assumes that this shows nothing.
+
+    Example:
+        >>> import asyncio
+        >>> from p2p_labeldp import open_round, take_part
+        >>> rows, listen = [[age] for age in range(40, 60)], "127.0.0.1:0"
+        >>> async def main():  # the peer expects other classes than the round has
+        ...     async with open_round(rows, classes=[0, 1], epsilon=1.0, listen=listen) as learner:
+        ...         own = {"classes": ["no", "yes"], "key": "peer.key", "listen": listen}
+        ...         return await take_part([45], "yes", learner=learner.address, **own)
+        >>> ended = asyncio.run(main())
+        >>> print(ended.outcome, ended.reason, ended.spent)
+        refused policy False
+    """
+
+    outcome: Outcome
+    reason: Reason | None
+    spent: bool
+    epsilon: float | None = None
+    delta: float | None = None
+    local_epsilon: float | None = None
+    cause: str = field(default="", compare=False)
+    adversary: Adversary | None = None
+    open_to_all: bool | None = None
+    mechanism: str | None = None
+    return_by: datetime | None = None
+    by_letter: int = 0
+
+
+@dataclass(slots=True)
+class Course:
+    """What a peer has published that its outcome depends on. Call it with each event."""
+
+    ended: Ended | None = None
+    guarantee: Guaranteed | None = None
+    away: Away | None = None
+    objection: str = ""
+
+    def __call__(self, event: Event) -> None:
+        if isinstance(event, Guaranteed):
+            self.guarantee = event
+        elif isinstance(event, Away):
+            self.away = self.away or event
+        self.objection = objection_in(event) or self.objection
+
+    def end(self, ended: Ended) -> None:
+        """Notes the peer's outcome."""
+        self.ended = ended
+
+    def outcome(self, *, spent: bool, **guarantee: Any) -> PeerOutcome:
+        """Returns the outcome, with the given fields of a guarantee."""
+        ended = self.ended
+        assert ended is not None
+        cause = "" if ended.outcome is Outcome.REPORTED else cause_of(ended, self.objection)
+        cause = for_python(_with_arguments(cause) if ended.reason is Reason.POLICY else cause)
+        return PeerOutcome(outcome=ended.outcome, reason=ended.reason, spent=spent, cause=cause, **guarantee)
+
+    async def of_labels(self, policy: Policy, *, spent: bool) -> PeerOutcome:
+        """Returns the outcome of a round of labels, or of a visit to one."""
+        ended_at, stated = datetime.fromtimestamp(time.time(), UTC), {}
+        if (accepted := self.guarantee) is not None:
+            held = peer_guarantee.of_event(accepted, await asyncio.to_thread(deployed_peers.epsilon_of, accepted))
+            stated = _fields_of(held, policy) | {"by_letter": accepted.by_letter}
+        found = self.outcome(spent=spent, **stated)
+        if self.away is None:
+            return found
+        return_by = ended_at + timedelta(seconds=self.away.seconds)
+        return replace(found, return_by=return_by, cause=_with_arguments(self.away.cause))
+
+    def of_updates(self, runs: list[OpenedFederation], *, spent: float) -> PeerOutcome:
+        """Returns the outcome of private updates. ``runs`` has the run, if the peer has accepted it."""
+        stated = {"epsilon": runs[0].mechanism.epsilon, "delta": 0.0, "local_epsilon": spent} if runs else {}
+        return self.outcome(spent=spent > 0, **stated)
+
+
+def _fields_of(held: PeerGuarantee, policy: Policy) -> dict[str, Any]:
+    """Returns a guarantee as fields of an outcome, and warns if it is weaker than its owner may think."""
+    epsilon, delta = held.relied_on(trust_learner=policy.trust_learner)
+    if warning := epsilon_scale.delta_warning(delta, "max_delta="):
+        array_warnings.warn([warning], UserWarning)
+    if not held.exchange and policy.mechanism is None:
+        advice = 'Pass mechanism="resampling" to refuse such a round, or mechanism="masked_counts" to expect it.'
+        array_warnings.warn([f"{peer_guarantee.MASKED_SUM} {advice}"], UserWarning)
+    return {
+        "epsilon": epsilon,
+        "delta": delta,
+        "local_epsilon": held.local_epsilon,
+        "adversary": held.adversary,
+        "open_to_all": held.open_to_all,
+        "mechanism": "resampling" if held.exchange else "masked_counts",
+    }
+
+
+def _with_arguments(text: str) -> str:
+    """Replaces the options in the text of an event, which has only the words for a command."""
+    for option in ("--trust-learner", "--updates", "--listen", "--learner"):
+        text = text.replace(option, with_options("{}", option).python)
+    return text

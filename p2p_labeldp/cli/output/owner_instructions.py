@@ -1,0 +1,57 @@
+"""What a learner prints for the organiser to send to every owner: an example to fill in, and the peer's command.
+
+The example has only the names of the columns. A row of the table would disclose a person, and would be accepted if
+somebody forgot to change it.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import shlex
+from typing import TYPE_CHECKING
+
+from p2p_labeldp.data.user_tables.column_description import allowed, listed, shown
+from p2p_labeldp.data.user_tables.own_row import BLANK
+from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+from p2p_labeldp.network import own_features
+from p2p_labeldp.protocol.peer.policy import Policy
+
+if TYPE_CHECKING:
+    from p2p_labeldp.data.user_tables import TableReading
+    from p2p_labeldp.protocol.round_parameters import RoundParameters
+    from p2p_labeldp.runtime.address import Address
+
+
+def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled: bool, has_tls: bool) -> list[str]:
+    """Returns the lines to print. ``options`` are those that fit the round, among them a limit."""
+    if not own_features.description_of(reading.columns):
+        return ["note: the table is too wide to describe to the peers, so they must give their features as lists"]
+    example = {"features": dict.fromkeys((column.name for column in reading.columns), BLANK), "label": BLANK}
+    written = json.dumps(example, ensure_ascii=False)
+    command = "p2p-labeldp peer my.json --key my.key" + " --enrolment my.enrolment" * is_enrolled
+    command += f" --classes {shlex.quote(','.join(reading.classes))} {options} --learner {shlex.quote(str(learner))}"
+    command += " --tls-certificate my.pem --tls-key my-key.pem --tls-authority authority.pem" * has_tls
+    return [
+        "send the following to every owner:",
+        f"  Save this line as my.json, and replace each {BLANK} with your own value. Write null without quotes.",
+        f"    {written if written.isprintable() else json.dumps(example)}",
+        *(f"  {shown(column.name)} is {allowed(column)}." for column in reading.columns),
+        f"  The label, your answer for {shown(reading.label)}, is one of {listed(reading.classes)}.",
+        "  Then run this command, with the names of your own files:",
+        f"    {command}",
+    ]
+
+
+def options_for_labels(parameters: RoundParameters) -> str:
+    """Returns the options with which a peer accepts a round of labels, and no round that reveals more."""
+    if parameters.target_epsilon is not None:
+        options = [f"--max-epsilon {parameters.target_epsilon!r}"]
+        options += ["--trust-learner"] * (parameters.adversary != "malicious" and parameters.masking is None)
+    else:
+        local = local_epsilon(parameters.flip_probability or 0.0, len(parameters.classes))
+        # A round without noise meets no limit, and we do not tell owners to go without one.
+        options = [f"--max-local-epsilon {math.floor(100 * local + 1) / 100 if math.isfinite(local) else 10:g}"]
+    options += ["--mechanism masked_counts"] * (parameters.masking is not None)
+    options += [f"--minimum-size {parameters.minimum_size}"] * (parameters.minimum_size < Policy().minimum_size)
+    return " ".join(options + ["--listen MY_HOST:7801"] * (not parameters.mail))

@@ -1,0 +1,89 @@
+"""The columns of a learner's table as its peers get them: as JSON for a program, and in words for a person.
+
+A peer does not trust its learner. So ``decoded`` bounds all that could make a conversion slow or its result infinite,
+and every text of a description is shortened and quoted before it is shown.
+"""
+
+from collections.abc import Iterator, Sequence
+
+import msgspec
+
+from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, NumberColumn
+from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
+from p2p_labeldp.errors import MalformedMessage
+
+Columns = tuple[ColumnReading, ...]
+
+_LONGEST_TEXT = 1000
+_SHOWN_CHARACTERS = 60
+_SHOWN_TEXTS = 25  # more than the categories of any column that we read from a table
+
+
+def encoded(columns: Columns) -> bytes:
+    """Returns the columns as JSON, as ``columns.json`` has them."""
+    return msgspec.json.encode(columns)
+
+
+def parsed(description: bytes) -> Columns:
+    """The inverse of ``encoded``, for a description that has been checked before. Raises ``MalformedMessage``."""
+    try:
+        return msgspec.json.decode(description, type=Columns)
+    except (ValueError, RecursionError) as exc:  # its text could quote the learner
+        raise MalformedMessage("it is no list of columns") from exc
+
+
+def decoded(description: bytes) -> Columns:
+    """Reads a learner's description, whose length its message has bounded. Raises ``MalformedMessage``."""
+    columns = parsed(description)
+    if not columns or len({column.name for column in columns}) < len(columns):
+        raise MalformedMessage("it has no columns, or two of one name")
+    for column in columns:
+        if any(len(text) > _LONGEST_TEXT for text in texts_of(column)):
+            raise MalformedMessage(f"it has a text of more than {_LONGEST_TEXT:,} characters")
+        if not _is_usable(column):
+            raise MalformedMessage(f"it has impossible rules for {shown(column.name)}")
+    return columns
+
+
+def texts_of(column: ColumnReading) -> Iterator[str]:
+    """Yields every text that a learner has chosen for a column."""
+    yield column.name
+    yield from column.texts
+    if isinstance(column, NumberColumn):
+        yield column.unit or ""
+    else:
+        yield from (*column.categories, *column.texts.values())
+
+
+def _is_usable(column: ColumnReading) -> bool:
+    if isinstance(column, CategoryColumn):
+        return 0 < len(column.categories) == len(set(column.categories))
+    low, high = column.range or (0.0, 0.0)
+    numbers = (column.median, low, high, *(value or 0.0 for value in column.texts.values()))
+    return column.decimal in ("", ".", ",") and low <= high and all(abs(value) < MAX_NUMBER for value in numbers)
+
+
+def features_of(columns: Columns) -> tuple[str, ...]:
+    """Returns the names of the features that come from the columns."""
+    return tuple(name for column in columns for name in column.features)
+
+
+def shown(text: str) -> str:
+    """Quotes a text for a message. It is shortened, and its control characters become escape sequences."""
+    return repr(text if len(text) <= _SHOWN_CHARACTERS else f"{text[:_SHOWN_CHARACTERS]}...")
+
+
+def listed(texts: Sequence[str]) -> str:
+    """Quotes the first of some texts for a message."""
+    more = f" and {len(texts) - _SHOWN_TEXTS:,} more" if len(texts) > _SHOWN_TEXTS else ""
+    return ", ".join(map(shown, texts[:_SHOWN_TEXTS])) + more
+
+
+def allowed(column: ColumnReading) -> str:
+    """Says which values a person can give for a column."""
+    if isinstance(column, CategoryColumn):
+        known = column.categories[:-1] if column.gaps else column.categories
+        return f"one of {listed(known)}" + (", or null if unknown" if column.gaps else "")
+    unit = f" in {shown(column.unit)}" if column.unit else " without a unit"
+    usual = f", usually from {column.range[0]:.12g} to {column.range[1]:.12g}" if column.range else ""
+    return f"a number{unit}{usual}, or null if unknown"

@@ -1,0 +1,286 @@
+"""Converts the values that one person has given to the features of a round, and finds their mistakes.
+
+A person gives a *raw* row, with values by the names of the table's columns: ``{"age": 63, "cp": "typical"}``. Each
+value is converted by ``TableReading.apply``, so the model is trained on the same features that ``predict`` computes.
+A program can also give an *encoded* row, which has the features themselves, as a list or as a row of a data frame.
+
+``converted`` raises an exception only because of the row's names. For any values it returns finite features, in which a
+value that does not fit counts as unknown, and it lists such values. Its caller decides whether they stop the peer. A
+peer whose values are private must go on, because the learner has chosen the columns and could test values with them.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from decimal import Decimal
+from numbers import Real
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables.cells import Cells, cleaned
+from p2p_labeldp.data.user_tables.column_description import Columns, allowed, features_of, listed, shown
+from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.number_formats import number
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table import cell_text
+from p2p_labeldp.data.user_tables.table_reading import TableReading
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import remedy
+
+BLANK = "FILL IN"
+"""Stands for each value in the example that a learner prints."""
+
+
+class OtherNames(ConfigurationError):
+    """The names of a row are neither those of the round's columns nor those of its features."""
+
+
+@dataclass(frozen=True, slots=True)
+class Value:
+    """One value of a row: its ``text`` in a cell, and the finite ``number`` that it is, if any.
+
+    ``is_typed`` says that it was given as a number, so that its decimal sign is a point.
+    """
+
+    text: str
+    number: float | None
+    is_typed: bool
+
+    @classmethod
+    def of(cls, given: Any) -> Value:
+        """Reads a text, a number, a truth value, a date, or any of the ways to say that a value is missing."""
+        try:
+            found = float(given)
+        except (TypeError, ValueError, OverflowError):
+            found = math.nan
+        is_typed = isinstance(given, Real | Decimal) and not isinstance(given, bool) and math.isfinite(found)
+        return cls(cleaned(cell_text(given)), found if math.isfinite(found) else None, is_typed)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OwnRow:
+    """The values of one example, as its owner has given them.
+
+    Args:
+        names: The name of each value; none for a list, whose values must be numbers.
+        is_raw: Whether the names are certainly those of columns. A row of a data frame can also be encoded.
+        keep: Columns whose values are right even if they are far outside the known range.
+    """
+
+    values: tuple[Value, ...] = field(repr=False)
+    names: tuple[str, ...] = ()
+    is_raw: bool = False
+    keep: tuple[str, ...] = ()
+
+    @classmethod
+    def of(
+        cls, values: Iterable[Any], names: Iterable[str] = (), *, is_raw: bool = False, keep: Iterable[str] = ()
+    ) -> OwnRow:
+        """Checks what can be checked without a learner. Raises ``ConfigurationError``, which shows no value."""
+        values, names = list(values), tuple(names)
+        for name, value in zip(names, values, strict=False):
+            if hasattr(value, "__len__") and not isinstance(value, str) and getattr(value, "shape", None) != ():
+                raise ConfigurationError(f"{shown(name)} has several values; give one", field="features")
+        row = cls(values=tuple(map(Value.of, values)), names=names, is_raw=is_raw, keep=tuple(keep))
+        if blank := [name for name, one in zip(names, row.values, strict=False) if one.text.upper() == BLANK]:
+            raise ConfigurationError(
+                f"{BLANK} still stands for {listed(blank)}; write your own values", field="features"
+            )
+        if not values:
+            raise ConfigurationError("none are given; give a value for each column", field="features")
+        return row
+
+    @property
+    def is_numeric(self) -> bool:
+        """Whether the row can be used as it is, because it may be encoded and has only numbers."""
+        return not self.is_raw and all(value.number is not None for value in self.values)
+
+    @property
+    def numbers(self) -> tuple[float, ...]:
+        """The values as numbers, with 0 for any other."""
+        return tuple(0.0 if value.number is None else value.number for value in self.values)
+
+
+@dataclass(frozen=True, slots=True)
+class Misfit:
+    """A value that does not fit its column: the column's ``name``, the ``value`` in words, and what is ``allowed``."""
+
+    name: str
+    value: str
+    allowed: str
+
+    def sentence(self, *, with_value: bool) -> str:
+        """Says what is wrong. The names and the allowed values come from the learner, so they are no secret."""
+        return f"{shown(self.name)} {f'is {self.value}' if with_value else 'does not fit'}, but must be " + self.allowed
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Converted:
+    """The features of a row.
+
+    Args:
+        mistakes: Values that were replaced, because they could not be used.
+        doubts: Values of an encoded row that are unlikely or impossible. They were used as they are.
+        notes: Remarks that depend on no value.
+    """
+
+    features: tuple[float, ...]
+    mistakes: tuple[Misfit, ...] = ()
+    doubts: tuple[Misfit, ...] = ()
+    notes: tuple[str, ...] = ()
+
+
+def real_names(names: Iterable[object]) -> tuple[str, ...]:
+    """Returns names as texts. It returns none if they only count the columns, as 0, 1, ... or x0, x1, ... do."""
+    texts = tuple(map(str, names))
+    return () if all(text in (str(i), f"x{i}") for i, text in enumerate(texts)) else texts
+
+
+def converted(row: OwnRow, columns: Columns) -> Converted:
+    """Returns the features of a row for a round with these ``columns``, which can be empty unless the row is raw.
+
+    Raises:
+        OtherNames: A name is missing, or the round does not have it.
+    """
+    features = features_of(columns)
+    if not row.is_raw:
+        if not row.names or not real_names(features):  # the order is all that is known
+            return _encoded(row, row.values, columns)
+        is_same = row.names == features or (len(row.names) == len(features) == len(set(row.names) & set(features)))
+        could_be_raw = sorted(row.names) == sorted({column.name for column in columns})
+        if is_same and (row.is_numeric or not could_be_raw):
+            given = dict(zip(row.names, row.values, strict=True))
+            return _encoded(row, row.values if row.names == features else [given[one] for one in features], columns)
+    values, kept = _by_column(row, columns), _kept(row, columns)
+    found = [_raw(value, one, is_kept=one.name in kept) for value, one in zip(values, columns, strict=True)]
+    return Converted(
+        features=tuple(feature for some, _ in found for feature in some),
+        mistakes=tuple(misfit for _, misfit in found if misfit is not None),
+        notes=_unused(row, columns),
+    )
+
+
+def _finder(names: Sequence[str]) -> Rows:
+    """Returns a table without rows, which finds a name as ``predict`` does: case and spaces count only if they must."""
+    return Rows(names=list(names), columns=[], separator="", notes=[])
+
+
+def _kept(row: OwnRow, columns: Columns) -> set[str | None]:
+    return set(map(_finder([column.name for column in columns]).find, row.keep))
+
+
+def _unused(row: OwnRow, columns: Columns) -> tuple[str, ...]:
+    numeric = _finder([column.name for column in columns if isinstance(column, NumberColumn)])
+    others = [name for name in row.keep if numeric.find(name) is None]
+    return (f"keeping {listed(others)} has no effect, because the round has no such column of numbers",) * bool(others)
+
+
+def _by_column(row: OwnRow, columns: Columns) -> list[Value]:
+    """Returns the value for each column. An error shows no value, because a further one could be the label."""
+    given, needed = dict(zip(row.names, row.values, strict=True)), [column.name for column in columns]
+    if len(given) < len(row.names):
+        raise OtherNames("two features have the same name, so they cannot be matched")
+    find = _finder(row.names).find
+    matched = [name for name in map(find, needed) if name is not None]
+    if len(matched) == len(needed) and sorted(matched) == sorted(given):
+        return [given[name] for name in matched]
+    features = features_of(columns)
+    if not row.is_raw and len(given.keys() & set(features)) > len(given.keys() & set(needed)):
+        needed = list(features)
+    found = {name: find(name) for name in needed}
+    missing, used = [name for name in needed if found[name] is None], set(found.values())
+    further = [name for name in given if name not in used]
+    faults = [f"the row lacks the feature {listed(missing)}"] if missing else []
+    faults += [f"the round has no feature {listed(further)}"] if further else []
+    rules = next((one for one in columns if missing and one.name == missing[0]), None)
+    first = f"; {shown(rules.name)} must be {allowed(rules)}" if rules else ""
+    raise OtherNames(f"{', and '.join(faults) or 'the names are ambiguous'}; give exactly {listed(needed)}{first}")
+
+
+def _raw(value: Value, column: ColumnReading, *, is_kept: bool) -> tuple[list[float], Misfit | None]:
+    """Returns the features of one value. If it does not fit, they are those of an unknown value."""
+    features, advice = _applied(value, column), ""
+    if features is not None and isinstance(column, NumberColumn):
+        form = None if value.text in column.texts else number(value.text, "")
+        if form is not None and form.unit and not column.unit:  # `predict` reads 21 kPa as 21, with a note
+            features = None
+        elif column.outside(np.array(features[:1]))[0] and not is_kept:
+            name = column.name if column.name.isidentifier() and len(column.name) < 60 else "COLUMN"
+            features = None
+            advice = remedy(f"; if the value is right, add --keep {name}", python="; if it is right, name it in keep=")
+    if features is not None:
+        return features, None
+    if isinstance(column, NumberColumn):
+        unknown = [column.median, 1.0][: len(column.features)]
+    else:
+        unknown = [float(one[0]) for one in column.columns(Cells.of([""]), others=True)]
+    return unknown, Misfit(column.name, _in_words(value), allowed(column) + advice)
+
+
+def _applied(value: Value, column: ColumnReading) -> list[float] | None:
+    cells = Cells([value.text], np.zeros(1, dtype=np.int32), np.ones(1, dtype=np.bool_) if value.is_typed else None)
+    rows = Rows(names=[column.name], columns=[cells], separator=",", notes=[])
+    try:
+        found = TableReading(label="", classes=(), columns=(column,)).apply(rows).features
+    except Exception:  # usually an ambiguous number; but no rules of a learner may end a peer for only some values
+        return None
+    return found[0].tolist() if len(found) and np.isfinite(found).all() else None
+
+
+def _in_words(value: Value) -> str:
+    return value.text if value.is_typed else shown(value.text) if value.text else "unknown"
+
+
+def _encoded(row: OwnRow, values: Sequence[Value], columns: Columns) -> Converted:
+    numbers, names = OwnRow(values=tuple(values)).numbers, features_of(columns)
+    fits = len(names) == len(numbers)
+    named = zip(names if fits and real_names(names) else row.names, values, strict=False)
+    mistakes = tuple(Misfit(name, _in_words(one), "a number") for name, one in named if one.number is None)
+    if not fits:  # the peer refuses the round, if the manifest agrees with the columns
+        order = f"the example has {len(numbers)} numbers, but needs one for each of {listed(names)}"
+        return Converted(features=numbers, mistakes=mistakes, notes=(order,) if real_names(names) else ())
+    kept, doubts = _kept(row, columns), []
+    for column, part in _parts(columns, np.array([numbers])):
+        if _is_unlikely(column, part)[0] and column.name not in kept:
+            words = ", ".join(f"{one:.12g}" for one in part[0, :30])
+            doubts.append(Misfit(column.name, words, _encodings(column)))
+    return Converted(features=numbers, mistakes=mistakes, doubts=tuple(doubts), notes=_unused(row, columns))
+
+
+def unlikely_rows(columns: Columns, features: Floats) -> npt.NDArray[np.bool_]:
+    """Returns a mask of the encoded rows, shape (n, d), that have an impossible value or one far outside its range."""
+    found = np.zeros(len(features), dtype=np.bool_)
+    for column, part in _parts(columns, features):
+        found |= _is_unlikely(column, part)
+    return found
+
+
+def _parts(columns: Columns, features: Floats) -> Iterator[tuple[ColumnReading, Floats]]:
+    start = 0
+    for column in columns:
+        end = start + len(column.features)
+        yield column, features[:, start:end]
+        start = end
+
+
+def _is_unlikely(column: ColumnReading, part: Floats) -> npt.NDArray[np.bool_]:
+    is_number = isinstance(column, NumberColumn)
+    marks = part[:, 1:] if is_number else part
+    found: npt.NDArray[np.bool_] = np.asarray(((marks != 0) & (marks != 1)).any(axis=1))
+    if isinstance(column, NumberColumn):
+        return found | column.outside(part[:, 0])
+    return found if len(column.categories) == 2 else found | ((marks == 1).sum(axis=1) != 1)
+
+
+def _encodings(column: ColumnReading) -> str:
+    """Like ``allowed``, for the features of an encoded row."""
+    if isinstance(column, CategoryColumn):
+        if len(column.categories) == 2:
+            return f"0 for {shown(column.categories[0])} or 1 for {shown(column.categories[1])}"
+        return f"1 for one of {listed(column.categories)}, and 0 for the others"
+    usual = f"from about {column.range[0]:.12g} to {column.range[1]:.12g}" if column.range else "a number"
+    return f"{usual} and then 0, or {column.median:.12g}, 1 if unknown" if column.marked else usual

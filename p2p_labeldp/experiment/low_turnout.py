@@ -1,0 +1,45 @@
+"""Says what it costs if fewer peers come than the learner's table has rows, and which setting avoids that.
+
+If the table has a row for each expected peer, its clusters can be as small as the minimum size. Such a cluster cannot
+report if a single member stays away. The estimate assumes that each peer comes by chance, whatever its cluster.
+"""
+
+from collections.abc import Callable, Sequence
+
+import numpy as np
+
+from p2p_labeldp.remedies import remedy
+
+TURNOUT = 0.8
+_TOLERATED = 0.01  # share of the peers that come
+
+
+def lost_share(sizes: Sequence[int], minimum_size: int, turnout: float = TURNOUT) -> float:
+    """Returns the expected share of the peers that come whose cluster is then smaller than ``minimum_size``."""
+    from scipy.special import bdtr
+
+    rows = np.array([size for size in sizes if size])
+    # A peer that comes is lost if at most minimum_size - 2 of the others in its cluster come.
+    return float(np.average(bdtr(np.minimum(minimum_size - 2, rows - 1), rows - 1, turnout), weights=rows))
+
+
+def note(sizes: Sequence[int], minimum_size: int, sizes_with: Callable[[int], Sequence[int]]) -> str:
+    """Returns the note for clusters of these sizes; empty if a lower turnout costs next to nothing.
+
+    ``sizes_with`` fits a given number of clusters, so that the suggested number is one that has been tried.
+    """
+    if (lost := lost_share(sizes, minimum_size)) < _TOLERATED:
+        return ""
+    cost = (
+        f"if only {100 * TURNOUT:.0f} % of the {sum(sizes):,} expected peers come, about {100 * lost:.0f} % of those"
+        f" cannot report, because their cluster then has fewer than {minimum_size} members; they keep their labels"
+    )
+    count = len(sizes)
+    while count > 1:
+        count = count * 3 // 4
+        if lost_share(sizes_with(count), minimum_size) < _TOLERATED:
+            return cost + remedy(f". --clusters {count} avoids that, with larger clusters")
+    for smaller in range(minimum_size - 1, 2, -1):
+        if lost_share([sum(sizes)], smaller) < _TOLERATED:
+            return cost + remedy(f". --clusters 1 --set clusters.minimum_size={smaller} avoids that, with more noise")
+    return f"{cost}. Only more peers avoid that"

@@ -1,0 +1,204 @@
+"""Settles the features of a deployed peer after it has the manifest, and before it joins.
+
+A manifest has only the number of features, and peers of earlier versions would refuse one with more fields. So the peer
+asks the learner to describe its columns, and converts or checks its owner's row with them (``own_row``). What follows
+from a value that does not fit depends on whether the features are secret:
+
+* In a round of labels they are public. The peer stops and names the value, so that its owner can correct it while the
+  label is still free.
+* In private updates the learner must not find out. It could describe the ages 0 to 40, and see who stops. So the peer
+  goes on with the value as unknown, and only warns its owner. It also takes the same time for all values.
+
+The numbers of an encoded row are used as they are in both cases, with a warning. A peer that has joined never asks
+again, because a learner could then change its features in the middle of a round.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import Protocol
+
+from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.data.user_tables import column_description, own_row
+from p2p_labeldp.data.user_tables.column_description import Columns
+from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+from p2p_labeldp.data.user_tables.own_row import Converted, OtherNames, OwnRow
+from p2p_labeldp.errors import ConfigurationError, LabelDPError, MalformedMessage
+from p2p_labeldp.events import Name
+from p2p_labeldp.network.manifest_request import SILENT_SECONDS, fetch_columns, fetch_reading
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.protocol import messages, wire
+from p2p_labeldp.protocol.stored_events import Described
+from p2p_labeldp.remedies import joined
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.http import HttpClient
+
+# The time that a secret conversion is given. It grows with the description, because a learner could otherwise make the
+# conversion outlast it. It is about ten times what the slowest descriptions that we know need on one core.
+_LEAST_SECONDS, _SECONDS_A_COLUMN, _SECONDS_A_TEXT, _SECONDS_A_CHARACTER = 0.25, 0.01, 0.001, 0.0002
+_MOST_NAMED = 3  # mistakes in one line
+_NEEDS_THE_LIST = (
+    "the learner does not describe its columns, because its version is 0.5.0 or older or its table is too wide; give"
+    " the features as a list of numbers, in the order that the learner has printed"
+)
+_GOES_ON = (
+    ". The peer goes on and treats the value as unknown, because stopping, also by hand, could tell the learner"
+    " something about it. For the same reason, keep this warning to yourself"
+)
+_KEEPS = "this peer keeps the features with which it joined the round, although its example now has other values"
+
+
+@dataclass(frozen=True, slots=True)
+class GivenRow:
+    """The row that a peer's owner has given, and a function that warns the owner. That function must never raise."""
+
+    row: OwnRow
+    warn: Callable[[str], None]
+
+
+class RowOwner(Protocol):
+    """What this module needs of a peer of either pipeline."""
+
+    @property
+    def name(self) -> Name: ...
+    @property
+    def learner(self) -> Address: ...
+    @property
+    def store(self) -> Store | None: ...
+    def has_joined(self, round_id: bytes) -> bool: ...
+
+
+class RoundIsOver(LabelDPError):
+    """The learner has finished its round, and only tells its members how it has ended."""
+
+
+def replies(columns: Columns | None) -> dict[type[messages.Message], bytes]:
+    """Returns a learner's encoded replies to the requests for its columns. What peers would refuse is left empty.
+
+    Without ``columns``, the learner's state machine refuses ``GetReading``, and so says whether its round is over.
+    """
+    found: dict[type[messages.Message], bytes] = {messages.GetColumns: wire.encode(messages.Columns(()))}
+    if columns is None:
+        return found
+    names = messages.Columns(own_row.real_names(column_description.features_of(columns)))
+    with suppress(MalformedMessage, UnicodeError):
+        wire.decode(encoded := wire.encode(names))
+        found[messages.GetColumns] = encoded
+    return found | {messages.GetReading: wire.encode(messages.Reading(description_of(columns)))}
+
+
+def description_of(columns: Columns) -> bytes:
+    """Returns the description that a learner sends; empty if it exceeds the limits of a peer."""
+    with suppress(MalformedMessage, UnicodeError):
+        if len(description := column_description.encoded(columns)) <= messages.MAX_READING_BYTES:
+            column_description.decoded(description)
+            return description
+    return b""
+
+
+async def settled(
+    given: GivenRow, peer: RowOwner, manifest: bytes, *, client: HttpClient, key: SigningKey, is_secret: bool
+) -> tuple[float, ...]:
+    """Returns the features with which a peer takes part in the round of ``manifest``.
+
+    Raises:
+        OtherNames: The names of the row are not those of the round.
+        ConfigurationError: A value does not fit and is no secret, or the row needs a description and gets none.
+        RoundIsOver: The row needs a description, and the round is over.
+        TransportError: The learner did not answer.
+    """
+    row, round_id = given.row, hashlib.sha256(manifest).digest()
+    stored = () if peer.store is None else peer.store.facts()
+    past = next((one for one in stored if isinstance(one, Described) and one.round_id == round_id), None)
+    if peer.has_joined(round_id):
+        if past is not None:
+            return (
+                await _secretly(given, column_description.parsed(past.columns))
+                if is_secret
+                else _as_joined(given, past)
+            )
+        if not row.names:
+            return row.numbers
+    columns = await _columns_for(given, peer.learner, client, key, is_secret=is_secret)
+    features = await _secretly(given, columns) if is_secret else _openly(given, columns)
+    if peer.store is not None and (row.names or past is not None):  # a list replaces what an earlier start has stored
+        description, public = column_description.encoded(columns), () if is_secret else features
+        peer.store(Described(peer=peer.name, round_id=round_id, columns=description, features=public))
+    return features
+
+
+async def _columns_for(
+    given: GivenRow, learner: Address, client: HttpClient, key: SigningKey, *, is_secret: bool
+) -> Columns:
+    """Asks for the columns. Of an older learner they are plain numbers with the names of its features, or none."""
+    row = given.row
+    if not row.names:  # the description would only be used for warnings, so the peer does not wait for it
+        with suppress(LabelDPError, TimeoutError):
+            async with asyncio.timeout(SILENT_SECONDS):
+                return column_description.decoded(await fetch_reading(client, key, learner) or b"")
+        return ()
+    problem = _NEEDS_THE_LIST
+    try:
+        description = await fetch_reading(client, key, learner)
+        if description:
+            return column_description.decoded(description)
+        if description is None and not row.is_numeric and (row.is_raw or not is_secret):
+            raise RoundIsOver("the round is over")
+    except MalformedMessage:
+        problem = "the learner's description of its columns is invalid; ask its operator, or give a list of numbers"
+    if row.is_raw or not (is_secret or row.is_numeric):  # a secret row must not show whether it has only numbers
+        raise ConfigurationError(problem, field="features")
+    return tuple(NumberColumn(name=name) for name in await fetch_columns(client, key, learner))
+
+
+def _openly(given: GivenRow, columns: Columns) -> tuple[float, ...]:
+    found = own_row.converted(given.row, columns)
+    if found.mistakes:
+        named = [one.sentence(with_value=True) for one in found.mistakes[:_MOST_NAMED]]
+        more = len(found.mistakes) - len(named)
+        ending = [f"{more} more do not fit"] * bool(more) + ["The peer has not joined, and has released nothing"]
+        raise ConfigurationError(joined(". ", [*named, *ending]), field="features")
+    _warn_of_doubts(given, found, with_values=True)
+    return found.features
+
+
+async def _secretly(given: GivenRow, columns: Columns) -> tuple[float, ...]:
+    """Converts a secret row. Whether it returns, and when, depends only on the columns and on the row's names."""
+    texts = [text for column in columns for text in column_description.texts_of(column)]
+    seconds = _LEAST_SECONDS + _SECONDS_A_COLUMN * len(columns)
+    seconds += _SECONDS_A_TEXT * len(texts) + _SECONDS_A_CHARACTER * sum(map(len, texts))
+    loop = asyncio.get_running_loop()
+    began = loop.time()
+    found = own_row.converted(given.row, columns)
+    for mistake in found.mistakes:
+        given.warn(mistake.sentence(with_value=False) + _GOES_ON)
+    _warn_of_doubts(given, found, with_values=False)
+    if columns or given.row.names:  # otherwise nothing was examined
+        await asyncio.sleep(seconds - (loop.time() - began) % seconds)
+    return found.features
+
+
+def _warn_of_doubts(given: GivenRow, found: Converted, *, with_values: bool) -> None:
+    for note in found.notes:
+        given.warn(note)
+    if found.doubts:
+        named = [one.sentence(with_value=with_values) for one in found.doubts[:_MOST_NAMED]]
+        more = [f"{len(found.doubts) - len(named)} more are unlikely"] * (len(found.doubts) > len(named))
+        given.warn(joined("; ", [*named, *more]) + ". The peer uses its numbers as they are")
+
+
+def _as_joined(given: GivenRow, past: Described) -> tuple[float, ...]:
+    columns = column_description.parsed(past.columns)
+    kept = replace(
+        given.row, keep=tuple(column.name for column in columns)
+    )  # an unusual value has been accepted before
+    with suppress(OtherNames):
+        found = own_row.converted(kept, columns)
+        if found.features == past.features and not found.mistakes:
+            return past.features
+    given.warn(_KEEPS)
+    return past.features
