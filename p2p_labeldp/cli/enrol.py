@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import json
+import os
+from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
+from p2p_labeldp.errors import refusing_path
 from p2p_labeldp.network.options import keys_of, peer_id
+from p2p_labeldp.wording import counted
 
 HELP = """\
 The peer presents this file to join rounds that require enrolments. A round requires them if its manifest names the id
@@ -18,26 +22,60 @@ enrolments of all members. `keygen` creates the enrolment key, like any other ke
 
 An enrolment admits one peer id. It does not identify a person: with ten enrolments, one person can run ten peers.
 
+PEER_ID can also be a folder with one file for each peer, such as alice.id, which holds the id that keygen printed. The
+command then writes alice.enrolment and so on into the folder --out. It writes nothing if an id occurs twice. Run it
+again when more ids have arrived.
+
 Example:
 
 \b
     p2p-labeldp keygen enrolment.key                       # prints the id for the learner and the peers
     p2p-labeldp enrol PEER_ID --key enrolment.key --out alice.enrolment
+    p2p-labeldp enrol ids --key enrolment.key --out enrolments
 """
 
 
 def command(
-    peer: Annotated[str, typer.Argument(metavar="PEER_ID", help="The peer's id, as keygen prints it.")],
+    peer: Annotated[
+        str, typer.Argument(metavar="PEER_ID", help="The peer's id, as keygen prints it, or a folder of id files.")
+    ],
     key: Annotated[str, typer.Option(metavar="FILE", help="The enrolment key file, made by keygen.")],
-    out: Annotated[str, typer.Option(metavar="FILE", help="New file for the enrolment.")],
+    out: Annotated[str, typer.Option(metavar="FILE", help="New file for the enrolment, or the folder for many.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print what was signed as one JSON object.")] = False,
 ) -> None:
     from p2p_labeldp.network import secret_or_id
     from p2p_labeldp.protocol import admission
 
+    if os.path.isdir(folder := os.path.expanduser(peer)):
+        _enrol_folder(folder, key, out, as_json=as_json)
+        return
     enrolled = peer_id(peer, field="PEER_ID")
     secret_or_id.check_apart(keys_of(key)[0], [enrolled])
     keys = keys_in(key)
     new_file.write(out, admission.enrol(enrolled, keys), mode=0o666, field="--out", kind=new_file.ENROLMENT)
     found = {"peer": enrolled.hex(), "enrolment_key": keys.peer_id.hex(), "file": out}
     typer.echo(json.dumps(found) if as_json else f"peer {found['peer']} enrolled by key {found['enrolment_key']}")
+
+
+def _enrol_folder(folder: str, key: str, out: str, *, as_json: bool) -> None:
+    from p2p_labeldp.cli.options import id_files
+    from p2p_labeldp.network import secret_or_id
+    from p2p_labeldp.protocol import admission
+
+    keys = keys_in(key)
+    ids, skipped = id_files.read(Path(folder), signer=keys.peer_id)
+    secret_or_id.check_apart(keys_of(key)[0], ids.values())
+    files = {name: Path(out, name + new_file.ENROLMENT.ending) for name in ids}
+    signed = {files[name]: admission.enrol(one, keys) for name, one in ids.items()}
+    with refusing_path(out, "written to", field="--out"):
+        new = {file: one for file, one in signed.items() if not (file.is_file() and file.read_bytes() == one)}
+        for file in new:
+            new_file.check(str(file), field="--out")
+        Path(out).mkdir(parents=True, exist_ok=True)
+    for file, one in new.items():
+        new_file.write(str(file), one, mode=0o666, field="--out")
+    for name in skipped:
+        typer.echo(f"note: {name!r} is left out, because it is no id file of a peer", err=True)
+    peers = [{"peer": one.hex(), "file": str(files[name])} for name, one in ids.items()]
+    said = f"{counted(len(ids), 'peer')} enrolled by key {keys.peer_id.hex()}; the enrolments are in {out!r}"
+    typer.echo(json.dumps({"enrolment_key": keys.peer_id.hex(), "peers": peers}) if as_json else said)
