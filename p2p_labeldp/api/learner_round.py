@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequenc
 from contextlib import AsyncExitStack, asynccontextmanager, closing
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any, TypeAlias, cast
 
 import numpy as np
 
@@ -160,12 +160,14 @@ async def open_round(
         {'reported': 20}
     """
 
-    def public_side() -> PublicRound | PublicRun:
+    suggest = clusters is None and "clusters.count" not in (settings or {})
+
+    def public_side(count: int | None) -> PublicRound | PublicRun:
         rows, names = numbers(features, dimensions=2), getattr(features, "columns", None)
         reading = public_round.numbers(
             rows.shape[1] if names is None else list(map(str, names)), label_space_of(classes)
         )
-        given: dict[str, Any] = {"clusters.count": clusters, "exchange.adversary": adversary}
+        given: dict[str, Any] = {"clusters.count": count, "exchange.adversary": adversary}
         updates = asks_for_updates(configs.from_mapping(_DATA), overrides_of(settings))
         if updates:
             given |= {"updates.central_epsilon": epsilon, "data.peers": peers}
@@ -178,8 +180,7 @@ async def open_round(
         use = Use("learner", "updates" if updates else "labels", source="features")
         check_keys(config, use, Given.of(config, None, overrides_of(settings), earlier=arguments))
         if not updates:
-            suggest = "clusters.count" not in {*values, *(settings or {})}
-            return public_round.of_features(config, rows, reading, suggest=suggest)
+            return public_round.of_features(config, rows, reading, suggest=suggest and count is None)
         public = PublicRows.of(reading, rows, (), "public rows")
         return public_run.of_public_rows(config, public, given=given_updates(overrides))
 
@@ -190,7 +191,7 @@ async def open_round(
     async with listening(on_event) as tell, AsyncExitStack() as files:
         with naming_arguments():
             (host, port), tls = place_of(listen), options.tls_of(tls_certificate, tls_key, tls_authority)
-            public = await asyncio.to_thread(public_side)
+            public = await asyncio.to_thread(public_side, clusters)
             prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
             keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
             kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
@@ -211,6 +212,9 @@ async def open_round(
             if isinstance(public, PublicRun):
                 lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)
             else:
+                if suggest and (count := deployed_learner.signed_count(public, setup)):
+                    public = cast("PublicRound", await asyncio.to_thread(public_side, count))
+                    prepared = await asyncio.to_thread(public.prepared)
                 assert prepared is not None
                 is_given = gives_tolerated_loss(None, overrides_of(settings))
                 prepared = deployed_learner.as_begun(prepared, public, setup, _log.warning, loss_is_given=is_given)

@@ -177,6 +177,7 @@ def command(
                 chosen, setup, stopping, say=say, out=directory, as_json=as_json, exit_status=exit_status
             )
             return
+        chosen = round_source.with_signed_count(chosen, setup, configuration, overrides, table)
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
         setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say))
         work = partial(lead, prepared, setup, say=say, progress=page, out=directory, how_to_end=to_end)

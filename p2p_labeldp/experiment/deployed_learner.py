@@ -231,6 +231,20 @@ def prepared_for(
     return as_begun(prepare_deployed(config), config, setup, say, loss_is_given=loss_is_given)
 
 
+def signed_count(public: PublicRound, setup: LearnerSetup) -> int | None:
+    """Returns the number of clusters that the learner has already signed, if ``public`` has another; otherwise None.
+
+    An earlier version can have suggested another number. Unless the user gave one, the caller fits the clusters again
+    with the signed number, so that the same command finishes the round after an update.
+    """
+    from p2p_labeldp.network import learner
+
+    if (signed := learner.signed_manifest(setup)) is None or signed.clustering["mean"] != public.clustering["mean"]:
+        return None
+    count = len(signed.clustering["centroids"])
+    return None if count == len(public.clustering["centroids"]) else count
+
+
 def as_begun(
     planned: PreparedRun,
     config: Config | PublicRound,

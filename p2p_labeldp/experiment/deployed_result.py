@@ -83,8 +83,9 @@ def learn_from_sites(
     clusters = round_guarantees.of_clusters(collected.rosters, settings, len(classes))
     views = round_guarantees.of_views(collected.rosters, clusters, settings, len(classes))
     name = settings.learner.model
+    method = training.method_for_table(settings.learner, len(classes))
     with convergence.watched() as fits:
-        model = training.fit_reports(noisy, name, label_space=classes, risks=settings.learner.method != "plain")
+        model = training.fit_reports(noisy, name, label_space=classes, risks=method == "risk", means=method == "means")
     result = _result(
         settings,
         collected,

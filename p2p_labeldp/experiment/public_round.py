@@ -25,6 +25,7 @@ from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberC
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import low_turnout, preparation, suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.protocol import manifest_size
 
 SUFFIX = ".public.json"
 _LEAST_SECONDS = {"join": 60.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
@@ -184,7 +185,7 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
     chosen here instead of by ``clusters.count``.
 
     Raises:
-        ConfigurationError: There are too few peers for one cluster, or more clusters than rows.
+        ConfigurationError: There are too few peers for one cluster, or more clusters than rows or a manifest allow.
     """
     peers, least, mechanism = config.exchange.quorum or len(rows), preparation.minimum_size(config), config.mechanism
     if peers < least:
@@ -197,10 +198,16 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
         least = min(math.ceil(_MARGIN * least * len(rows) / peers), len(rows))
     if suggest:
         usual = suggested_clusters.count_for(
-            peers, 1, len(reading.classes), kind=mechanism.kind, target_epsilon=mechanism.target_epsilon or 1.0
+            peers,
+            1,
+            len(reading.classes),
+            kind=mechanism.kind,
+            target_epsilon=mechanism.target_epsilon or 1.0,
+            most=manifest_size.most_clusters(rows.shape[1], reading.classes),
         )
         clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // least))
         config = msgspec.structs.replace(config, clusters=clusters)
+    manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)
     rows = rows[np.lexsort(rows.T)]  # tables are often sorted by their label, and the centres would depend on that
     found = clustering.clustered(rows, count=config.clusters.count, minimum_size=least, seed=preparation.PUBLIC_SEED)
     sizes = np.ceil(np.bincount(found.clusters) * peers / len(rows)).astype(np.int64)

@@ -61,10 +61,13 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
 
 
 @pytest.mark.slow
-def test_the_learner_of_a_study_uses_and_names_its_method(monkeypatch, capsys):
+@pytest.mark.parametrize(
+    ("changes", "method"), [({"method": '"plain"'}, "plain"), ({"classes": '["no", "yes", "maybe"]'}, "means")]
+)
+def test_the_learner_of_a_study_uses_and_names_its_method(changes, method, monkeypatch, capsys):
     @on_own_clock
     async def play():
-        study = Small(method='"plain"')
+        study = Small(**changes)
         await study.assemble()
         assert await study.statuses() == [0] * 5
         assert await study.tasks["learner"] == 5
@@ -72,8 +75,8 @@ def test_the_learner_of_a_study_uses_and_names_its_method(monkeypatch, capsys):
     play()
     monkeypatch.setattr("p2p_labeldp.sites.learner.absent_after", lambda _study: 0)
     assert main(["learner", "heart.invite", "--key", "learner.key", "--out", "heart"]) == 0
-    assert "method plain: logistic regression" in "".join(capsys.readouterr())
-    assert json.loads(Path("heart/result.json").read_text())["learner"]["method"] == "plain"
+    assert f"method {method}: logistic regression" in "".join(capsys.readouterr())
+    assert json.loads(Path("heart/result.json").read_text())["learner"]["method"] == method
 
 
 @pytest.mark.slow

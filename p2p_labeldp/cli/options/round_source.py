@@ -21,6 +21,7 @@ from p2p_labeldp.network.options import keys_of
 if TYPE_CHECKING:
     from p2p_labeldp.config import Config
     from p2p_labeldp.experiment.public_round import PublicRound
+    from p2p_labeldp.network.learner import LearnerSetup
     from p2p_labeldp.network.store import Store
     from p2p_labeldp.updates.public_run import PublicRun
 
@@ -125,6 +126,20 @@ def _of_labels(
         found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say, label=options.label)
     say(f"each peer's features, in order: {', '.join(found.reading.features)}")
     return found
+
+
+def with_signed_count(
+    found: Config | PublicRound, setup: LearnerSetup, source: str, overrides: list[str] | None, options: RoundOptions
+) -> Config | PublicRound:
+    """Returns the ``chosen`` round. If its clusters were suggested, it gets as many as the learner has signed."""
+    from p2p_labeldp.experiment import deployed_learner, public_round
+
+    if not isinstance(found, public_round.PublicRound) or not (count := deployed_learner.signed_count(found, setup)):
+        return found
+    asked = _subject(source, overrides, options)
+    if asked is None or asked.fixed:
+        return found
+    return chosen(source, overrides, replace(options, clusters=count), lambda _note: None)
 
 
 def loss_is_given(source: str, overrides: list[str] | None) -> bool:

@@ -1,0 +1,135 @@
+"""Every way to start a round with peers keeps its clusters within a manifest, and a begun round keeps its clusters."""
+
+import asyncio
+import re
+from contextlib import suppress
+from pathlib import Path
+
+import numpy as np
+import pytest
+from support.network.free_ports import free_ports
+
+import p2p_labeldp
+from p2p_labeldp import ConfigurationError, open_round
+from p2p_labeldp.cli import main
+from p2p_labeldp.data import clustering
+from p2p_labeldp.experiment import deployed_learner, suggested_clusters
+from p2p_labeldp.network import learner
+from p2p_labeldp.protocol import manifest_size
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::UserWarning")]
+
+X = np.random.default_rng(0).standard_normal((400, 20)).round(3)
+Y, CLASSES = np.arange(400) % 3, ["0", "1", "2"]
+LABELLED, FEATURES = ["rows.csv", "--label", "y"], ["features.csv", "--classes", "0,1,2"]
+REFUSAL = r"12 given, but the centres .* do not fit into the manifest .*; use at most 5 clusters"
+
+
+@pytest.fixture(autouse=True)
+def _tables(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    names = ",".join(f"c{i}" for i in range(20))
+    np.savetxt("rows.csv", np.c_[X, Y], fmt="%g", delimiter=",", header=f"{names},y", comments="")
+    np.savetxt("features.csv", X, fmt="%g", delimiter=",", header=names, comments="")
+    main(["keygen", "k"])
+
+
+@pytest.fixture
+def _small_manifest(monkeypatch):
+    monkeypatch.setattr(manifest_size, "MAX_ENVELOPE_BYTES", 2100)
+
+
+@pytest.fixture
+def counts(monkeypatch):
+    """Stops at the first clustering, and has the number of clusters that it was asked for."""
+    asked = []
+
+    def clustered(_rows, *, count, **_more):
+        asked.append(count)
+        raise ConfigurationError("stopped by the test", field="test")
+
+    monkeypatch.setattr(clustering, "clustered", clustered)
+    return asked
+
+
+async def opened(**more):
+    """Opens a round, and interrupts it once the learner has signed or resumed it."""
+    with suppress(TimeoutError):
+        async with open_round(X, classes=CLASSES, epsilon=1.0, **more) as round_:
+            await asyncio.wait_for(round_.result(), 0.05)
+
+
+COMMANDS = [
+    ["run", *LABELLED],
+    ["run", *LABELLED, "--engine", "virtual"],
+    ["learner", *FEATURES],
+    ["manifest", "create", *FEATURES, "--key", "k", "--out", "m"],
+    ["deploy", "compose", *LABELLED, "--out", "d"],
+]
+
+
+@pytest.mark.usefixtures("_small_manifest")
+@pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
+def test_a_command_suggests_what_fits_and_refuses_more_before_it_clusters(command, counts, capsys):
+    assert main([*command, "--clusters", "12"]) == 2
+    assert re.search(f"--clusters: {REFUSAL}", capsys.readouterr().err)
+    main(command)
+    assert counts == [5]
+
+
+@pytest.mark.usefixtures("_small_manifest")
+def test_a_configuration_is_refused_before_it_is_clustered(counts, capsys):
+    Path("a.toml").write_text('data.csv = "rows.csv"\ndata.label = "y"\nclusters.count = 12\n')
+    assert main(["learner", "a.toml", "--listen", f"127.0.0.1:{free_ports(1)[0]}"]) == 2
+    assert re.search(f"clusters.count: {REFUSAL}", capsys.readouterr().err)
+    assert not counts
+
+
+@pytest.mark.usefixtures("_small_manifest")
+@pytest.mark.parametrize(
+    "start",
+    [
+        lambda **more: p2p_labeldp.simulate(X=X, y=Y, engine="virtual", **more),
+        lambda **more: asyncio.run(opened(listen="127.0.0.1:0", **more)),
+    ],
+)
+def test_a_function_suggests_what_fits_and_refuses_more(start, counts):
+    with pytest.raises(ConfigurationError, match=f"^clusters: {REFUSAL}"):
+        start(clusters=12)
+    with pytest.raises(ConfigurationError, match="stopped by the test"):
+        start()
+    assert counts == [5]
+
+
+@pytest.mark.usefixtures("_small_manifest")
+def test_the_population_engine_has_no_manifest_and_no_limit(counts):
+    for given in ([], ["--clusters", "12"]):
+        main(["run", *LABELLED, "--engine", "population", *given])
+    assert counts == [12, 12]
+
+
+def test_a_function_resumes_a_round_for_which_another_number_was_suggested(monkeypatch):
+    kept = {"key": "k", "resumable": True, "listen": "127.0.0.1:0"}
+    with monkeypatch.context() as earlier:
+        earlier.setattr(suggested_clusters, "FACTOR", 0.5)
+        asyncio.run(opened(**kept))
+    with pytest.raises(ConfigurationError, match="a round with other parameters"):
+        asyncio.run(opened(clusters=13, **kept))
+    asyncio.run(opened(**kept))
+
+
+def test_the_command_opens_a_manifest_for_which_another_number_was_suggested(monkeypatch, capsys):
+    with monkeypatch.context() as earlier:
+        earlier.setattr(suggested_clusters, "FACTOR", 0.5)
+        assert main(["manifest", "create", *FEATURES, "--key", "k", "--out", "m"]) == 0
+
+    async def checked(prepared, setup, *_, **__):
+        learner.check_proposal(setup.proposal, terms=prepared.deployed_terms, keys=setup.keys)
+        raise ConfigurationError("the manifest is accepted", field="test")
+
+    monkeypatch.setattr(deployed_learner, "lead", checked)
+    command = ["learner", *FEATURES, "--key", "k", "--manifest", "m"]
+    main(command)
+    assert "the manifest is accepted" in capsys.readouterr().err
+    main([*command, "--clusters", "13"])
+    assert "differs from the configuration in clustering" in capsys.readouterr().err
