@@ -17,10 +17,9 @@ difference does not contain 0.
    and 0.79 with 100.
 5. RRWithPrior with priors of clusters (one stage, with the same curator) is below ClusterRR at one of 21 places and
    above it at 13, everywhere from eps 2 on.
-6. Algorithm 2 and UniformRR need no trusted party. Algorithm 2 is above UniformRR at eps 0.2 and 0.5 on all three data
-   sets, at 0.1 and 1 on MNIST, and at 0.1 on Fashion-MNIST. Its guarantee is weaker: (eps, 1/s^2) against the learner
-   alone, with a local epsilon of 2.1 to 2.3 at eps 0.5. From eps 2 on it is below, because its reports mix the labels
-   of a cluster.
+6. Algorithm 2 and UniformRR need no trusted party. Algorithm 2 is above UniformRR at eps 0.1 to 0.5 on all three data
+   sets, and at 1 on MNIST. Its guarantee is weaker: (eps, 1/s^2) against the learner alone, with a local epsilon of 2.8
+   to 3.0 at eps 0.5. From eps 2 on it is below, because its reports mix the labels of a cluster.
 
 Tolerance: the signs in LEADS, except for 0; and ClusterRR with two clusters has less than 0.6 of its value with 100.
 
@@ -100,7 +99,7 @@ LEADS = {
     ("cifar-10", "one_stage", "cluster_rr"): "++0++++",
     ("mnist", "resampling", "uniform_rr"): "++++---",
     ("fashion-mnist", "resampling", "uniform_rr"): "+++0---",
-    ("cifar-10", "resampling", "uniform_rr"): "0++0---",
+    ("cifar-10", "resampling", "uniform_rr"): "+++0---",
 }
 """Data set, two curves, and the sign of the first one's lead at each epsilon: interval above 0 (+), below 0 (-), or
 neither (0: nothing is claimed)."""

@@ -362,14 +362,14 @@ def flips(cell: FlipCell) -> Value:
             continue
         floor = size if size < 12 else math.floor(GRID ** math.floor(math.log(size) / math.log(GRID)))
         flip = planning.plan_roster(
-            min(floor, size), cell.epsilon, 0.0, num_classes=cell.num_classes, rule=Rule.VERSION_0_2
+            min(floor, size), cell.epsilon, 0.0, num_classes=cell.num_classes, rule=Rule.MALICIOUS
         ).flip_probability
         delta = planning.roster_delta(size)
         if not planning.roster_fits(
-            size, size, flip, cell.epsilon, delta, num_classes=cell.num_classes, rule=Rule.VERSION_0_2
+            size, size, flip, cell.epsilon, delta, num_classes=cell.num_classes, rule=Rule.MALICIOUS
         ):
             flip = planning.plan_roster(
-                size, cell.epsilon, 0.0, num_classes=cell.num_classes, rule=Rule.VERSION_0_2
+                size, cell.epsilon, 0.0, num_classes=cell.num_classes, rule=Rule.MALICIOUS
             ).flip_probability
         found[str(size)] = flip
     return {"flips": found}

@@ -115,8 +115,8 @@ def test_flip_probabilities_meet_the_target_and_smaller_ones_do_not():
     for size in sizes[1:]:
         flip = found[str(size)]
         delta = 1 / size**2
-        assert planning.roster_fits(size, size, flip, 1.0, delta, num_classes=10, rule="0.2.0")
-        assert not planning.roster_fits(size, size, 0.9 * flip, 1.0, delta, num_classes=10, rule="0.2.0")
+        assert planning.roster_fits(size, size, flip, 1.0, delta, num_classes=10, rule="malicious")
+        assert not planning.roster_fits(size, size, 0.9 * flip, 1.0, delta, num_classes=10, rule="malicious")
 
 
 def test_noise_by_iteration_meets_the_target_and_less_noise_does_not():
