@@ -148,7 +148,7 @@ class ClusterAudit:
         counts = self._counted(engine, many_classes.neighbours(self.size), many_classes.counts_of)
         rounds = engine.draw_rounds(labels=np.repeat(np.arange(self._shown)[:, None] % classes, self.size, axis=1))
         audit = many_classes.audit_classes(counts, rounds, confidence=self.confidence, **at)
-        record = audit.record() | {"epsilon": stated, "attack": many_classes.ATTACK}
+        record: dict[str, Any] = audit.record() | {"epsilon": stated, "attack": many_classes.ATTACK}
         # The attack can reach the stated epsilon, so at the user's confidence correct code would fail now and then.
         if lower_bound(audit.bound.tally, delta=delta, confidence=1 - SIGNIFICANCE).epsilon_lower > stated:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
