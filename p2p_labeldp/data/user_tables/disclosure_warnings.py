@@ -17,7 +17,12 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.feature_columns import Features
 from p2p_labeldp.data.user_tables.identifier_columns import FEW, is_numbered, words
-from p2p_labeldp.data.user_tables.revealing_columns import column_of, revealed_by, revealing_checkboxes
+from p2p_labeldp.data.user_tables.revealing_columns import (
+    column_of,
+    revealed_by,
+    revealing_categories,
+    revealing_checkboxes,
+)
 from p2p_labeldp.data.user_tables.rows import Rows
 
 TELLS = 0.98
@@ -145,6 +150,12 @@ def diagnostics(
             found[name] = f"{name!r} alone reveals which rows have one of the classes"
         elif revealed := revealed_by(name, column, labels):
             partly.setdefault(column_of(name), f"{name!r} alone reveals {revealed}")
+    for whole, revealed, is_all in revealing_categories(features, names, labels):
+        if whole in found or _is_of_persons(whole):  # several rows of one person have one label, and reveal nothing
+            continue
+        if is_all:
+            found = {name: text for name, text in found.items() if column_of(name) != whole}
+        (found if is_all else partly)[whole] = f"{whole!r} alone reveals {revealed}"
     named = {column_of(name) for name in found}
     for checkboxes, revealed in revealing_checkboxes(features, names, labels):
         if not named.intersection(checkboxes):
@@ -156,6 +167,13 @@ def diagnostics(
         starts.append(f"each of {', '.join(map(repr, further[_MOST_LINES:]))} also reveals some labels")
     remedy = remedy or "leave it out unless they may be public"
     return [f"{start}: features are public, so these labels are not protected; {remedy}" for start in starts]
+
+
+def _is_of_persons(name: str) -> bool:
+    """Returns whether a column is named like the id of a person. That of a diagnosis or a product is a code."""
+    return bool(
+        re.search(rf"(^|_)({_PERSON}(_?(id|no|nr|number|name))?|u?subjid|pt_?id)$|^([pu]|uu|gu)?id$", words(name))
+    )
 
 
 def _counts(column: npt.NDArray[np.float64], labels: npt.NDArray[np.integer]) -> npt.NDArray[np.int64]:

@@ -5,6 +5,7 @@ A risk factor makes a class more likely. A column that was derived from the outc
 that one column marks, and in which other classes are almost absent. The checks differ in the groups that they try:
 
 - the rows with one value of a column that has few values;
+- the rows of all those categories or codes of a column that have one class, even if each of them is small;
 - the rows with the usual value of a number, such as a dose of 0, and the rows with any other;
 - the rows with the same ticks in the checkboxes of one question;
 - the rows with the lowest or the highest values of a number.
@@ -35,6 +36,8 @@ _CERTAIN = 0.03  # rows of other classes in a group, as a share of the number th
 _MOSTLY = 0.3  # the same for the shortest follow-up times, among which are also the people who were lost early
 _COMMON, _RARE = 2 / 3, 0.2  # shares of a class
 _COPY = 0.2  # errors of a column that is almost a copy, as a share of those of guessing the most frequent class
+_ROWS_A_CATEGORY, _ROWS_A_CODE = 2, 5  # on average; a number needs more, because it can also be an id or a measurement
+_EXACT = 0.02  # share of the rows that a number may get wrong; a good measurement separates the classes almost as well
 _TIME = re.compile(r"(^|_)(time|days?|weeks?|months?|years?|duration|tenure|zeit|tage|wochen|monate|jahre|dauer)(_|$)")
 _AGE = re.compile(r"(^|_)(age|old|alter)(_|$)")
 _FOLLOW_UP = re.compile(
@@ -75,6 +78,66 @@ def revealed_by(name: str, column: _Floats, labels: _Labels) -> str:
     return _by_time(words(name), low, totals) or usual or _by_limit(np.vstack([low, totals - low]), totals)
 
 
+def revealing_categories(features: _Floats, names: tuple[str, ...], labels: _Labels) -> Iterator[tuple[str, str, bool]]:
+    """Yields each column of categories or codes whose values together give labels away.
+
+    With its name come the object of a sentence that says which labels, and whether these are almost all. The categories
+    of one column are several features, such as ``icd=C61`` and ``icd=M17``. Its codes are one feature of whole numbers.
+    """
+    columns: dict[str, list[int]] = {}
+    for place, name in enumerate(names):
+        columns.setdefault(column_of(name), []).append(place)
+    totals = np.bincount(labels)
+    for column, places in columns.items():
+        values = [place for place in places if names[place] != column]
+        if len(values) > 1:
+            groups = np.zeros(len(labels), dtype=np.int64)
+            for place in values:
+                groups = np.unique(2 * groups + (features[:, place] != features[0, place]), return_inverse=True)[1]
+            counts = _counted(groups, labels)
+            if everything := _by_all_values(counts, totals, _ROWS_A_CATEGORY):
+                yield column, everything, True
+            elif some := _by_pure_values(counts, totals):
+                yield column, some, False
+        elif not values and (numbers := features[:, places[0]]).round().tobytes() == numbers.tobytes():
+            counts = _counted(np.unique(numbers, return_inverse=True)[1], labels)
+            is_exact = len(counts) > 2 and counts.max(axis=1).sum() >= (1 - _EXACT) * len(labels)
+            if is_exact and (everything := _by_all_values(counts, totals, _ROWS_A_CODE)):
+                yield column, everything, True
+
+
+def _by_all_values(counts: _Counts, totals: _Counts, rows_a_value: int) -> str:
+    """Checks whether almost every value has one class, and not by chance, as it does if it has only a row or two.
+
+    The evidence is a likelihood ratio: each value has a class of its own, against labels that are independent of the
+    values. For independent labels it exceeds 1/p with probability p at most. A value with one row adds nothing to it.
+    """
+    rows, repeated = totals.sum(), counts[counts.sum(axis=1) > 1]
+    errors = rows - counts.max(axis=1).sum()
+    if rows < rows_a_value * len(counts) or errors > _COPY * (repeated.sum() - repeated.sum(axis=0).max()):
+        return ""
+    share = np.maximum(totals / rows, 1e-12)
+    others = repeated.sum(axis=1, keepdims=True) - repeated
+    ratios = np.log(share) + repeated * np.log((1 - _CERTAIN) / share + _CERTAIN) + others * np.log(_CERTAIN)
+    is_no_chance = np.logaddexp.reduce(ratios, axis=1).sum() > -np.log(_CHANCE)
+    return f"the label of {1 - errors / rows:.0%} of the rows" if is_no_chance else ""
+
+
+def _by_pure_values(counts: _Counts, totals: _Counts) -> str:
+    """Checks whether some values have one class only. Each may be too small to show that, so they are pooled.
+
+    The pool has all values in which the class prevails by far. A risk factor brings other classes into it. The evidence
+    is a likelihood ratio as above, for half of the values having only this class.
+    """
+    sizes, share = counts.sum(axis=1, keepdims=True), np.clip(totals / totals.sum(), 1e-12, 1 - 1e-12)
+    pooled = (sizes > 1) & (counts >= sizes * np.maximum(0.7, (1 + share) / 2))
+    found, others = (counts * pooled).sum(axis=0), ((sizes - counts) * pooled).sum(axis=0)
+    ratios = np.logaddexp(0, np.where(counts == sizes, -sizes * np.log(share), -np.inf)) - np.log(2)
+    is_certain = ((ratios * (sizes > 1)).sum(axis=0) > -np.log(_CHANCE)) & (others <= _CERTAIN * found * (1 - share))
+    alone = (counts * _set_apart(counts, totals, _CERTAIN)).sum(axis=0)
+    return _of_one_class(np.maximum(found * is_certain, alone), totals, "values that other classes almost never have")
+
+
 def revealing_checkboxes(features: _Floats, names: tuple[str, ...], labels: _Labels) -> Iterator[tuple[list[str], str]]:
     """Yields the checkboxes of each question that together give labels away, and which labels these are.
 
@@ -92,7 +155,8 @@ def revealing_checkboxes(features: _Floats, names: tuple[str, ...], labels: _Lab
         if len(ticks) > 1:
             chosen = features[:, list(ticks.values())]
             patterns = np.unique((chosen == chosen[0]) @ 2 ** np.arange(len(ticks)), return_inverse=True)[1]
-            if found := _by_value(_counted(patterns, labels), np.bincount(labels)):
+            counts, totals = _counted(patterns, labels), np.bincount(labels)
+            if found := _by_all_values(counts, totals, _ROWS_A_CODE) or _by_value(counts, totals):
                 yield list(ticks), found
 
 
@@ -103,10 +167,16 @@ def _by_value(counts: _Counts, totals: _Counts) -> str:
     # Each group predicts one of its rows for free, so that many small groups prove nothing.
     if errors + len(counts) <= _COPY * (rows - totals.max()):
         return f"the label of {1 - errors / rows:.0%} of the rows"
-    shares = (counts * _set_apart(counts, totals, _CERTAIN)).sum(axis=0) / np.maximum(totals, 1)
+    found = (counts * _set_apart(counts, totals, _CERTAIN)).sum(axis=0)
+    return _of_one_class(found, totals, "a value that other classes almost never have")
+
+
+def _of_one_class(found: _Counts, totals: _Counts, mark: str) -> str:
+    """Words the largest share of a class that is given away, if it matters. ``found`` has these rows for each class."""
+    shares, rows = found / np.maximum(totals, 1), totals.sum()
     # It is usual that a small group has no case of a rare disease, so a common class needs a large group.
     shares[shares < np.where(totals > _COMMON * rows, 0.5, 0.05)] = 0
-    return _part(shares.max(), "a value that other classes almost never have")
+    return _part(shares.max(), mark)
 
 
 def _by_time(name: str, low: _Counts, totals: _Counts) -> str:

@@ -67,6 +67,44 @@ def test_measurements_that_separate_the_classes_well_get_no_warning(name):
     assert diagnostics(data.data, tuple(map(str, data.feature_names)), data.target) == []
 
 
+def lines_about(column, labels, *, name="icd", as_categories=True):
+    values = np.unique(column)
+    features = column[:, None] == values if as_categories else column[:, None]
+    names = tuple(f"{name}={value}" for value in values) if as_categories else (name,)
+    return diagnostics(features.astype(float), names, labels.astype(int))
+
+
+CODES = RANDOM.integers(18, size=120)
+
+
+@pytest.mark.parametrize("as_categories", [True, False])
+@pytest.mark.parametrize("labels", [CODES % 3 == 0, CODES % 3, CODES % 9 == 0])
+def test_the_values_of_a_column_are_judged_together(labels, as_categories):
+    [line] = lines_about(CODES, labels, as_categories=as_categories)
+    assert line.startswith("'icd' alone reveals the label of 100% of the rows")
+
+
+def test_small_categories_that_only_cases_have_are_added_up():
+    is_marked = ILL & (OTHER < 0.4)
+    codes = np.where(is_marked, 8 + BOX, BOX % 8)
+    [line] = lines_about(codes, ILL)
+    shown = is_marked & (np.bincount(codes)[codes] > 1)  # a category with one row shows nothing
+    assert f"'icd' alone reveals the label of {shown.sum() / ILL.sum():.0%} of the rows of one class" in line
+
+
+@pytest.mark.parametrize("as_categories", [True, False])
+def test_ids_rare_values_and_risk_factors_are_no_codes_of_the_label(as_categories):
+    rare = np.random.default_rng(2).integers(100, size=120)
+    for name, column, labels in [
+        ("number", np.random.default_rng(3).permutation(120), ILL[:120]),
+        ("town", rare, ILL[:120]),
+        ("town", rare, RARE[:120]),
+        ("icd", CODES, DRAW[:120] < np.where(CODES % 3 == 0, 0.7, 0.15)),
+        ("patient", CODES, CODES % 3 == 0),
+    ]:
+        assert lines_about(column, labels, name=name, as_categories=as_categories) == []
+
+
 def test_many_such_columns_share_a_line():
     columns = np.column_stack([ILL & (np.roll(OTHER, i) < 0.3) for i in range(9)]).astype(float)
     assert len(diagnostics(columns, tuple("abcdefghi"), ILL.astype(int))) == 6
