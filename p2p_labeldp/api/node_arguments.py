@@ -25,15 +25,17 @@ _DEPTH = 4  # to which the contents of a list in a class are compared
 
 def values_of(values: Iterable[Any]) -> list[Any]:
     """Returns the value of each node."""
+    if isinstance(values, str | Mapping) or not isinstance(values, Iterable) or not (inputs := list(values)):
+        raise ConfigurationError(f"{reprlib.repr(values)} given; list one value for each node", field="values")
     if hasattr(values, "columns"):
-        problem = "a table given, which would make one node of each column; use table.to_numpy() for one of each row"
+        advice = "a table given, which makes one node of each column; use table.to_numpy() for one of each row"
+        warn_caller([f"values: {advice}"], UserWarning)
     elif _is_graph(values):
-        problem = "a graph given; pass it as topology=graph, and one value for each node, such as range(len(graph))"
-    elif isinstance(values, str | Mapping) or not isinstance(values, Iterable) or not (inputs := list(values)):
-        problem = f"{reprlib.repr(values)} given; list one value for each node"
-    else:
-        return inputs
-    raise ConfigurationError(problem, field="values")
+        advice = (
+            "a graph given, of which only the names of the nodes are used; for its edges, pass it as topology=graph"
+        )
+        warn_caller([f"values: {advice}, and list(graph) as values"], UserWarning)
+    return inputs
 
 
 def _is_graph(given: object) -> bool:
@@ -47,21 +49,52 @@ def neighbours_of(topology: Any, nodes: int) -> list[list[int]] | None:
     if isinstance(topology, str | bytes) or not hasattr(topology, "__getitem__"):
         remedy = "use a NetworkX graph, or a list with the neighbours of each node"
         raise ConfigurationError(f"{reprlib.repr(topology)} given; {remedy}", field="topology")
-    if hasattr(topology, "tocsr") or hasattr(topology, "columns"):
-        raise ConfigurationError("a matrix or table given; make a NetworkX graph of it", field="topology")
+    if hasattr(topology, "tocsr") or hasattr(topology, "columns") or _is_matrix(topology, nodes):
+        remedy = "make a NetworkX graph of it, for example with networkx.from_numpy_array"
+        raise ConfigurationError(f"a matrix or table given; {remedy}", field="topology")
     has_gaps = isinstance(topology, Mapping)  # a defaultdict need not list a node without neighbours
     if isinstance(topology, Sized) and (len(topology) > nodes or (len(topology) < nodes and not has_gaps)):
         raise ConfigurationError(f"it has {len(topology)} nodes, but the run has {nodes}", field="topology")
+    if _is_graph(topology) or isinstance(topology, Mapping):
+        topology = _by_number(topology, nodes)
     numbers = list(range(nodes))  # all lists share these objects
     return [[numbers[other] for other in _neighbours(topology, index, nodes)] for index in numbers]
 
 
+def _is_matrix(topology: Any, nodes: int) -> bool:
+    """Whether each node has a row with a number for every node. A list of neighbours lacks at least the node itself."""
+    if not isinstance(topology, Sequence | np.ndarray) or getattr(topology, "shape", None) == ():
+        return False
+    has_rows = len(topology) == nodes and all(isinstance(row, Sized) and len(row) == nodes for row in topology)
+    return has_rows or isinstance(topology, np.matrix)
+
+
+def _number(name: Any) -> Any:
+    """Returns a whole number that is written as a text or a float, as files give it, as an int; otherwise ``name``."""
+    if isinstance(name, str | bytes) and name.isascii() and name.strip().isdigit() and len(name) < 20:
+        return int(name)
+    return int(name) if isinstance(name, float | np.floating) and float(name).is_integer() else name
+
+
+def _by_number(topology: Any, nodes: int) -> Any:
+    """Returns a graph or dictionary whose keys are the numbers that its nodes already have."""
+    names = {_number(name): name for name in topology}
+    if len(names) == len(topology) and all(isinstance(name, Integral) and 0 <= int(name) < nodes for name in names):
+        has_integers = all(isinstance(name, Integral) for name in topology)
+        return topology if has_integers else {number: topology[name] for number, name in names.items()}
+    stray = next((name for number, name in names.items() if number not in range(nodes)), None)
+    problem = "two of its nodes have one number" if stray is None else f"it has the node {reprlib.repr(plain(stray))}"
+    remedy = f"number the nodes from 0 to {nodes - 1} in the order of values"
+    if _is_graph(topology):  # `convert_node_labels_to_integers` would number them in the order of the edges in a file
+        order = "sorted(graph, key=int)" if all(isinstance(name, Integral) for name in names) else "names"
+        remedy += f", as with networkx.relabel_nodes(graph, {{name: i for i, name in enumerate({order})}})"
+    raise ConfigurationError(f"{problem}; {remedy}", field="topology")
+
+
 def _neighbours(topology: Any, index: int, nodes: int) -> list[int]:
     numbering = f"number the nodes from 0 to {nodes - 1}"
-    if _is_graph(topology):
-        numbering += ", for example with networkx.convert_node_labels_to_integers"
     try:
-        others = list(topology[index])
+        others = [other if type(other) is int else _number(other) for other in _listed(topology[index])]
     except LookupError:
         raise ConfigurationError(f"it has no node {index}; {numbering}", field="topology") from None
     except TypeError:
@@ -77,6 +110,12 @@ def _neighbours(topology: Any, index: int, nodes: int) -> list[int]:
         remedy = "list each other node once, or make a NetworkX graph of a matrix or a list of edges"
         raise ConfigurationError(f"{problem}; {remedy}", field="topology")
     return sorted(others)
+
+
+def _listed(others: Any) -> Any:
+    if isinstance(others, str):  # "12" would be read as the neighbours 1 and 2
+        raise TypeError
+    return others
 
 
 def latency_of(latency: tuple[float, float] | None) -> tuple[float, float]:

@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
+import numpy as np
+
 from p2p_labeldp.engines.virtual_nodes import DRAWN_FAULTS
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.fault_search import node_faults
@@ -33,14 +35,15 @@ def search_faults(
     seconds: float,
     seeds: Iterable[int] = range(100),
 ) -> None:
-    """Calls ``trial(seed, faults)`` with random faults for each seed, until it raises an exception.
+    """Calls ``trial(seed, faults)`` with random faults for each seed, until it fails.
 
     Your function passes both arguments on to ``run_nodes``, and checks the run with ``assert``. After a failure, it is
     called again with fewer faults, to find those that the failure needs. So it must start afresh in every call. If more
     than four faults remain, the search tries further seeds for a simpler case of the same failure.
 
     Args:
-        trial: Runs your nodes once, and raises an exception if they did something wrong.
+        trial: Runs your nodes once, and raises an exception or returns False if they did something wrong.
+            ``pytest.fail`` counts too.
         nodes: The number of nodes.
         seconds: All crashes, stops and partitions end before this time. Loss and delay last for the whole run.
         seeds: The seeds to try. Each always gives the same faults.
@@ -93,7 +96,7 @@ def search_faults(
 class _Failure:
     """An error of the user's function, and the arguments that caused it."""
 
-    error: Exception
+    error: BaseException
     seed: int
     faults: Faults
 
@@ -101,15 +104,25 @@ class _Failure:
     def of(cls, trial: _Trial, seed: int, faults: Faults) -> _Failure | None:
         """Calls the function, and returns its failure if it has one."""
         try:
-            trial(seed, copy.deepcopy(faults))
-        except Exception as exc:
-            return cls(exc, seed, faults)
+            returned = trial(seed, copy.deepcopy(faults))
+            if isinstance(returned, bool | np.bool_) and not returned:
+                raise AssertionError("the trial returned False")
+        except BaseException as exc:
+            # `pytest.fail` raises no Exception, so that the code under test cannot catch it.
+            if isinstance(exc, Exception) or type(exc).__name__ == "Failed":
+                return cls(exc, seed, faults)
+            exc.add_note(f"It happened with seed={seed}, faults={faults}")  # Ctrl-C, an exit or a skipped test
+            raise
         return None
 
     @property
     def origin(self) -> object:
         """The type of the error, and the line that raised it. Another line stands for another mistake."""
-        *_, (frame, line) = traceback.walk_tb(self.error.__traceback__)
+        *_, (frame, line) = (  # test frameworks mark the frames of their own, in which every failure is raised
+            (frame, line)
+            for frame, line in traceback.walk_tb(self.error.__traceback__)
+            if "__tracebackhide__" not in frame.f_locals and "__unittest" not in frame.f_globals
+        )
         return type(self.error), frame.f_code.co_filename, line
 
     def repeated(self, trial: _Trial, faults: Faults) -> _Failure | None:

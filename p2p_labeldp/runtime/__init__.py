@@ -6,7 +6,7 @@ machine.py, effects.py     what all state machines share
 outbox.py                  what a part of a state machine may do
 codec.py, address.py       the base of all messages, and their recipients
 retries.py, waiting.py     when a request is repeated, and how often while a round waits
-node.py                    a user's own protocol; node_*.py have its alarms, its checks and its encoding
+node.py                    a user's own protocol; node_*.py have its alarms, checks, own names and encoding
 
 sockets/                   the real host
 virtual/                   the simulated host

@@ -17,13 +17,14 @@ from functools import cached_property, partial
 from types import MethodType
 from typing import Any, ClassVar
 
-from p2p_labeldp.errors import ConfigurationError, MalformedMessage, check_integer, check_number
+from p2p_labeldp.errors import ConfigurationError, MalformedMessage, check_integer, check_number, warn_caller
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Done, Message, Refusal
 from p2p_labeldp.runtime.effects import Send
 from p2p_labeldp.runtime.machine import MIN_SECONDS_A_SEND, Continuation, StateMachine
 from p2p_labeldp.runtime.node_alarms import Alarms
 from p2p_labeldp.runtime.node_checks import Callback, codec_of, misspelling_of
+from p2p_labeldp.runtime.node_own_names import give_way, unless_inherited
 
 # A failed request is reported after this pause. A node that repeated it at once would stop a simulated clock for ever.
 FAILURE_PAUSE_SECONDS = 0.1
@@ -35,7 +36,6 @@ TIMER_TOLERANCE_SECONDS = 0.02
 # Alarms of the same time fire in the order of their names. So none of the user's, "user ...", fires at the very end.
 _FAILURES, _START, _END = "failures", "start", "time is up"
 _DONE = Done()
-_METHODS = {"on_start": ("now",), "on_message": ("message", "sender", "now")}
 
 
 class Node:
@@ -71,6 +71,10 @@ class Node:
     result: Any = None
     """What the run returns for this node."""
     __machine: NodeMachine
+
+    def __init_subclass__(cls, **keywords: Any) -> None:
+        super().__init_subclass__(**keywords)
+        give_way(cls, Node)
 
     @cached_property
     def others(self) -> list[int]:
@@ -109,6 +113,7 @@ class Node:
         """Ends this node early. None of its methods is called again, and the others find it unreachable."""
         self.__machine.close(now)
 
+    @unless_inherited
     def save(self, state: Any) -> None:
         """Keeps a copy of ``state`` across a crash. It replaces the last one, before any later message leaves.
 
@@ -116,10 +121,12 @@ class Node:
         """
         self.__machine.save(state)
 
+    @unless_inherited
     def load(self) -> Any:
         """Returns a copy of what this node saved last, or None."""
         return self.__machine.load()
 
+    @unless_inherited
     def traffic(self) -> tuple[int, int]:
         """Returns how many of your messages this node has sent over all its restarts, and their bytes.
 
@@ -161,6 +168,7 @@ class Group:
         self._numbers = list(range(len(addresses)))
         self.indices = dict(zip((address.peer_id for address in addresses), self._numbers, strict=True))
         self.then, self.handler = Callback("then", "reply", "reason", "now"), Callback("handler", "now")
+        self.mistake_in_on_message = _mistake_in(node, "on_message", "message", "sender", "now")
         self.hides_others = inspect.getattr_static(node, "others") is not vars(Node)["others"]
 
     def others(self, index: int) -> list[int]:
@@ -173,16 +181,30 @@ class Group:
 
 
 def check_class(node: type[Node]) -> None:
-    """Raises ``ConfigurationError`` if a user's class, its methods or its messages have a mistake."""
+    """Raises ``ConfigurationError`` if a user's class, its ``on_start`` or its messages have a mistake."""
     if not (isinstance(node, type) and issubclass(node, Node)):
         raise ConfigurationError(f"{reprlib.repr(node)} given; a subclass of Node is needed", field="node")
-    for name, parameters in _METHODS.items():
-        if inspect.isfunction(method := inspect.getattr_static(node, name)):
-            Callback("node", *parameters).check(MethodType(method, node), f"{node.__name__}.{name}")
+    if mistake := _mistake_in(node, "on_start", "now"):
+        raise mistake
+    codec_of(node)
+
+
+def warn_of_misspelling(node: type[Node]) -> None:
+    """Warns if a class has no ``on_start``, but a method that may be meant as it. That can also be a helper."""
     similar = misspelling_of("on_start", node) if node.on_start is Node.on_start else None
     if similar and getattr(node, similar).__code__.co_argcount <= 2:  # with more, it handles a message or a reply
-        raise ConfigurationError(f"{node.__name__}.{similar} is never called; rename it to on_start", field="node")
-    codec_of(node)
+        advice = f"{node.__name__}.{similar} is not called at the start; if it should be, rename it to on_start"
+        warn_caller([advice], UserWarning)
+
+
+def _mistake_in(node: type[Node], name: str, *parameters: str) -> ConfigurationError | None:
+    """Returns the error that a call of a method deserves, or None."""
+    try:
+        if inspect.isfunction(method := inspect.getattr_static(node, name)):
+            Callback("node", *parameters).check(MethodType(method, node), f"{node.__name__}.{name}")
+    except ConfigurationError as mistake:
+        return mistake
+    return None
 
 
 class NodeMachine(StateMachine):
@@ -251,6 +273,8 @@ class NodeMachine(StateMachine):
             return Refusal("not_for_a_peer")
         self._now = now
         try:
+            if self.group.mistake_in_on_message is not None and "on_message" not in vars(self.node):
+                raise self.group.mistake_in_on_message  # only now, because a node may never get a request
             reply = self.node.on_message(message, index, now)
             reply = _DONE if reply is None else self._copy(reply, is_reply=True)
         except Exception as exc:
@@ -303,7 +327,7 @@ class NodeMachine(StateMachine):
         if not (type(to) is int and 0 <= to < len(addresses)):
             to = check_integer(to, "to", least=0, most=len(addresses) - 1)
         if then is not None:
-            self.group.then.check(then)
+            then = self.group.then.usable(then)
         copy = self._copy(message, is_reply=False)
         if then is not None:
             self._awaited[send_id] = then
@@ -317,8 +341,7 @@ class NodeMachine(StateMachine):
         if not (type(at) is float and self._now < at < math.inf) and (at := check_number(at, "at")) <= self._now:
             # An alarm that sets itself again would never let the time pass.
             raise ConfigurationError(f"{at:g} given; it must be later than now, which is {self._now:g}", field="at")
-        self.group.handler.check(handler)
-        self._own_alarms.set(f"user {name}", at, handler)
+        self._own_alarms.set(f"user {name}", at, self.group.handler.usable(handler))
 
     def save(self, state: Any) -> None:
         """Does the work of ``Node.save``. Messages leave only when the handler has returned, and so after this."""

@@ -6,6 +6,7 @@ import difflib
 import inspect
 import operator
 import reprlib
+import sys
 from collections.abc import Callable
 from functools import partial, reduce
 from types import BuiltinFunctionType, FunctionType, MethodType
@@ -79,6 +80,21 @@ class Callback:
         if form is not None and len(self._passed) < _MAX_REMEMBERED:
             self._passed.add(form)
 
+    def usable(self, function: Any) -> Any:
+        """Returns the function, or one that raises the error of ``check`` when it is called.
+
+        The call may never come: a node can cancel an alarm by setting it to a late time, with None as its handler.
+        """
+        try:
+            self.check(function)
+        except ConfigurationError as mistake:
+            frame = sys._getframe()
+            while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("p2p_labeldp."):
+                frame = frame.f_back
+            mistake.add_note(f'It was given in file "{frame.f_code.co_filename}", line {frame.f_lineno}.')
+            return partial(_raise, mistake)
+        return function
+
     def _wrong_parameters(self, function: Callable[..., object]) -> str | None:
         is_method = isinstance(function, MethodType) and isinstance(function.__func__, FunctionType)
         try:
@@ -91,6 +107,10 @@ class Callback:
         else:
             return None
         return f"must take the parameters ({', '.join(('self',) * is_method + self._parameters)})"
+
+
+def _raise(error: Exception, *_arguments: object) -> None:
+    raise error
 
 
 def _never_runs(function: object) -> str | None:

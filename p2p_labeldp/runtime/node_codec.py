@@ -6,19 +6,22 @@ protocol neither sends nor accepts an array.
 
 from __future__ import annotations
 
+from collections import Counter, OrderedDict, defaultdict
 from typing import Any, get_args
 
 import numpy as np
 from msgspec import DecodeError, msgpack
 
-from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.errors import MalformedMessage, warn_caller
 from p2p_labeldp.runtime import node_arrays
 from p2p_labeldp.runtime.codec import Codec, Message
 
 # Numbers of the extensions. A message can contain only the first.
-_ARRAY, _MESSAGE = 1, 2
-_COLLECTIONS: dict[int, type] = {3: tuple, 4: set, 5: frozenset, 6: dict}
+_ARRAY, _MESSAGE, _DEFAULT_DICT, _NUMBER = 1, 2, 9, 10
+_COLLECTIONS: dict[int, type] = {3: tuple, 4: set, 5: frozenset, 6: dict, 7: Counter, 8: OrderedDict}
 _CODES = {kind: code for code, kind in _COLLECTIONS.items()}
+_FACTORIES = (None, bool, int, float, str, bytes, list, tuple, set, frozenset, dict, Counter, OrderedDict)
+"""The defaults of a ``defaultdict`` that can be saved. The order is part of the format."""
 _SCALARS = (bool, int, float, str, bytes)
 
 
@@ -48,20 +51,29 @@ class NodeCodec(Codec):
         """Returns the plain data of ``encode_state``. Raises ``ValueError`` if the bytes are not from there."""
         try:
             return msgpack.decode(data, ext_hook=self._unmarked)
-        except (DecodeError, MalformedMessage, TypeError, RecursionError) as exc:
+        except (DecodeError, MalformedMessage, TypeError, IndexError, RecursionError) as exc:
             raise ValueError(str(exc)) from exc
 
     def _marked(self, value: Any) -> Any:
         """Returns the value with extensions in it. Without them, a set of votes would come back as a list."""
+        if isinstance(value, np.generic) and value.dtype in node_arrays.TYPES:
+            return msgpack.Ext(_NUMBER, node_arrays.to_bytes(np.asarray(value)))
         if value is None or type(value) in _SCALARS or isinstance(value, np.generic | np.ndarray):
             return value
         if isinstance(value, list):
+            if type(value) is not list:
+                _warn_of_type(value, list)
             return [self._marked(one) for one in value]
         if isinstance(value, Message):
             self.decode(data := self.encode(value))  # a mistake must show now, and not after a crash
             return msgpack.Ext(_MESSAGE, data)
         if isinstance(value, dict):  # as pairs, because a key can be a tuple
-            return msgpack.Ext(_CODES[dict], self._pack([self._marked([*pair]) for pair in value.items()]))
+            pairs = [self._marked([*pair]) for pair in value.items()]
+            if type(value) is defaultdict and value.default_factory in _FACTORIES:
+                return msgpack.Ext(_DEFAULT_DICT, self._pack([_FACTORIES.index(value.default_factory), pairs]))
+            if type(value) not in _CODES:
+                _warn_of_type(value, dict)
+            return msgpack.Ext(_CODES.get(type(value), _CODES[dict]), self._pack(pairs))
         if type(value) in _CODES:
             return msgpack.Ext(_CODES[type(value)], self._pack(self._marked([*value])))
         allowed = "numbers, texts, bytes, arrays and your messages, also in lists, tuples, sets and dictionaries"
@@ -69,8 +81,20 @@ class NodeCodec(Codec):
 
     def _unmarked(self, code: int, data: memoryview) -> Any:
         if code in _COLLECTIONS:
-            return _COLLECTIONS[code](self.decode_state(data))
+            kind, content = _COLLECTIONS[code], self.decode_state(data)
+            return kind(dict(content) if issubclass(kind, dict) else content)  # a Counter would count the pairs
+        if code == _DEFAULT_DICT:
+            factory, pairs = self.decode_state(data)
+            return defaultdict(_FACTORIES[factory], pairs)
+        if code == _NUMBER:
+            return node_arrays.from_bytes(data)[()]
         return self.decode(bytes(data)) if code == _MESSAGE else _array_in(code, data)
+
+
+def _warn_of_type(value: object, plain: type) -> None:
+    """Says that a subclass is not restored. That would need its code, which a state file must not choose."""
+    kind = "defaultdict with a function of your own" if type(value) is defaultdict else type(value).__name__
+    warn_caller([f"save got a {kind}, but load returns a plain {plain.__name__}; convert it after load"], UserWarning)
 
 
 def _from_numpy(value: Any) -> object:

@@ -32,18 +32,18 @@ def yielding(*arguments):
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
-        ({"values": nx.path_graph(3)}, "values: a graph given; pass it as topology=graph"),
-        ({"values": pd.DataFrame({"age": [30, 40]})}, r"values: a table given, .*to_numpy\(\)"),
         ({"topology": 3}, "topology: 3 given; use a NetworkX graph"),
         ({"topology": nx.path_graph(4)}, "topology: it has 4 nodes, but the run has 3"),
         ({"topology": [[1], [0]]}, "topology: it has 2 nodes, but the run has 3"),
-        ({"topology": LABELLED}, "topology: it has no node 0; .*convert_node_labels_to_integers"),
+        ({"topology": LABELLED}, "topology: it has the node 'a'; .*in the order of values.*relabel_nodes"),
+        ({"topology": nx.path_graph("231")}, r"topology: it has the node '3'; .*sorted\(graph, key=int\)"),
         ({"topology": {0: [1], 1: [0]}}, "topology: it has no node 2; number the nodes from 0 to 2"),
         ({"topology": [1, 2, 0]}, r"topology: topology\[0\] is no list of neighbours"),
         ({"topology": [[1], [3], []]}, "topology: node 1 has the neighbour 3; number"),
         ({"topology": [[-1], [], []]}, "topology: node 0 has the neighbour -1; number"),
-        ({"topology": np.eye(3, dtype=int)}, r"topology: node 0 has the neighbours \[1, 0, 0\]; .*matrix"),
-        ({"topology": np.eye(3)}, "topology: node 0 has the neighbour 1.0"),
+        ({"topology": np.eye(3, dtype=int)}, "topology: a matrix or table given"),
+        ({"topology": np.eye(3)}, "topology: a matrix or table given"),
+        ({"topology": np.eye(3, dtype=bool).tolist()}, "topology: a matrix or table given"),
         ({"topology": [(0, 1), (1, 2), (2, 0)]}, "topology: node 0 has the neighbours .*list of edges"),
         ({"topology": nx.adjacency_matrix(LABELLED)}, "topology: a matrix or table given"),
         ({"latency": 0.1}, "latency: 0.1 given; give the least and the most seconds"),
@@ -71,15 +71,9 @@ def yielding(*arguments):
         ({"engine": "processes", "latency": (1, 1)}, "latency: given, but only engine='virtual'"),
         ({"engine": "processes", "faults": [DOWN]}, "faults: given, but only engine='virtual'"),
         ({"engine": "processes", "watch": watch, "every": 1}, "watch: given, but only engine='virtual'"),
-        ({"node": node_with(on_started=watch)}, "node: Own.on_started is never called; rename it to on_start"),
-        ({"node": node_with(onStart=watch)}, "node: Own.onStart is never called"),
-        ({"node": node_with(On_Start=watch)}, "node: Own.On_Start is never called"),
-        ({"node": node_with(start=lambda self: None)}, "node: Own.start is never called"),
         ({"node": node_with(on_start=lambda self: None)}, r"node: Own.on_start must take the parameters \(self, now\)"),
         ({"node": node_with(on_start=lambda: None)}, r"node: Own.on_start must take the parameters \(self, now\)"),
-        ({"node": node_with(on_message=watch)}, r"node: Own.on_message must take .* \(self, message, sender, now\)"),
         ({"node": node_with(on_start=waiting)}, "node: Own.on_start has `async`, so a call would not run it"),
-        ({"node": node_with(on_message=yielding)}, "node: Own.on_message has `yield`"),
     ],
 )
 def test_a_bad_argument_gets_one_line(arguments, line):
@@ -87,6 +81,47 @@ def test_a_bad_argument_gets_one_line(arguments, line):
         run_nodes(**{"node": node_with(), "values": range(3), **arguments})
     assert re.fullmatch(f"{line}.*", str(raised.value))
     assert not hasattr(raised.value, "__notes__")
+
+
+@pytest.mark.parametrize(
+    "star",
+    [
+        nx.parse_edgelist(["3 2", "3 0", "1 3"]),
+        nx.Graph([(3.0, 2.0), (3.0, 0.0), (1.0, 3.0)]),
+        {"3": [2, 0, 1], "0": ["3"], "1": [3], "2": [3.0]},
+    ],
+)
+def test_nodes_keep_the_numbers_that_a_file_gave_them(star):
+    node = node_with(on_start=lambda self, now: setattr(self, "result", self.others))
+    assert run_nodes(node, range(4), topology=star) == {0: [3], 1: [3], 2: [3], 3: [0, 1, 2]}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "line"),
+    [
+        ({"values": nx.path_graph(2)}, "values: a graph given, .*pass it as topology=graph"),
+        ({"values": pd.DataFrame({"a": [30], "b": [1]})}, r"values: a table given, .*to_numpy\(\)"),
+        ({"node": node_with(on_started=watch)}, "Own.on_started is not called at the start; .*rename it to on_start"),
+        ({"node": node_with(onStart=watch)}, "Own.onStart is not called"),
+        ({"node": node_with(start=lambda self: None)}, "Own.start is not called"),
+    ],
+)
+def test_what_may_be_a_mistake_runs_with_a_warning(arguments, line):
+    with pytest.warns(UserWarning, match=line):
+        assert len(run_nodes(**{"node": node_with(), "values": range(2), **arguments})) == 2
+
+
+@pytest.mark.parametrize(
+    ("method", "line"), [(watch, r"must take .* \(self, message, sender, now\)"), (yielding, "has")]
+)
+def test_a_mistake_in_on_message_counts_when_a_request_arrives(method, line):
+    assert run_nodes(node_with(on_message=method), [0]) == {0: None}
+    with pytest.raises(ConfigurationError, match=f"^node: Own.on_message {line}"):
+        run_nodes(node_with(on_message=method, on_start=lambda self, now: self.request(0, Note([]), now)), [0])
+
+
+def test_a_handler_that_is_never_called_can_be_anything():
+    assert run_nodes(node_with(on_start=lambda self, now: self.set_alarm("off", 1e9, None)), [0]) == {0: None}
 
 
 def test_a_method_with_a_similar_name_is_allowed_beside_on_start_or_as_a_handler_of_messages():
@@ -134,11 +169,12 @@ def request_after_a_right_one(node, now):
         (lambda node, now: node.save({"rng": node.rng}), "state: Own cannot save it: it contains the type Random"),
     ],
 )
-def test_a_bad_call_fails_at_the_line_of_the_user(mistake, line):
+def test_a_bad_call_fails_with_the_line_of_the_user(mistake, line):
     with pytest.raises(ConfigurationError) as raised:
         run_nodes(node_with(on_start=mistake, answered=answered), [0])
     assert re.fullmatch(f"{line}.*", str(raised.value))
-    assert mistake.__name__ in [frame.name for frame in traceback.extract_tb(raised.tb)]
+    is_in_traceback = mistake.__name__ in [frame.name for frame in traceback.extract_tb(raised.tb)]
+    assert is_in_traceback or __file__ in raised.value.__notes__[0]
 
 
 @pytest.mark.parametrize(

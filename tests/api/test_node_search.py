@@ -110,3 +110,23 @@ def test_a_failure_that_does_not_come_again_is_not_promised_to():
 def test_a_bad_argument_gets_one_line(arguments, line):
     with pytest.raises(ConfigurationError, match=f"^{line}.*$"):
         search_faults(**{"trial": lambda seed, faults: None, "nodes": 3, "seconds": 1, **arguments})
+
+
+@pytest.mark.parametrize("way", [lambda: False, lambda: np.False_, pytest.fail], ids=["False", "NumPy", "pytest"])
+def test_a_returned_false_and_a_failure_of_pytest_are_reduced_like_an_assertion(way):
+    with pytest.raises((AssertionError, pytest.fail.Exception)) as raised:
+        search_faults(lambda _seed, faults: way() if "loss" in kinds(faults) else 0, nodes=5, seconds=10)
+    assert kinds(reported(raised.value)[1]) == ["loss"]
+
+
+@pytest.mark.parametrize("ending", [KeyboardInterrupt, SystemExit, pytest.skip.Exception])
+def test_an_interrupt_stops_the_search_at_once_and_names_the_seed(ending):
+    seeds = []
+
+    def trial(seed, faults):
+        seeds.append(seed)
+        raise ending
+
+    with pytest.raises(ending) as raised:
+        search_faults(trial, nodes=5, seconds=10)
+    assert (seeds, raised.value.__notes__[0][:23]) == ([0], "It happened with seed=0")

@@ -295,3 +295,11 @@ async def test_only_a_valid_request_of_a_listed_node_reaches_the_handler(monkeyp
         assert (host.server.traffic.bytes_received, host.server.traffic.messages_sent) == (0, 1)
     else:
         assert outcome in str(reply)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bind", ["[127.0.0.1]", "127.0.0.1\r\n"])
+def test_bind_is_read_as_the_commands_read_it(tmp_path, bind):
+    (key := tmp_path / "own.key").write_text("ab" * 32)
+    own = f"{keys_of(str(key))[1]}@127.0.0.1:{free_ports(1)[0]}"
+    assert serve_node(Asking, "closes at once", key=key, nodes=[own], bind=bind) == {}

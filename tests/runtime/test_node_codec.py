@@ -2,7 +2,7 @@
 
 import struct
 import tracemalloc
-from collections import Counter, namedtuple
+from collections import Counter, OrderedDict, defaultdict, namedtuple
 from typing import Any
 
 import numpy as np
@@ -167,8 +167,19 @@ def test_saved_data_come_back_equal(data):
     assert (loaded, type(loaded)) == (data, type(data))
 
 
-def test_a_subclass_of_dict_comes_back_as_a_dictionary():
-    assert repr(CODEC.decode_state(CODEC.encode_state(Counter("aab")))) == "{'a': 2, 'b': 1}"
+@pytest.mark.parametrize(
+    "data",
+    [Counter("aab"), OrderedDict(b=1, a=2), defaultdict(list, a=[Counter([(1, 2)])]), [np.float32(0.1), np.uint8(3)]],
+    ids=repr,
+)
+def test_saved_data_keep_their_type(data):
+    assert repr(CODEC.decode_state(CODEC.encode_state(data))) == repr(data)
+
+
+@pytest.mark.parametrize("data", [defaultdict(lambda: 1, a=2), type("Log", (list,), {})([1])])
+def test_a_type_that_load_cannot_restore_is_named(data):
+    with pytest.warns(UserWarning, match=f"save got a {type(data).__name__}.* load returns a plain"):
+        assert CODEC.decode_state(CODEC.encode_state(data)) == data
 
 
 def endless():

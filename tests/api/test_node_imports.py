@@ -1,0 +1,64 @@
+"""A user's script gives the same nodes as processes as on the virtual network."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+pytestmark = [pytest.mark.slow, pytest.mark.processes]
+
+PROTOCOL = """
+import random, threading
+import numpy as np
+from p2p_labeldp import Message, Node
+
+FRESH, SEEDED, PLAIN, SCALE = np.random.default_rng(), np.random.default_rng(0), random.Random(0), 1
+
+class Hello(Message, tag=True):
+    pass
+
+class Mirror(Node):
+    messages, rate, data, sizes, rule = Hello, 0.1, None, [1], lambda self: 1
+    unchanged = {"names": set("abcdef"), "array": np.arange(3)}
+    lock = threading.Lock()
+
+    def on_start(self, now):
+        noise = [np.random.laplace(), FRESH.random(), SEEDED.random(), PLAIN.random()]
+        self.result = [noise, self.value.epochs, self.rate, self.data, scale()]
+        self.close(now)
+
+def scale():
+    return SCALE
+"""
+SCRIPT = """
+import json, warnings
+from dataclasses import dataclass
+import protocol
+from p2p_labeldp import run_nodes
+
+@dataclass
+class Settings:
+    epochs: int
+
+if __name__ == "__main__":
+    node = protocol.Mirror
+    node.rate, node.data, node.sizes, node.rule, protocol.SCALE = 0.5, [7], [2], lambda self: 2, 3
+    with warnings.catch_warnings(record=True) as caught:
+        results = run_nodes(node, [Settings(1), Settings(2)], engine="processes", seconds=1)
+    print(json.dumps([*results.values(), sorted(str(one.message).split()[0] for one in caught)]))
+"""
+
+
+@pytest.mark.parametrize("start", ["as usual", "spawning"])
+def test_nodes_get_the_settings_and_classes_of_the_script_and_noise_of_their_own(start, tmp_path, request):
+    if start == "spawning":
+        request.getfixturevalue(start)
+    (tmp_path / "protocol.py").write_text(PROTOCOL)
+    (tmp_path / "script.py").write_text(SCRIPT)
+    done = subprocess.run([sys.executable, tmp_path / "script.py"], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    first, second, warned = json.loads(done.stdout)
+    assert len({*first[0], *second[0]}) == 8
+    assert (first[1:], second[1:]) == ([1, 0.5, [7], 3], [2, 0.5, [7], 3])
+    assert warned == ["Mirror.rule", "Mirror.sizes"]
