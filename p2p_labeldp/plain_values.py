@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, TypeVar, cast
 
 from p2p_labeldp import user_paths
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, warn_caller
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -25,6 +25,7 @@ _FILES_AS_TEXT = ("enrolment", "tls_certificate", "tls_key", "tls_authority", "d
 """Arguments that are paths, although the code behind them takes only a text."""
 _SEQUENCE = re.compile(r"(?:collections\.abc\.)?Sequence\[(?:typing\.)?(int|str|Any)\]( \| None)?")
 _LISTS = {"int": "[8, 16]", "str": "['a', 'b']", "Any": "['no', 'yes']"}
+_SEPARATOR = re.compile(r"[\s,;|/]")
 _DEPTH = 8  # no argument is nested more deeply, but a list can contain itself
 
 
@@ -97,16 +98,30 @@ def _unchanged(value: Any) -> Any:
 
 
 def _list(value: Any, *, name: str, item: str, optional: bool) -> Any:
-    """Takes one value for a list of numbers or texts. Any other text would be read as a list of its letters."""
+    """Takes one value for a list of numbers or texts, and a text such as ``"01"`` for classes of one letter each."""
     if value is None and optional:
         return None
     given = plain(value)
-    if isinstance(given, Iterable) and not isinstance(given, str | bytes):
+    if item == "Any" and isinstance(given, str):
+        return classes_in(given, field=name)
+    if isinstance(given, Iterable) and not isinstance(given, str | bytes if item == "str" else str):
         kept = value if item == "Any" else given  # classes keep their types
         return kept if isinstance(kept, Sized) else list(kept)  # a generator could be read only once
-    if type(given).__name__ == item:
+    if type(given).__name__ == item or given == "":
         return [given] if given != "" else []
     raise ConfigurationError(f"{reprlib.repr(given)} given; a list is needed, such as {_LISTS[item]}", field=name)
+
+
+def classes_in(text: str, *, field: str) -> list[str]:
+    """Returns the letters of a text as classes. Refuses a text that lists names, such as ``"0,1"``."""
+    remedy = f"a list is needed, such as {_LISTS['Any']}"
+    if _SEPARATOR.search(text) or len(set(text)) < len(text):
+        raise ConfigurationError(f"{reprlib.repr(text)} given; {remedy}", field=field)
+    if len(text) > 2 and not (text.isdigit() or (text.isalpha() and text.isupper())):
+        warn_caller(
+            [f"{field}: {text!r} is read as {len(text)} classes, one for each letter; otherwise {remedy}"], UserWarning
+        )
+    return list(text)
 
 
 def _text_if_path(value: Any) -> Any:

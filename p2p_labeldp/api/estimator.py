@@ -153,7 +153,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         if self.estimator is not None:
             inner_classifier.check(self.estimator)
             if self.accountant is not None:  # it can have a budget, which is worth the time of a trial
-                inner_classifier.rehearse(self._trained, X, frame, np.unique(y))
+                inner_classifier.rehearse(self._trained, X, frame, inner_classifier.classes_of(y, classes=self.classes))
         if self.random_state is not None:
             array_warnings.warn([_SEEDED])
         released = release_labels(

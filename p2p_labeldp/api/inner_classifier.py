@@ -7,17 +7,21 @@ from __future__ import annotations
 
 import reprlib
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 from sklearn.base import clone
+from sklearn.pipeline import Pipeline
 from sklearn.utils import _safe_indexing
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, warn_caller
+from p2p_labeldp.plain_values import plain_arguments
 
 _TRIAL_ROWS = 200
+_PREDICTIONS = ("predict", "predict_proba", "decision_function")
 
 
 def check(estimator: Any) -> None:
@@ -25,13 +29,21 @@ def check(estimator: Any) -> None:
     if isinstance(estimator, type):
         problem = f"the class {estimator.__name__} given; an object is needed, so write {estimator.__name__}()"
         raise ConfigurationError(problem, field="estimator")
-    if not hasattr(estimator, "fit") or not (hasattr(estimator, "predict") or _is_search(estimator)):
+    last = estimator
+    while isinstance(last, Pipeline) and last.steps:
+        last = last.steps[-1][1]
+    # Some have `predict` only after `fit`, such as a stack of classifiers. Their class has it already.
+    predicts = any(hasattr(one, name) for one in (last, type(last)) for name in _PREDICTIONS)
+    is_own = not isinstance(last, str | None) and not type(last).__module__.startswith("sklearn.")
+    if not hasattr(estimator, "fit") or not (predicts or (is_own and not hasattr(last, "transform"))):
         hint = "; write epsilon= before a number" if isinstance(estimator, int | float) else ""
         raise ConfigurationError(
             f"{reprlib.repr(estimator)} given; a classifier with fit and predict is needed, such as"
             f" LogisticRegression(){hint}",
             field="estimator",
         )
+    if not predicts:
+        warn_caller([f"estimator: {type(last).__name__} has no method predict, unless fit creates one"], UserWarning)
     _check_parameters(clone(estimator))
 
 
@@ -50,22 +62,40 @@ def _check_parameters(value: Any) -> None:
             _check_parameters(list(value.get_params(deep=False).values()))
 
 
+@plain_arguments
+def classes_of(y: Any, *, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
+    """Returns the values that released labels can have. A flip can give a class that ``y`` lacks."""
+    present = np.unique(y)
+    named = present if classes is None else np.unique(list(classes))
+    if not set(present.tolist()) <= set(named.tolist()):  # ``release_labels`` will say so
+        return present
+    return named.astype(present.dtype) if len(named) == len(present) else named
+
+
 def rehearse(fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, classes: npt.NDArray[Any]) -> None:
     """Trains on made-up labels, and raises the error of that training. It finds what depends on the features.
 
     ``fit`` takes the features as an array and as a frame, which can be None, and the labels. A few rows are tried
     first. Only if they fail, which can be because they are few, all rows decide. The labels follow a feature, because
-    some classifiers refuse labels that nothing predicts.
+    some classifiers refuse labels that nothing predicts. Others refuse labels that a feature predicts perfectly, or
+    need a rare class, so such labels are tried too before the error counts.
     """
     rows, state = len(array), np.random.get_state()
-    labels = classes[array[:, array.std(axis=0).argmax()].argsort().argsort() * len(classes) // rows]
+    ranks = array[:, array.std(axis=0).argmax()].argsort().argsort() / rows
+    labels = classes[(ranks * len(classes)).astype(np.int64)]
+    blurred = (ranks + np.random.default_rng(0).random(rows)).argsort().argsort() / rows
+    others = [classes[(share * len(classes)).astype(np.int64)] for share in (blurred, blurred**6, blurred ** (1 / 3))]
     few = np.unique(np.linspace(0, rows - 1, _TRIAL_ROWS).astype(np.int64))
     try:
         with warnings.catch_warnings(action="ignore"):
-            try:
+            with suppress(Exception):  # whatever the user's classifier raises
                 fit(array[few], None if frame is None else _safe_indexing(frame, few), labels[few])
-            except Exception:  # whatever the user's classifier raises
-                fit(array, frame, labels)
+                return
+            for other in others:
+                with suppress(Exception):
+                    fit(array, frame, other)
+                    return
+            fit(array, frame, labels)
     except Exception as exc:
         exc.add_note("This happened in a trial with made-up labels. No label was released, and no budget was spent.")
         raise

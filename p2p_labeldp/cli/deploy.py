@@ -351,7 +351,7 @@ def _warn(text: str) -> None:
 
 def _check_images(image: str, shard_image: str | None) -> None:
     image_names.check(image, field="--image")
-    image_names.check(shard_image, field="--shard-image")
+    image_names.check(shard_image or None, field="--shard-image")
 
 
 def _network(subnet: str | None) -> ipaddress.IPv4Network | None:

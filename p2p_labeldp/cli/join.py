@@ -129,14 +129,14 @@ def command(
 
     async def run() -> Ending:
         with site_state.opened(directory, invited, examples) as opened_state, renaming_field({"address": "--listen"}):
-            check_restart(opened_state, name=site, place=place, say=lines.say)
+            name = check_restart(opened_state, name=site, place=place, say=lines.say)
             try:
-                site_state.remember(directory, invited, site)
+                site_state.remember(directory, invited, name)
             except OSError as exc:
                 if not state:
                     lines.say(f"warning: {exc}. If you rename the table, give --state {directory}")
             return await take_part(
-                opened_state, name=site, place=place, bind=bound, say=lines.say, stopped=stopping.event()
+                opened_state, name=name, place=place, bind=bound, say=lines.say, stopped=stopping.event()
             )
 
     try:

@@ -30,25 +30,25 @@ if TYPE_CHECKING:
     from p2p_labeldp.legacy.sites.site_vote import VotingSite
 
 
-def check_restart(state: SiteState, *, name: str, place: Place | None, say: Say) -> None:
+def check_restart(state: SiteState, *, name: str, place: Place | None, say: Say) -> str:
     """Compares the name and the address of a site that has entered a round with those that the office has admitted.
 
     The other sites call only the admitted address, because the office has signed it. A relay makes up for a new one.
+    Returns the name under which the site goes on, which is the admitted one.
 
     Raises:
-        ConfigurationError: The site cannot continue with this name or address. It keeps its round.
+        ConfigurationError: The site cannot continue with this address. It keeps its round.
     """
     progress, admitted = state.progress.now, state.sites.sites.get(state.keys.peer_id)
     if not progress.bound or admitted is None:
-        return
+        return name
     if name != admitted.name:
-        raise ConfigurationError(
-            f"{name!r} given, but {str(state.directory)!r} has entered a round as {admitted.name!r}. The round is kept;"
-            " give that name",
-            field="--site",
+        say(
+            f"warning: --site {name!r} has no effect, because {str(state.directory)!r} has entered a round as"
+            f" {admitted.name!r}; another site needs another --state"
         )
     if progress.opening is None or progress.ending is not None or admitted.place in (None, place):
-        return
+        return admitted.name
     assert admitted.place is not None
     known = f"the other sites of the unfinished round call {authority(admitted.place.host, admitted.place.port)}"
     if not state.sites.invitation.study.relays:
@@ -57,6 +57,7 @@ def check_restart(state: SiteState, *, name: str, place: Place | None, say: Say)
             field="--listen",
         )
     say(f"warning: --listen has changed, but {known}; they now reach this site only through a relay")
+    return admitted.name
 
 
 async def take_part(

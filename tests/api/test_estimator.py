@@ -9,6 +9,8 @@ import pytest
 from joblib import parallel_config
 from sklearn.base import clone
 from sklearn.datasets import load_breast_cancer
+from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
+from sklearn.ensemble import StackingClassifier
 from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import GridSearchCV, KFold, cross_val_score
 from sklearn.naive_bayes import GaussianNB
@@ -231,3 +233,29 @@ def test_scores_have_a_column_for_a_class_that_no_released_label_has(present, cl
     assert np.isfinite(scores).all()
     best = (scores > 0).astype(int) if len(classes) == 2 else scores.argmax(axis=1)
     assert (model.classes_[best] == model.predict(features)).all()
+
+
+class Picky(LogisticRegression):
+    """Like a classifier that oversamples, it needs a rare class."""
+
+    def fit(self, X, y):
+        if np.bincount(y).min() > 0.45 * len(y):
+            raise ValueError("the classes are balanced")
+        return super().fit(X, y)
+
+
+@pytest.mark.parametrize(
+    ("inner", "classes"),
+    [
+        pytest.param(StackingClassifier([("a", LogisticRegression())], cv=2), None, id="predict only after fit"),
+        pytest.param(LinearDiscriminantAnalysis(priors=[0.45, 0.45, 0.1]), [0, 1, 2], id="a class that y lacks"),
+        pytest.param(Picky(), None, id="a rare class"),
+    ],
+)
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")
+def test_the_checks_before_a_release_pass_every_classifier_that_can_be_trained(inner, classes):
+    rng = np.random.default_rng(0)
+    features, labels = rng.normal(size=(300, 2)), 1 * (rng.random(300) < 0.1)
+    model = LabelDPClassifier(estimator=inner, classes=classes, accountant=Accountant(), random_state=1)
+    assert len(model.fit(features, labels).predict(features)) == 300

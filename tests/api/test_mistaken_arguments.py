@@ -123,6 +123,17 @@ def test_one_text_or_number_is_no_list_of_classes(classes):
             call()
 
 
+@pytest.mark.parametrize(("text", "labels"), [("01", Y), ("BM", np.where(Y, "M", "B")), ("+-", np.where(Y, "+", "-"))])
+def test_a_text_can_name_classes_of_one_letter(text, labels):
+    assert package.simulate(X=X, y=labels, classes=text, seed=1).label_space.classes == tuple(text)
+    assert Choices(classes=text, leave_out="x").classes == text
+
+
+def test_a_word_as_classes_gets_a_warning():
+    with pytest.warns(UserWarning, match="classes: 'yes' is read as 3 classes"):
+        assert len(package.release_labels(X, np.where(Y, "y", "s"), classes="yes").classes) == 3
+
+
 def test_one_value_is_taken_for_a_list_of_numbers_or_texts():
     one, listed = (package.account(**CLUSTER, flip_probability=0.1, colluders=given) for given in (2, [2]))
     assert one.guarantees == listed.guarantees

@@ -13,7 +13,6 @@ from p2p_labeldp.sites.endings import Ending, Exit
 CONFLICTS = {
     "INVITATION": ({"INVITATION": "other.invite"}, "was used in a round of another study"),
     "TABLE": ({"TABLE": "other.csv"}, "the rows have changed"),
-    "--site": ({"--site": "Turin"}, "has entered a round as 'Graz'"),
     "--code": ({"--code": "AAAA-AAAA-AAAA"}, "--code"),
     "--listen": ({"--listen": "127.0.0.1:1"}, "the other sites of the unfinished round call 127.0.0.1:"),
     "--max-epsilon": ({"--max-epsilon": "0.5"}, "unfinished round is kept"),
@@ -21,7 +20,7 @@ CONFLICTS = {
     "--max-colluder-epsilon": ({"--max-colluder-epsilon": "0.5"}, "unfinished round is kept"),
     "--max-delta": ({"--max-delta": "0.000001"}, "unfinished round is kept"),
 }
-WITH_A_TEST_OF_ITS_OWN = {"--trust-learner"}
+WITH_A_TEST_OF_ITS_OWN = {"--trust-learner", "--site"}
 OF_THE_TABLE = {"--sheet", "--separator", "--decimal", "--encoding", "--leave-out", "--keep"}  # their rows are compared
 OF_ANOTHER_SITE = {"--state"}  # another directory has another key
 FREE_TO_CHANGE = {"--bind", "--json"}
@@ -82,6 +81,8 @@ def test_a_site_keeps_its_round_if_an_option_does_not_fit(monkeypatch, capsys):
         assert text in "".join(capsys.readouterr()), option
         assert Path("Graz/progress.json").read_bytes() == before, option
     assert join({"--max-epsilon": "1", "--bind": "127.0.0.1"}) == 0
+    assert join({"--site": "Turin"}) == 0
+    assert "warning: --site 'Turin' has no effect" in "".join(capsys.readouterr())
 
 
 @pytest.mark.slow

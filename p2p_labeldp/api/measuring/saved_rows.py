@@ -58,6 +58,27 @@ class SavedRows:
         }
 
 
+def _foreign_files(directory: Path) -> list[str]:
+    """Returns the files that a measurement would replace, unless an earlier one wrote them.
+
+    The user may have deleted the saved rows, which are not to be shared. The table shows its origin by its first
+    columns. A figure is ours if Matplotlib wrote it, and the table or the figures in all other formats are there too.
+    """
+    table, *figures = RESULTS
+    found = {name: _start_of(directory / name) for name in RESULTS if (directory / name).exists()}
+    own = {name for name in figures if b"Matplotlib" in found.get(name, b"")}
+    if found.get(table, b"").startswith(b"cluster_size,flip_probability,delta,"):
+        own.add(table)
+    elif len(own) < len(figures):
+        own.clear()
+    return [name for name in found if name not in own]
+
+
+def _start_of(file: Path) -> bytes:
+    with file.open("rb") as opened_file:
+        return opened_file.read(1 << 20)  # a PDF names its program near its end
+
+
 @contextmanager
 def opened(directory: Path) -> Iterator[SavedRows]:
     """Opens the file of saved measurements in ``directory``. Creates the directory if it is missing.
@@ -67,7 +88,7 @@ def opened(directory: Path) -> Iterator[SavedRows]:
             table or figure of the measurement would replace another file.
     """
     with refusing_path(directory, "written to", field="--out"):
-        if not (directory / NAME).exists() and (taken := [one for one in RESULTS if (directory / one).exists()]):
+        if not (directory / NAME).exists() and (taken := _foreign_files(directory)):
             raise ConfigurationError(
                 f"{str(directory / taken[0])!r} exists already, and is of no measurement; choose another directory",
                 field="--out",

@@ -1,7 +1,8 @@
 """Writes a file whose name the user has chosen.
 
-It never replaces a file, except an earlier page by a new one, and never writes one format under the name of another. A
-file has its final permissions from the start, so that no other user can ever read a secret.
+It never replaces a file, except an earlier page by a new one. A page or a table is never written under the name of
+another format, because other programs open it by its name. A file has its final permissions from the start, so that no
+other user can ever read a secret.
 """
 
 import os
@@ -20,7 +21,10 @@ _PAGE_HEAD_BYTES = 512  # the pages of every version have their policy within th
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """What a file holds: its ``name`` in a message, and its usual ``ending``."""
+    """What a file holds: its ``name`` in a message, and its usual ``ending``.
+
+    Any name fits a file that only this package reads.
+    """
 
     name: str
     ending: str
@@ -51,7 +55,9 @@ def check(file: str, *, field: str, kind: Kind | None = None) -> None:
         other = ", and is no page that this program wrote" if kind is PAGE else ""
         raise ConfigurationError(f"{file!r} exists already{other}; choose a new file", field=field)
     named = user_paths.format_named(file)
-    if kind is not None and named not in (None, user_paths.format_named(f"name{kind.ending}")):
+    if kind is PAGE and file.lower().endswith(".md"):  # Markdown can contain HTML
+        return
+    if kind in (PAGE, TABLE) and kind and named not in (None, user_paths.format_named(f"name{kind.ending}")):
         raise ConfigurationError(
             f"{file!r} is named like {named}, but the command writes {kind.name}; end the name with {kind.ending}",
             field=field,

@@ -5,11 +5,13 @@ import fnmatch
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from typing import cast
 
 from p2p_labeldp.data.user_tables.findings import Finding, quoted, short, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.plain_values import classes_in
 from p2p_labeldp.remedies import Wording
 
 READ = "data.read"
@@ -49,8 +51,10 @@ class Choices:
     sheet: str | None = None
 
     def __post_init__(self) -> None:
-        for name in ("classes", "leave_out", "keep", "read"):
-            if (text := getattr(self, name)) and isinstance(text, str):  # it would be read as a list of its letters
+        if isinstance(classes := cast("object", self.classes), str):
+            classes_in(classes, field="classes")
+        for name in ("leave_out", "keep", "read"):
+            if isinstance(text := getattr(self, name), str) and text[1:]:  # it would be read as a list of its letters
                 raise ConfigurationError(f"{text[:80]!r} given; a list is needed, such as ['a', 'b']", field=name)
 
 

@@ -148,3 +148,13 @@ def test_a_missing_dask_is_named_in_the_error(tmp_path, measured, monkeypatch):
     with pytest.raises(ConfigurationError, match=r"^dask: .* not installed; run pip install '\.\[dask\]'"):
         swept(tmp_path, dask="tcp://127.0.0.1:1")
     assert measured == []
+
+
+def test_a_directory_is_measured_again_after_its_saved_rows_were_deleted(tmp_path):
+    (tmp_path / "measure.csv").write_text("cluster_size,flip_probability,delta,local_epsilon\n")
+    (tmp_path / "measure.png").write_text("a photo")
+    with pytest.raises(ConfigurationError, match=r"measure\.png' exists already"), opened(tmp_path):
+        pass
+    (tmp_path / "measure.png").write_text("Software: Matplotlib")
+    with opened(tmp_path):
+        assert (tmp_path / NAME).exists()

@@ -70,11 +70,14 @@ def test_every_command_that_writes_is_listed_here():
 @pytest.mark.slow
 @pytest.mark.usefixtures("in_folder")
 @pytest.mark.parametrize("command", FILES)
-def test_a_file_is_never_replaced_and_never_named_like_another_format(command, capsys):
+def test_a_file_is_never_replaced_and_no_page_or_table_is_named_like_another_format(command, capsys):
     for name in ("own.html", "own.csv", "own.key", "own.invite", "own"):
         Path(name).write_text("<!DOCTYPE html> the user's own")
         assert (run(f"{command} {FILES[command]} {name}"), Path(name).read_text()[-3:]) == (2, "own")
     capsys.readouterr()
+    if command.split()[0] not in ("predict", "report", "look"):  # only this package reads the file
+        assert run(f"{command} {FILES[command]} {command.split()[0]}.json") == 0
+        return
     for name in ("new.xlsx", "new.PDF", "new.csv.gz", "new.json", "new.html" if command == "predict" else "new.csv"):
         assert run(f"{command} {FILES[command]} {name}") == 2
         assert "end " in capsys.readouterr().err
