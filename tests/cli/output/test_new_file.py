@@ -75,7 +75,7 @@ def test_a_file_is_never_replaced_and_no_page_or_table_is_named_like_another_for
         Path(name).write_text("<!DOCTYPE html> the user's own")
         assert (run(f"{command} {FILES[command]} {name}"), Path(name).read_text()[-3:]) == (2, "own")
     capsys.readouterr()
-    if command.split()[0] not in ("predict", "report", "look"):  # only this package reads the file
+    if command.split()[0] in ("keygen", "enrol", "manifest"):  # only this package reads the file, by any name
         assert run(f"{command} {FILES[command]} {command.split()[0]}.json") == 0
         return
     for name in ("new.xlsx", "new.PDF", "new.csv.gz", "new.json", "new.html" if command == "predict" else "new.csv"):
