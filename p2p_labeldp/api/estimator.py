@@ -21,7 +21,10 @@ from p2p_labeldp.api import array_warnings, inner_classifier
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.released_labels import MINIMUM_SIZE, release_labels
 from p2p_labeldp.api.seeds import Seed
-from p2p_labeldp.learning.erm import LOGISTIC_C, l2_penalty
+from p2p_labeldp.config.scopes import SUMS
+from p2p_labeldp.learning import cluster_means, penalty
+from p2p_labeldp.learning.erm import l2_penalty
+from p2p_labeldp.mechanisms.kinds import RESAMPLING
 
 _SEEDED = (
     "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"
@@ -59,9 +62,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     A mistake in the inner classifier should cost no privacy, so its parameters are checked before the release. With an
     ``accountant``, it is also tried on a few rows with made-up labels.
 
-    The inner classifier is trained on each released label as it is, which a configuration calls the method ``plain``.
-    Its warnings reach the caller unchanged, and ``predict_proba``, ``predict_log_proba`` and ``decision_function``
-    exist if it has them. For calibrated risks, use ``simulate`` with ``method="risk"``.
+    A given ``estimator`` is trained on each released label as it is, which a configuration calls the method ``plain``.
+    The default one is too, except that it gets the method ``means`` for resampled labels of three or more classes.
+    The inner classifier's warnings reach the caller unchanged, and ``predict_proba``, ``predict_log_proba`` and
+    ``decision_function`` exist if it has them. For calibrated risks, use ``simulate`` with ``method="risk"``.
 
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
@@ -179,7 +183,12 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.delta_ = released.delta
         self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
-        self.estimator_, self._takes_frames = self._trained(X, None if self.estimator is None else frame, released.y)
+        if self.estimator is None and np.unique(released.y).size > 1:
+            self.estimator_, self._takes_frames = self._trained_default(X), False
+        else:
+            self.estimator_, self._takes_frames = self._trained(
+                X, None if self.estimator is None else frame, released.y
+            )
         return self
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
@@ -238,6 +247,19 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         tags.classifier_tags.poor_score = True  # on the few rows of scikit-learn's checks
         return tags
 
+    def _trained_default(self, array: Any) -> Any:
+        """Returns logistic regression on the released labels, with the penalty and the method that suit their noise."""
+        classes, resampled = len(self.classes_), self.mechanism == RESAMPLING
+        if resampled:
+            noise = penalty.RESAMPLED
+        else:
+            noise = penalty.SUMMED if self.mechanism in SUMS else penalty.noise_at(self.epsilon_, classes)
+        c = penalty.inverse_strength(classes=classes, features=array.shape[1], noise=noise)
+        model = LogisticRegression(**l2_penalty(c), max_iter=1000)
+        if resampled and classes > 2:
+            return cluster_means.fit(model, array, self.labels_, self.clusters_)
+        return make_pipeline(StandardScaler(), model).fit(array, self.labels_)
+
     def _trained(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> tuple[Any, bool]:
         """Returns the trained inner classifier, and whether it has taken the frame.
 
@@ -263,6 +285,4 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     def _untrained(self, labels: npt.NDArray[Any]) -> Any:
         if (labels == labels[0]).all():
             return DummyClassifier(strategy="most_frequent")  # others need two classes
-        if self.estimator is None:
-            return make_pipeline(StandardScaler(), LogisticRegression(**l2_penalty(LOGISTIC_C), max_iter=1000))
         return clone(self.estimator)

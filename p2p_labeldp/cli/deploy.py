@@ -178,7 +178,9 @@ def k8s(
         kubernetes.check(shards)
         return [kubernetes.shard_host(i) for i in range(shards)]
 
-    plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, hosts, kubernetes.LEARNER)
+    plan, chosen, settings = _plan(
+        configuration, table, overrides, peers, shards, examples, hosts, kubernetes.LEARNER, kubernetes.SECRET_BYTES
+    )
     what = f"{plan.peers} peers in {len(plan.shards)} pods"
     of_peers = kubernetes.peers(plan, image=shard_image or image, storage_class=storage_class)
     of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
@@ -208,11 +210,12 @@ def _plan(
     examples: str | None,
     hosts: Callable[[int, int, bool], list[str]],
     learner: str,
+    file_bytes: int | None = None,
 ) -> tuple[Plan, Config, str]:
     """Reads the data, and returns the plan, its configuration, and the text of the learner's file.
 
     ``hosts`` checks the numbers of peers and shards against the platform's limits, and returns the shards' hosts. Its
-    third argument says whether they run private updates.
+    third argument says whether they run private updates. ``file_bytes`` is the platform's limit for the learner's file.
     """
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import table_notes
@@ -237,7 +240,9 @@ def _plan(
     with renaming_field({**source.options, **fields}):
         chosen = source.config
         if source.own:
-            chosen, _ = table_notes.chosen_clusters(chosen, seed=None, fixed=source.fixed, say=True, brief=True)
+            chosen, _ = table_notes.chosen_clusters(
+                chosen, seed=None, fixed=source.fixed, say=True, brief=True, file_bytes=file_bytes
+            )
         else:
             table_notes.warn_of_revealing_columns(chosen)
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)

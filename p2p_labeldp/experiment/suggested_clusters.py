@@ -45,6 +45,8 @@ MEMBERS_AT_EPSILON_1, LEAST_MEMBERS = 40, 25
 """The size to which many classes may shrink a cluster: at epsilon 1, and at any epsilon."""
 MEMBERS_BY_SCALE, LEAST_COUNTED = 10, 20
 """Suggested cluster size for masked counts: its ratio to the noise scale, and its minimum."""
+_TEXT_BYTES = 23  # of a centre's number in JSON, with a margin
+_ROWS_FOR_COLUMNS = 12  # the description of the columns takes the room of about so many centres
 MUCH = 0.8
 """Share of the largest possible flip probability above which a flipped label is almost pure noise."""
 
@@ -97,11 +99,18 @@ def count_for(
     return max(1, min(count, rows // minimum_size, count if most is None else most))
 
 
-def most_on(engine: str, split: Split) -> int | None:
-    """Returns how many clusters of these rows fit into a manifest; None for an engine without peers, which has none."""
+def most_on(engine: str, split: Split, file_bytes: int | None = None) -> int | None:
+    """Returns how many clusters of these rows fit into a manifest; None for an engine without peers, which has none.
+
+    The further clusters for many classes must also fit into a learner's file of ``file_bytes``, which has them as text.
+    """
     if not engine_table.named(engine).has_peers:
         return None
-    return manifest_size.most_clusters(split.train_features.shape[1], split.label_space.classes)
+    features, classes = split.train_features.shape[1], split.label_space.classes
+    most = manifest_size.most_clusters(features, classes)
+    if file_bytes is None or len(classes) == 2:
+        return most
+    return min(most, file_bytes // (_TEXT_BYTES * features) - _ROWS_FOR_COLUMNS)
 
 
 def suggest(

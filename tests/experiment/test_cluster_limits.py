@@ -13,6 +13,7 @@ import p2p_labeldp
 from p2p_labeldp import ConfigurationError, open_round
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import clustering
+from p2p_labeldp.deployment import kubernetes
 from p2p_labeldp.experiment import deployed_learner, suggested_clusters
 from p2p_labeldp.network import learner
 from p2p_labeldp.protocol import manifest_size
@@ -133,3 +134,12 @@ def test_the_command_opens_a_manifest_for_which_another_number_was_suggested(mon
     assert "the manifest is accepted" in capsys.readouterr().err
     main([*command, "--clusters", "13"])
     assert "differs from the configuration in clustering" in capsys.readouterr().err
+
+
+def test_the_suggestion_for_kubernetes_fits_into_its_config_map(monkeypatch):
+    rows = np.random.default_rng(0).standard_normal((1600, 60)).round(3)
+    names = ",".join(f"c{i}" for i in range(60))
+    np.savetxt("many.csv", np.c_[rows, np.arange(1600) % 12], fmt="%g", delimiter=",", header=f"{names},y", comments="")
+    monkeypatch.setattr(kubernetes, "SECRET_BYTES", 40_000)  # too little for the 32 clusters of these rows
+    monkeypatch.setattr(kubernetes, "peers", lambda *_, **__: [])
+    assert main(["deploy", "k8s", "many.csv", "--label", "y", "--image", "a/b:1", "--out", "d"]) == 0

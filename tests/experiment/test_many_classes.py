@@ -16,7 +16,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.experiment import public_round, run_round, training
-from p2p_labeldp.learning import erm
+from p2p_labeldp.learning import cluster_means, erm
 from p2p_labeldp.results import saved_model
 
 pytestmark = pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")
@@ -154,3 +154,12 @@ def test_compare_gives_each_mechanism_the_better_method():
 @pytest.mark.slow
 def test_measure_trains_a_table_with_means():
     assert p2p_labeldp.measure(X=X, y=Y, sizes=[24], trials=100, steps=0).rows[0].learner_method == "means"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("mechanism", "epsilon"), [("resampling", 1.0), ("uniform_rr", 2.0)])
+def test_the_classifier_does_not_overfit_many_features(mechanism, epsilon):
+    (rows, tested), (labels, true) = (np.split(one, [480]) for one in WIDE)
+    model = p2p_labeldp.LabelDPClassifier(mechanism=mechanism, epsilon=epsilon, random_state=0).fit(rows, labels)
+    assert cluster_means.is_fitted_to_means(model.estimator_) == (mechanism == "resampling")
+    assert model.score(tested, true) > weakly_penalised(rows, model.labels_).score(tested, true) + 0.08

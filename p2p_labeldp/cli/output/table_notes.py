@@ -63,12 +63,19 @@ def _print_revealing(table: UserTable) -> None:
 
 
 def chosen_clusters(
-    config: Config, *, seed: int | None, fixed: bool, say: bool, brief: bool = False, engine: str = "processes"
+    config: Config,
+    *,
+    seed: int | None,
+    fixed: bool,
+    say: bool,
+    brief: bool = False,
+    engine: str = "processes",
+    file_bytes: int | None = None,
 ) -> tuple[Config, Suggestion]:
     """Prints notes about the user's table. Returns the configuration to use, and the suggested clustering.
 
     The configuration gets the suggested number of clusters, unless the user gave one (``fixed``). The default
-    ``engine`` also stands for a deployment.
+    ``engine`` also stands for a deployment, whose platform can limit the learner's file to ``file_bytes``.
     """
     table = read_aloud(config, say=say, brief=brief)
     split = experiment.split_of(config, seed=seed)
@@ -83,7 +90,7 @@ def chosen_clusters(
             minimum_size=config.clusters.minimum_size,
             seed=experiment.PUBLIC_SEED if seed is None else seed,
             kind=config.mechanism.kind,
-            most=most_on(engine, split),
+            most=most_on(engine, split, file_bytes),
         )
     return config if fixed else replace(config, clusters=replace(config.clusters, count=found.count)), found
 
