@@ -14,7 +14,8 @@ import shlex
 from typing import Any
 
 from p2p_labeldp.deployment.compose import OPERATOR, learner_arguments, shard_options
-from p2p_labeldp.deployment.plan import FIRST_PORT, INDEXES, LEARNER_PORT, SECRET_BYTES, Plan
+from p2p_labeldp.deployment.plan import FIRST_PORT, INDEXES, LEARNER_PORT, Plan
+from p2p_labeldp.deployment.plan import SECRET_BYTES as SECRET_BYTES
 from p2p_labeldp.deployment.shard import encoded
 from p2p_labeldp.errors import ConfigurationError
 
