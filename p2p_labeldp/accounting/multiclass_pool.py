@@ -9,19 +9,19 @@ members that draw a uniform label hide the victim, whose true label is a or b, i
 
 Take a pool of p members, from which r peers report if they select one of its members among s. Then
 
-    delta(eps) <= E sum_t [ (1 - f - e^eps q) A(t) - (e^eps (1-f) - q) B(t) - (e^eps - 1) q j/(n+1) (A(t) + B(t)) ]_+
+    delta(eps) <= E sum_t [ (1 - f - e^eps q) U(t) - (e^eps (1-f) - q) V(t) - (e^eps - 1) q j/(n+1) (U(t) + V(t)) ]_+
 
     n ~ Bin(p - 1, 2q),    j ~ Bin(p - 1 - n, (K-2) q/(1 - 2q)),    N ~ Bin(r, (n+1)/s).
 
-A and B are the distributions of the number of a's in N draws from the n fair bits and one more label, which is a for A
-and b for B (``bit_draws``). With j = 0 this is the bound of ``multiclass``, so it is never larger than that one.
+U and V are the distributions of the number of a's in N draws from the n fair bits and one more label, which is a for U
+and b for V (``bit_draws``). With j = 0 this is the bound of ``multiclass``, so it is never larger than that one.
 
-**Large counts are grouped.** The sum over t is a divergence of A and B, which no processing of the draws can raise. So
+**Large counts are grouped.** The sum over t is a divergence of U and V, which no processing of the draws can raise. So
 it grows with N, and it falls with n as long as j/(n+1) is fixed. It also falls with j/(n+1). For a *cell* of several n,
-A and B are therefore those of its smallest n. Its largest n gives the distributions of j and N, and the divisor n + 1.
+U and V are therefore those of its smallest n. Its largest n gives the distributions of j and N, and the divisor n + 1.
 N is rounded up to the next number that the tables have, and beyond the last one the learner sees the bits themselves.
 
-**Rounding.** The relative error of the tables is below ``ROUNDING``. The terms for A and B can nearly cancel, so the
+**Rounding.** The relative error of the tables is below ``ROUNDING``. The terms for U and V can nearly cancel, so the
 allowance for this error is put into their weights, and not only into the result. All later steps add positive numbers.
 """
 
@@ -39,10 +39,11 @@ from p2p_labeldp.accounting.distributions.block_divergences import Ints
 from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING
 from p2p_labeldp.mechanisms.log_odds import MAX_EXPONENT, factor_of
 
+_RARE = 1e-11  # the largest n, which have this probability together, share a cell; they would take half of the time
 _MOST_DRAWS = 32  # with more selections for each member, N is beyond the tables, and counts as unlimited
 _LAST_DIGIT = 1e-15  # absolute error of a difference of two probabilities
 _STEP_ERROR = 2e-13  # relative error that ``_binomials`` can add with each further count of a window
-_OMITTED = 9 * TAIL  # both tails of n, j and N, the improbable sums of bits under A and B, and the smallest terms
+_OMITTED = 9 * TAIL  # both tails of n, j and N, the improbable sums of bits under U and V, and the smallest terms
 
 
 class PoolBound:
@@ -68,7 +69,8 @@ class PoolBound:
         self._keep = self.local * (1 + ROUNDING) + _LAST_DIGIT
         self._lose = max(0.0, (factor * (1 - flip_probability - _LAST_DIGIT) - other) * (1 - ROUNDING))
         self._doubt = math.expm1(min(epsilon, MAX_EXPONENT)) * other * (1 - ROUNDING)
-        self._fair, self._third = 2 * other, min(1.0, (num_classes - 2) * other / (1 - 2 * other))
+        self._fair = 2 * other
+        self._third = min(1.0, (num_classes - 2) * other / (1 - self._fair)) if num_classes > 2 else 0.0
         self._low, self._high = _cells(pools, self._fair)
         self._selectable = selectable
         self._by_pool: dict[int, Floats] = {}
@@ -155,12 +157,17 @@ class PoolBound:
         table[tabulated:, 0] = 1.0  # the cells with the most fair bits have only the column of unlimited draws
         shares = (self._high[:tabulated] + 1) / self._selectable
         start, probabilities = _binomials(np.full(tabulated, selections), shares)
-        width = probabilities.shape[1]
-        rounded = np.searchsorted(grid(), np.arange(start.max() + width))  # the tabulated N are points of the grid
-        first = np.searchsorted(grid(), [tables.tops[0] for tables in self._tables[:tabulated]])
-        column = np.clip(rounded[start[:, None] + np.arange(width)] - first[:, None], 0, unlimited[:tabulated, None])
-        place = column + np.arange(tabulated)[:, None] * table.shape[1]
+        places = self._places_of_draws
+        draws = np.minimum(start[:, None] + np.arange(probabilities.shape[1]), places.shape[1] - 1)
+        place = np.take_along_axis(places, draws, axis=1)
         return table + np.bincount(place.ravel(), probabilities.ravel(), table.size).reshape(table.shape)
+
+    @cached_property
+    def _places_of_draws(self) -> Ints:
+        """For each cell with tables and each N, the index in a flattened table. The last N is beyond all tables."""
+        tops = [tables.tops for tables in self._tables if tables.tops.size]
+        draws, columns = np.arange(tops[-1][-1] + 2), self._unlimited.max() + 1
+        return np.array([cell * columns + np.searchsorted(one, draws) for cell, one in enumerate(tops)])
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,7 +189,10 @@ def _cells(pools: tuple[int, int], fair: float) -> tuple[Ints, Ints]:
     bottom, top = likely_range(pools[0] - 1, fair, TAIL)[0], likely_range(pools[1] - 1, fair, TAIL)[1]
     points = grid()
     first, end = np.searchsorted(points, (bottom, top), side="right")
-    return points[first - 1 : end], np.minimum(points[first : end + 1] - 1, top)
+    low = points[first - 1 : end]
+    from_here = np.cumsum(pmf(pools[1] - 1, fair, int(low[0]), top)[::-1])[::-1][low - low[0]]
+    low = low[: np.count_nonzero(from_here > _RARE) + 1]
+    return low, np.append(low[1:] - 1, top)
 
 
 def _binomials(trials: Ints, shares: Floats) -> tuple[Ints, Floats]:
@@ -194,11 +204,15 @@ def _binomials(trials: Ints, shares: Floats) -> tuple[Ints, Floats]:
     mean = trials * shares
     margin = half_width(float((mean * (1 - shares)).max()), TAIL)
     start = np.where(shares < 1, np.maximum(0, np.floor(mean - margin)), trials).astype(np.int64)
-    counts = start[:, None] + np.arange((np.minimum(trials, np.ceil(mean + margin)) - start).max())
-    odds = shares / np.where(shares < 1, 1 - shares, 1.0)
-    logs = np.zeros((trials.size, counts.shape[1] + 1))
-    with np.errstate(divide="ignore"):  # a count above the number of trials has the logarithm -inf
-        ratios = np.log(np.maximum(trials[:, None] - counts, 0) / (counts + 1) * odds[:, None])
-    np.cumsum(ratios, axis=1, out=logs[:, 1:])
-    rows: Floats = np.exp(logs - logs.max(axis=1, keepdims=True))
-    return start, rows * ((1 + _STEP_ERROR * rows.shape[1]) / rows.sum(axis=1, keepdims=True))
+    steps = np.arange((np.minimum(trials, np.ceil(mean + margin)) - start).max())
+    rows = np.ones((trials.size, steps.size + 1))  # first the ratios, then their logarithms, then the probabilities
+    ratios = np.maximum((trials - start).astype(np.float64)[:, None] - steps, 0.0, out=rows[:, 1:])
+    ratios /= (start + 1.0)[:, None] + steps
+    ratios *= (shares / np.where(shares < 1, 1 - shares, 1.0))[:, None]
+    possible = rows > 0  # a count above the number of trials is not; the logarithm of 0 would be slow
+    np.cumsum(np.log(rows, out=rows, where=possible), axis=1, out=rows)
+    rows -= rows.max(axis=1, keepdims=True)
+    np.exp(rows, out=rows)
+    rows *= possible
+    rows *= (1 + _STEP_ERROR * rows.shape[1]) / rows.sum(axis=1, keepdims=True)
+    return start, rows

@@ -424,6 +424,11 @@ def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:
     return min(most, number(step))
 
 
+def flip_for_local_epsilon(epsilon: float, num_classes: int = 2) -> float:
+    """Returns the smallest flip probability of five significant digits whose local epsilon is at most ``epsilon``."""
+    return least_flip(lambda flip: local_epsilon(flip, num_classes) <= epsilon, num_classes)
+
+
 def next_flip(flip_probability: float, num_classes: int = 2) -> float:
     """Returns the next larger flip probability with five significant digits, at most (K-1)/K for K classes."""
     return min(largest_flip(num_classes), number(step_of(flip_probability) + 1))

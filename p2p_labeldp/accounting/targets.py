@@ -93,7 +93,7 @@ def plan(
         flips[COALITION] = planner.flip_for(colluders, with_colluders)
     if local_target is not None:
         local_limit = check_target(local_target, "local_target")
-        flips[LOCAL] = planning.least_flip(lambda f: local_epsilon(f, num_classes) <= local_limit, num_classes)
+        flips[LOCAL] = planning.flip_for_local_epsilon(local_limit, num_classes)
     binding = max(flips, key=lambda name: flips[name])
     flip = flips[binding]
     return Plan(

@@ -86,7 +86,7 @@ def command(
     from p2p_labeldp.reports.epsilon_scale import delta_warning
     from p2p_labeldp.runtime.address import parse_place
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
-    from p2p_labeldp.sites import guarantee, invitation, site_state
+    from p2p_labeldp.sites import flips, guarantee, invitation, site_state
     from p2p_labeldp.sites.endings import Ending, Exit
     from p2p_labeldp.sites.site import check_restart, take_part
     from p2p_labeldp.sites.table import read_examples
@@ -112,6 +112,8 @@ def command(
         keep=_named_rows(keep, "--keep", _HIDDEN),
     )
     progress = site_state.progress_in(directory)
+    used_flip = progress.flip_probability if progress.bound and progress.study == invited.digest else None
+    invited = flips.within(invited, max_local_epsilon, max_colluder_epsilon, used=used_flip)
     used = partial(site_state.has_rows, directory) if progress.bound else None
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):
         examples, notes = read_examples(table, study, choices, used=used)

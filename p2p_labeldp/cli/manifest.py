@@ -231,6 +231,8 @@ def _smallest_size(opened: OpenedManifest) -> int:
 
 def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, adversary: Adversary | None) -> str | None:
     from p2p_labeldp.accounting.rule import Rule
+    from p2p_labeldp.protocol import flip_limits
+    from p2p_labeldp.protocol.peer.label_ledger import Ledger
     from p2p_labeldp.protocol.roster import MAX_ENDORSING, plan_for
     from p2p_labeldp.protocol.summing.counts import mechanism_of
 
@@ -243,10 +245,14 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, advers
     if adversary == "malicious" and size > MAX_ENDORSING:  # no such roster exists
         adversary = "curious"
     plan = plan_for(size, opened.manifest, rule=Rule.of(adversary))
+    flip, target = plan.flip_probability, opened.manifest.target_epsilon
+    if target is not None:  # the peer will tell the learner its limits
+        limits = flip_limits.of_peer(policy, Ledger(), "", num_classes=plan.num_classes)
+        flip = flip_limits.accepted_flip(plan, target, [limits])
     return policy.against_roster(
         size=size,
         holding_minimum=plan.holding_minimum,
-        flip_probability=plan.flip_probability,
+        flip_probability=flip,
         num_classes=len(opened.label_space),
         adversary=adversary,
     )

@@ -31,6 +31,7 @@ from p2p_labeldp.experiment.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results.run_directory import RunDirectory
@@ -113,13 +114,8 @@ async def lead(
     def on_event(event: Event) -> None:
         remember(event)
         progress.happened(event)
-        if isinstance(event, Signed) and event.adversary is None and parameters.adversary is not None:
-            _log.warning(
-                "cluster %d uses the rule of version 0.2.0, because some of its members run that version or an earlier"
-                " one; its epsilon holds only if the learner follows the protocol, and peers with a limit on epsilon"
-                " may refuse it unless they have --trust-learner",
-                event.cluster,
-            )
+        if isinstance(event, Signed):
+            _warn_of_older_members(event, parameters)
         if setup.sink is not None:
             setup.sink(event)
         elif isinstance(event, SumEnded) and event.failure is not None:
@@ -172,6 +168,26 @@ async def lead(
     elif out is not None:
         await _save_at_last(done, out, stopped)
     return done
+
+
+def _warn_of_older_members(roster: Signed, parameters: RoundParameters) -> None:
+    """Tells the operator if a cluster's members have made its roster differ from the configured one."""
+    flip = roster.flip_probability
+    if roster.adversary is None and parameters.adversary is not None:
+        _log.warning(
+            "cluster %d uses the rule of version 0.2.0, because some of its members run that version or an earlier"
+            " one; its epsilon holds only if the learner follows the protocol, and peers with a limit on epsilon"
+            " may refuse it unless they have --trust-learner",
+            roster.cluster,
+        )
+    elif len(parameters.classes) > 2 and flip > (enough := plan_for(roster.size, parameters).flip_probability):
+        _log.warning(
+            "cluster %d has the flip probability %g instead of %g, because a member runs version 0.5.0 or an earlier"
+            " one, or has a limit that needs more flips; the model will be less accurate",
+            roster.cluster,
+            flip,
+            enough,
+        )
 
 
 def open_round_warning(prepared: PreparedRun, keys: Keys) -> str:

@@ -21,6 +21,7 @@ from p2p_labeldp.errors import (
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import (
     Columns,
+    FlipLimits,
     GetColumns,
     GetManifest,
     GetReading,
@@ -83,13 +84,14 @@ async def fetch_manifest(
     resuming: bool = False,
     state: bytes = b"",
     insist: bool = False,
+    limits: FlipLimits | None = None,
 ) -> ManifestReply:
     """Requests the manifest of the round from the learner, again and again until the learner sends it.
 
     ``host`` and ``port`` are where the peer with ``key`` can be reached. ``waiting`` is called once with the reason,
-    if there is no manifest after ``SILENT_SECONDS``. ``state`` and ``insist`` are those of ``GetManifest``. A learner
-    of version 0.2.0 cannot read them, and is asked again without. The pauses of a peer that is ``resuming`` its round
-    grow sooner.
+    if there is no manifest after ``SILENT_SECONDS``. ``state``, ``insist`` and ``limits`` are those of ``GetManifest``.
+    A learner of version 0.5.0 cannot read the last, and one of 0.2.0 none of them, so it is asked again without. The
+    pauses of a peer that is ``resuming`` its round grow sooner.
 
     Raises:
         ClockSkew: The clocks of peer and learner differ too much.
@@ -99,7 +101,8 @@ async def fetch_manifest(
     began = loop.time()
     # A peer that has no round yet keeps asking every few seconds for a while, because joining can be short.
     end, slow_from = began + patience, began + (QUIET_SECONDS if resuming else GONE_SECONDS)
-    request, earlier_request = wire.encode(GetManifest(host, port, state, insist)), wire.encode(GetManifest(host, port))
+    forms = (state, insist, limits), (state, insist), ()
+    request, *earlier_requests = dict.fromkeys(wire.encode(GetManifest(host, port, *fields)) for fields in forms)
     last_error: Exception | None = None
     pause, longest = RETRY_SECONDS
 
@@ -117,8 +120,8 @@ async def fetch_manifest(
         except (ClockSkew, LocalProtocolError):
             raise
         except (TransportError, ProtocolError) as exc:
-            if isinstance(exc, Refused) and exc.status == HTTPStatus.BAD_REQUEST and request != earlier_request:
-                request = earlier_request
+            if isinstance(exc, Refused) and exc.status == HTTPStatus.BAD_REQUEST and earlier_requests:
+                request = earlier_requests.pop(0)
                 continue
             last_error = exc
         else:

@@ -10,11 +10,12 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol import flip_limits, roster
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, GetManifest
+from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, FlipLimits, GetManifest
 from p2p_labeldp.protocol.parties import masking_peer
 from p2p_labeldp.protocol.peer import restart
+from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.restart import Past
@@ -98,7 +99,15 @@ class PeerSetup:
     def manifest_request(self) -> GetManifest:
         """Returns the peer's first message to the learner."""
         insists = not self.study and self.policy is not None and self.policy.insists
-        return GetManifest(self.host, self.port, self.state_id, insists)
+        return GetManifest(self.host, self.port, self.state_id, insists, self._flip_limits())
+
+    def _flip_limits(self) -> FlipLimits | None:
+        """With two classes, all versions plan the same flips, so the learner needs no limits."""
+        if len(self.label_space) == 2:
+            return None
+        policy, ledger = self.policy or Policy(), Ledger() if self.store is None else self.store.ledger()
+        policy = replace(policy, trust_learner=True) if self.study else policy
+        return flip_limits.of_peer(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
 
     @property
     def spent(self) -> bool:

@@ -7,6 +7,7 @@ gossip/    how peers find each other and exchange signed records
 
 messages.py, wire.py       the messages, and their codec; letters.py has the calls that the learner carries
 manifest.py, roster.py     signed parameters of a round, and of a cluster
+flip_limits.py             lets the learner choose flips that all members of a roster accept
 pool.py                    how the members of a roster agree on whose labels can be reported
 report.py, admission.py    sealed reports, and enrolments of peers
 parties.py                 finds the state machines of a round's mechanism

@@ -11,7 +11,7 @@ so its flip probability is the one at which a flipped label would be pure noise.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Annotated, Protocol
@@ -33,6 +33,7 @@ from p2p_labeldp.errors import (
 )
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms.randomized_response import largest_flip
+from p2p_labeldp.protocol import flip_limits
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import (
     DIGEST_BYTES,
@@ -41,6 +42,7 @@ from p2p_labeldp.protocol.messages import (
     MAX_OFFER_RECORDS,
     STATE_BYTES,
     Cluster,
+    FlipLimits,
     Hash,
 )
 from p2p_labeldp.protocol.wire import decode_payload
@@ -107,8 +109,11 @@ def make(
     keys: KeyRing,
     adversary: Adversary | None = None,
     states: bytes = b"",
+    limits: Collection[FlipLimits | None] = (),
 ) -> tuple[bytes, planning.RosterPlan]:
     """Computes a cluster's privacy parameters and signs its roster. Sort ``members`` by ``PeerRecord.sort_key``.
+
+    ``limits`` has what the members have sent about the flips that they accept (``flip_limits``).
 
     Raises:
         ClusterTooSmall: The cluster has only one member.
@@ -116,6 +121,8 @@ def make(
     """
     check_size(len(members), adversary)
     plan = plan_for(len(members), opened.manifest, rule=Rule.of(adversary))
+    if (target := opened.manifest.target_epsilon) is not None:
+        plan = replace(plan, flip_probability=flip_limits.accepted_flip(plan, target, limits))
     roster = Roster(
         round_id=opened.round_id,
         cluster=cluster,

@@ -8,7 +8,7 @@ pool and report, or vote to repeat the round.
 
     signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, messages
     network                services (learner and relays), routes (other sites), relay
-    office                 office, guarantee
+    office                 office, guarantee, flips
     site                   table, site_state, site_lobby, site_host, site, endings
     learner                lobby, learner_round, learner, ended_study
 

@@ -1,4 +1,4 @@
-"""The guarantee of a study: the flip probability that it needs, and sentences for the office, sites and result.
+"""The guarantee of a study: whether a roster meets it, and sentences for the office, sites and result.
 
 A void round reveals nothing (``docs/reference/proof.md``), so a study has the guarantee of a single round, however many
 attempts it allows.
@@ -7,55 +7,27 @@ attempts it allows.
 import math
 from collections.abc import Collection
 
-from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.mechanisms.randomized_response import largest_flip
-from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results.adversaries import rule_of
+from p2p_labeldp.sites import flips
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.study import Study
 from p2p_labeldp.wording import counted
 
-_LADDER = 1.15
-_BETWEEN = 1.02  # margin for the sizes between two steps of the ladder
 _ADVISED_SIZE = 20  # rows of a cluster, for a delta of 1/400
 
 
-def flip_probability(study: Study) -> float:
-    """Returns the flip probability for all rosters of the study: the largest that any planned size needs.
-
-    Larger rosters usually need fewer flips, but not at a very small or very large epsilon. So a ladder of sizes up to
-    the largest possible one is tried too.
-    """
-    flip, classes, sizes = 0.0, len(study.classes), list(study.planned_sizes)
-    while sizes[-1] < (largest := min(study.most_rows, MAX_CLUSTER_SIZE)):
-        sizes.append(min(math.ceil(_LADDER * sizes[-1]), largest))
-    for size in sizes:
-        if not flip or not _fits(study, size, flip):
-            plan = planning.plan_roster(
-                size, study.epsilon, study.tolerated_loss, num_classes=classes, rule=Rule.MALICIOUS
-            )
-            flip = plan.flip_probability * (1 if size in study.planned_sizes else _BETWEEN)
-    return min(flip, largest_flip(classes))
-
-
-def _fits(study: Study, size: int, flip: float) -> bool:
-    minimum = planning.holding_minimum(size, study.tolerated_loss)
-    return roster.fits(size, minimum, flip, study.epsilon, len(study.classes), rule=Rule.MALICIOUS)
-
-
-def covers(invitation: Invitation, size: int) -> bool:
-    """Returns whether a roster of ``size`` rows meets the study's epsilon with the invitation's flip probability."""
-    study, flip = invitation.study, invitation.flip_probability
+def covers(invitation: Invitation, size: int, flip_probability: float | None = None) -> bool:
+    """Returns whether a roster of ``size`` rows meets the study's epsilon, by default with the invitation's flips."""
+    study, flip = invitation.study, invitation.flip_probability if flip_probability is None else flip_probability
     if invitation.adversary is None:
         # legacy: an earlier invitation has another formula
         from p2p_labeldp.legacy.sites import votes
 
         rule = Rule.VERSION_0_1 if invitation.earlier else Rule.VERSION_0_2
         return votes.covers_all_attempts(study, size, flip, rule=rule)
-    return _fits(study, size, flip)
+    return flips.fits(study, size, flip)
 
 
 def epsilon(invitation: Invitation, sizes: Collection[int] = ()) -> float:
@@ -75,10 +47,11 @@ def sentences(invitation: Invitation, sizes: Collection[int] = ()) -> list[str]:
     study, alone, local = invitation.study, epsilon(invitation, sizes), invitation.local_epsilon
     local = math.ceil(100 * local) / 100 if local < math.inf else local
     behaviour = "even if it breaks" if invitation.adversary else "if it follows"
+    least, most = invitation.flip_range
     lines = [
         f"Against the learner ({study.learner.run_by}) alone, {behaviour} the protocol: epsilon {alone:g} at delta"
         f" 1/{study.minimum_size**2}, with up to {counted(study.attempts, 'attempt')}."
-        f" Flip probability {invitation.flip_probability:g}.",
+        f" Flip probability {least:g}" + (f", or up to {most:g} if a site needs that." if least < most else "."),
         str(rule_of(invitation.adversary)),
         f"Against the learner with the office or any one site, whatever its size (at most"
         f" {counted(study.max_rows, 'row')}): local epsilon {local:g}.",

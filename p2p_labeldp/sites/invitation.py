@@ -1,6 +1,9 @@
 """The invitation: the office's description of a study, a table ``[added]``, and a last line with the signature.
 
 It is TOML and has no secret. Anyone can sign one, so a site accepts it only with the study code (``codes``).
+
+With more than two classes, it allows a range of flip probabilities (``flips``). Sites of version 0.5.0 refuse a key
+that they do not know, so the lower end of that range is a comment in the last line that the signature covers.
 """
 
 from __future__ import annotations
@@ -9,6 +12,7 @@ import hashlib
 import json
 import re
 import reprlib
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Any, Literal, TypeVar
@@ -32,6 +36,7 @@ PROTOCOL = 3  # version 0.2.0 refuses it, because its sites cannot agree on a po
 _EARLIER_PROTOCOL = 1  # of version 0.1.0; version 0.2.0 has 2
 MAX_BYTES = 1 << 19
 FIELD = "INVITATION"
+_LEAST_FLIP = "\n# least flip probability, if all sites accept it: "
 _SIGNATURE = '\nsignature = "'
 
 T = TypeVar("T")
@@ -62,6 +67,9 @@ class Invitation:
     Without ``adversary``, the study follows the rule of version 0.2.0 (``legacy.sites``). ``earlier`` is set if version
     0.1.0 signed it. Such a study keeps its flip probability and its phases, and sites check them as that version did.
     ``guarantee`` states what really holds.
+
+    All sites accept ``flip_probability``. If there is a ``least_flip_probability``, a round can have any flip
+    probability between the two.
     """
 
     digest: bytes
@@ -73,11 +81,18 @@ class Invitation:
     clustering: Clustering
     earlier: bool = False
     adversary: Literal["malicious"] | None = None
+    least_flip_probability: float | None = None
+
+    @property
+    def flip_range(self) -> tuple[float, float]:
+        """The smallest and the largest flip probability that a round can have."""
+        least = self.least_flip_probability
+        return self.flip_probability if least is None else least, self.flip_probability
 
     @property
     def local_epsilon(self) -> float:
         """Epsilon that holds whatever all other parties do."""
-        return local_epsilon(self.flip_probability, len(self.study.classes))
+        return local_epsilon(self.flip_range[0], len(self.study.classes))
 
 
 def text_of(file: str | Path, field: str) -> str:
@@ -97,12 +112,14 @@ def _check_phases(study: Study, least: float) -> None:
         raise ConfigurationError(f"{study.phase_seconds:g} given; {least:g} or more is needed", field="phase_seconds")
 
 
-def sign(description: str, added: Added, keys: Keys) -> str:
+def sign(description: str, added: Added, keys: Keys, *, least_flip_probability: float | None = None) -> str:
     """Returns the text of an invitation: the study's description, the table ``[added]`` and the office's signature."""
     values = (
         f"{key} = {json.dumps(value)}" for key, value in msgspec.structs.asdict(added).items() if value is not None
     )
     text = "\n".join([description.rstrip(), "", "[added]", *values])
+    if least_flip_probability is not None and least_flip_probability < added.flip_probability:
+        text += f"{_LEAST_FLIP}{least_flip_probability!r}"
     return f'{text}{_SIGNATURE}{keys.sign(KIND, text.encode())[:OVERHEAD_BYTES].hex()}"\n'
 
 
@@ -153,6 +170,21 @@ def opened(text: str) -> Invitation:
         clustering=Clustering.from_payload({"mean": low, "scale": high - low, **centres}),
         earlier=earlier,
         adversary=None if earlier else added.adversary,
+        least_flip_probability=_least_flip(body, added) if added.adversary and not earlier else None,
+    )
+
+
+def _least_flip(signed_text: str, added: Added) -> float | None:
+    _, is_there, given = signed_text.rpartition(_LEAST_FLIP)
+    if not is_there or "\n" in given:
+        return None
+    with suppress(ValueError):
+        if 0 <= (least := float(given)) <= added.flip_probability:
+            return least
+    raise ConfigurationError(
+        f"least flip probability {reprlib.repr(given)} given; it must be from 0 to {added.flip_probability:g}; ask the"
+        " office for a new invitation",
+        field=FIELD,
     )
 
 

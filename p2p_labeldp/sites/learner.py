@@ -7,6 +7,7 @@ import math
 import os
 import time
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -24,7 +25,7 @@ from p2p_labeldp.protocol.messages import PoolReply
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.runtime.sockets.http import HttpServer
 from p2p_labeldp.runtime.sockets.http.client import TrafficCount
-from p2p_labeldp.sites import guarantee, learner_round, messages, opening, relay, saved, table
+from p2p_labeldp.sites import flips, guarantee, learner_round, messages, opening, relay, saved, table
 from p2p_labeldp.sites.endings import Changes, Say
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.learner_round import HostedRound
@@ -59,6 +60,8 @@ class Progress(msgspec.Struct, frozen=True, kw_only=True):
     """Directory with the result."""
     decision: bytes = b""
     """The learner's last reply to a poll, with the pool and its votes. It is saved with the result, for late sites."""
+    flip_probability: float | None = None
+    """That of the last round that has opened."""
 
 
 def progress_of(invitation: Invitation, store: Store) -> Saved[Progress]:
@@ -174,12 +177,23 @@ class Learner:
 
     def _open(self, line_up: LineUp, now: float) -> None:
         secret, reaches = os.urandom(32), tuple(self.lobby.reaches.values())
-        signed = opening.sign(line_up, reaches, keys=self._keys, round_key=Keys(secret).sealing_public, now=now)
+        flip, round_key = self._flip_probability(line_up), Keys(secret).sealing_public
+        signed = opening.sign(line_up, reaches, keys=self._keys, round_key=round_key, now=now, flip_probability=flip)
         agreed = opening.verify(signed, self.lobby.sites, self._keys)
         learner_round.begin(signed, agreed, secret, self._store)
-        self.progress.change(opening=signed)
+        self.progress.change(opening=signed, flip_probability=flip)
         self.round = self._stored_round(signed, agreed)
         self.round.start()
+
+    def _flip_probability(self, line_up: LineUp) -> float:
+        """Returns the flip probability of a new round. A label is flipped once, so all attempts need the same."""
+        before = self.progress.now
+        if before.void and self._study.attempts > 1:  # a learner of 0.5.0 stored none
+            return self._invitation.flip_probability if before.flip_probability is None else before.flip_probability
+        flip, why = flips.of_first_round(line_up, {site: one.least_flip for site, one in self.lobby.visits.items()})
+        if why:
+            self._show(why)
+        return flip
 
     async def _void(self, lost: AnyRound, now: float) -> None:
         await lost.stop()
@@ -258,6 +272,8 @@ def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event],
     its last start."""
     study, sizes = invitation.study, [roster.size for roster in collected.rosters]
     epsilon = guarantee.epsilon(invitation, sizes)
+    flip = min((roster.flip_probability for roster in collected.rosters), default=invitation.flip_probability)
+    invitation = replace(invitation, flip_probability=flip, least_flip_probability=None)  # the notes name what was used
     settings = config.from_mapping(
         {
             "data": {"csv": "the tables of the sites", "label": study.label, "classes": list(study.classes)},

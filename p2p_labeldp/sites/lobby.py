@@ -13,7 +13,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.errors import RemoteProtocolError
 from p2p_labeldp.sites import roll_call
-from p2p_labeldp.sites.messages import Hello
+from p2p_labeldp.sites.messages import Hello, HelloFlips
 from p2p_labeldp.sites.roll_call import LineUp
 from p2p_labeldp.sites.services import ANSWER_SECONDS
 from p2p_labeldp.sites.site_list import SiteList
@@ -48,11 +48,13 @@ def moment(at: float) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Visit:
-    """Last message of a site: its time, the seconds by which the site's clock was ahead, and the site's version."""
+    """Last message of a site: its time, the seconds by which the site's clock was ahead, the site's version, and
+    the smallest flip probability that it accepts, if it has named one."""
 
     at: float
     ahead: float
     version: str
+    least_flip: float | None = None
 
 
 class Lobby:
@@ -83,7 +85,9 @@ class Lobby:
         ahead, before = hello.clock - now, self.visits.get(site)
         if before is not None and abs(before.ahead - ahead) < 2:  # such a small change is network delay
             ahead = max(ahead, before.ahead)
-        self.visits[site] = Visit(now, ahead, hello.version)
+        self.visits[site] = Visit(
+            now, ahead, hello.version, hello.least_flip if isinstance(hello, HelloFlips) else None
+        )
         if self.call and site in self._asked:
             with suppress(RemoteProtocolError):  # usually the answer to the call before
                 if site in roll_call.open_reaches([hello.reach], self.sites, self.call):

@@ -5,6 +5,7 @@
     Find        Found           office -> learner
     Listed      Listed          office or site -> learner or relay; both then have the newer list
     Hello       Status          site -> learner, in the lobby
+    HelloFlips  Status          the same, if the invitation allows a range of flip probabilities
     InRound     Data            site -> site or learner, with a message of ``sites.protocol``
     Leave       Data            site -> learner
     Ping        Pong            site -> site
@@ -88,6 +89,12 @@ class Hello(Record, frozen=True):
     clock: Time
     version: Word
     reach: RecordBytes = b""
+
+
+class HelloFlips(Hello, frozen=True):
+    """A ``Hello`` that also has the smallest flip probability that the site accepts. Version 0.5.0 replies ``No``."""
+
+    least_flip: Annotated[float, Meta(ge=0, le=1)] = 1.0
 
 
 class Status(Record, frozen=True):
@@ -199,7 +206,7 @@ class Peers(Record, frozen=True):
 
 Message: TypeAlias = (
     Apply | Find | Found | Listed | Hello | Status | InRound | Leave | Ping | Pong | Forward | Fetch | Mail | Data | No
-    | Cast | Decision | Carry | GetPeers | Peers
+    | HelloFlips | Cast | Decision | Carry | GetPeers | Peers
 )  # fmt: skip
 R = TypeVar("R", bound=Record)
 

@@ -1,4 +1,6 @@
-"""Signs and verifies the announcement (*opening*) of a round. The learner chooses only the round's time and key.
+"""Signs and verifies the announcement (*opening*) of a round.
+
+The learner chooses only the round's time and key, and a flip probability within the invitation's range (``flips``).
 
 Manifest and rosters follow from the invitation and the roll call. A site computes them again and compares. The
 manifest's nonce is a hash of the member sites, so all sites of one round count the votes of the same sites.
@@ -10,7 +12,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import RosterMismatch
+from p2p_labeldp.errors import PrivacyError, RosterMismatch
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, OpenedManifest
@@ -38,13 +40,27 @@ class Round:
     rosters: dict[int, bytes]
     reaches: dict[bytes, Reach]
     sites: SiteRosters | None = None
+    flip_probability: float = 0.0
+    """That of all its rosters."""
 
 
-def sign(line_up: LineUp, reaches: tuple[bytes, ...], *, keys: Keys, round_key: bytes, now: float) -> Opening:
-    """Signs the manifest and rosters of a round that opens at ``now``, Unix seconds."""
+def sign(
+    line_up: LineUp,
+    reaches: tuple[bytes, ...],
+    *,
+    keys: Keys,
+    round_key: bytes,
+    now: float,
+    flip_probability: float | None = None,
+) -> Opening:
+    """Signs the manifest and rosters of a round that opens at ``now``, Unix seconds.
+
+    The default ``flip_probability`` is the largest of the invitation, which all sites accept.
+    """
+    flip = line_up.sites.invitation.flip_probability if flip_probability is None else flip_probability
     manifest = manifests.sign(_manifest(line_up, round_key, now), keys)
     answers = dict(messages.verify(envelope, Reach) for envelope in reaches)
-    planned = _rosters(line_up, hashlib.sha256(manifest).digest(), answers)
+    planned = _rosters(line_up, hashlib.sha256(manifest).digest(), answers, flip)
     return Opening(manifest, tuple(keys.sign(rosters.KIND, messages.encode(roster)) for roster in planned), reaches)
 
 
@@ -53,6 +69,7 @@ def verify(opening: Opening, sites: SiteList, keys: Keys) -> Round:
 
     Raises:
         RemoteProtocolError: A signature is invalid, or the round is not the one that follows from the roll call.
+        PrivacyError: Its flip probability is outside the invitation's range.
     """
     opened = manifests.open_manifest(opening.manifest, keys=keys, learner=sites.invitation.learner)
     if not opening.reaches or opened.manifest.opened > sites.invitation.study.last_start:
@@ -67,11 +84,17 @@ def verify(opening: Opening, sites: SiteList, keys: Keys) -> Round:
         raise RosterMismatch("the manifest differs from the invitation")
     signed = dict(zip(line_up.rosters, opening.rosters, strict=False))
     found = {one: rosters.open_roster(signed[one], keys=keys, opened=opened, cluster=one) for one in signed}
-    if not found or [one.roster for one in found.values()] != list(_rosters(line_up, opened.round_id, reaches)):
+    least, most = sites.invitation.flip_range
+    flip = min((one.roster.flip_probability for one in found.values() if least < most), default=most)
+    if not found or [one.roster for one in found.values()] != list(_rosters(line_up, opened.round_id, reaches, flip)):
         raise RosterMismatch("the rosters do not match the sites' answers to the roll call")
+    if not least <= flip <= most:
+        raise PrivacyError(f"the round has the flip probability {flip:g}, but this site accepts {least:g} to {most:g}")
     sealing_keys = {site: application.sealing_key for site, application in sites.sites.items()}
     pooled = sites.invitation.adversary and SiteRosters(opened, found, site_of=sites.site_of, sealing_keys=sealing_keys)
-    return Round(opened=opened, line_up=line_up, rosters=signed, reaches=reaches, sites=pooled or None)
+    return Round(
+        opened=opened, line_up=line_up, rosters=signed, reaches=reaches, sites=pooled or None, flip_probability=flip
+    )
 
 
 def _manifest(line_up: LineUp, round_key: bytes, opened: float) -> Manifest:
@@ -93,7 +116,7 @@ def _manifest(line_up: LineUp, round_key: bytes, opened: float) -> Manifest:
     )
 
 
-def _rosters(line_up: LineUp, round_id: bytes, reaches: Mapping[bytes, Reach]) -> Iterator[Roster]:
+def _rosters(line_up: LineUp, round_id: bytes, reaches: Mapping[bytes, Reach], flip: float) -> Iterator[Roster]:
     invitation, site_of = line_up.sites.invitation, line_up.sites.site_of
     known = {site: reach.state for site, reach in reaches.items()}
     for cluster, members in line_up.rosters.items():
@@ -104,7 +127,7 @@ def _rosters(line_up: LineUp, round_id: bytes, reaches: Mapping[bytes, Reach]) -
             members=b"".join(members),
             delta=planning.roster_delta(len(members)),
             holding_minimum=planning.holding_minimum(len(members), invitation.study.tolerated_loss),
-            flip_probability=invitation.flip_probability,
+            flip_probability=flip,
             adversary=invitation.adversary,
             states=b"".join(states) if invitation.adversary else b"",
         )

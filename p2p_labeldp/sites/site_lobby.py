@@ -4,6 +4,7 @@ import asyncio
 import math
 import shutil
 import time
+from contextlib import suppress
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
@@ -11,7 +12,7 @@ from p2p_labeldp.errors import PrivacyError, RemoteProtocolError, RosterMismatch
 from p2p_labeldp.sites import codes, guarantee, messages, opening
 from p2p_labeldp.sites.endings import Changes, Say, first_of
 from p2p_labeldp.sites.lobby import CALL_PULSES, absent_after, call_seconds, wrong_clock
-from p2p_labeldp.sites.messages import Apply, Hello, Listed, Opening, Ping, Pong, Status
+from p2p_labeldp.sites.messages import Apply, Declined, Hello, HelloFlips, Listed, Opening, Ping, Pong, Status
 from p2p_labeldp.sites.roll_call import Direct, Reach
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
@@ -87,8 +88,7 @@ class SiteLobby:
         needed = len(state.rows) * (ROW_BYTES + MEMBER_BYTES * len(state.sites.site_of))
         if (lacking := needed - shutil.disk_usage(state.directory).free) > 0:
             raise OSError(f"{str(state.directory)!r} needs {math.ceil(lacking / 1e6)} MB more disk space for a round")
-        hello = Hello(time.time(), __version__, self._reach)
-        status = await self._learner.ask(hello, Status)
+        status = await self._status()
         if status.number != state.sites.number:
             state.take_list((await self._learner.ask(Listed(state.sites.envelope), Listed)).sites)
         own = [f"this site      has no contact with a relay: {why}" for why in self._routes.relay_faults.values()]
@@ -100,6 +100,13 @@ class SiteLobby:
             self._why = status.left_out or ("it came too late" if status.over else "too few sites were present")
         self._show(*status.lines, *own)
         return status
+
+    async def _status(self) -> Status:
+        least, most = self._state.sites.invitation.flip_range
+        if least < most:
+            with suppress(Declined):  # a learner of 0.5.0 does not know this message, and takes the most flips
+                return await self._learner.ask(HelloFlips(time.time(), __version__, self._reach, least), Status)
+        return await self._learner.ask(Hello(time.time(), __version__, self._reach), Status)
 
     async def _answer_calls(self) -> None:
         answered = b"", 0
@@ -139,9 +146,9 @@ class SiteLobby:
             or abs(began - opened) > 2 * ALLOWED_SKEW_SECONDS
         ):
             return False
-        flip = state.sites.invitation.flip_probability
+        flip = agreed.flip_probability
         for size in set(map(len, agreed.line_up.rosters.values())):
-            if not guarantee.covers(state.sites.invitation, size):
+            if not guarantee.covers(state.sites.invitation, size, flip):
                 raise PrivacyError(f"flip probability {flip:g} is too small for the study's epsilon with {size} rows")
-        state.progress.change(opening=shown, began=began, checks_trust=True, vote=b"")
+        state.progress.change(opening=shown, began=began, checks_trust=True, vote=b"", flip_probability=flip)
         return True

@@ -198,7 +198,7 @@ def test_a_shuffle_reveals_more_than_resampling_and_less_than_the_simpler_bound_
     assert 0.999e-3 < multiclass.shuffled_delta(classes, shuffled) <= 1e-3
 
 
-@pytest.mark.parametrize("classes", [3, 256])
+@pytest.mark.parametrize("classes", [2, 3, 256])
 def test_extreme_values_give_a_bound_between_zero_and_the_flip_alone(classes):
     for share, epsilon, (size, pool) in product((0, 1e-300, 1e-9, 1 - 1e-9, 1), (0, 1e-9, 3, 800), ((1, 1), (9, 5))):
         flip = share * (classes - 1) / classes

@@ -25,7 +25,7 @@ from support.rounds.five_sites import (
 )
 
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.protocol.stored_events import GotReceipts, GotSealedLabels, LeftRound, Proposed, SentReports, Voted
@@ -34,27 +34,10 @@ from p2p_labeldp.sites import codes, guarantee, services, site_host
 from p2p_labeldp.sites.ended_study import EndedStudy
 from p2p_labeldp.sites.endings import Ending, Exit
 from p2p_labeldp.sites.learner import Learner, progress_of
-from p2p_labeldp.sites.messages import No, Status
+from p2p_labeldp.sites.messages import Status
 from p2p_labeldp.sites.site_host import SiteHost
 
 AGES = tuple(map(float, range(20, 40)))  # all rows of a site select the same other site with probability 5^-20
-
-
-@pytest.fixture
-def frozen(monkeypatch):
-    """A set of names. These sites enter a round, and then neither send nor answer anything in it."""
-    names, post, answer = set(), SiteHost.post, SiteHost.answer
-
-    async def posted(host, *given, **options):
-        if host._state.directory.name in names:
-            raise PeerUnreachable("frozen")
-        return await post(host, *given, **options)
-
-    monkeypatch.setattr(SiteHost, "post", posted)
-    monkeypatch.setattr(
-        SiteHost, "answer", lambda host, *given: No("") if host._state.directory.name in names else answer(host, *given)
-    )
-    return names
 
 
 @contextlib.contextmanager

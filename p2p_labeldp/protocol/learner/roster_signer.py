@@ -240,7 +240,13 @@ class RosterSigner:
             adversary, states = self._rules.of(members)
             try:
                 envelope, _ = rosters.make(
-                    self._opened, cluster=cluster, members=members, keys=self._keys, adversary=adversary, states=states
+                    self._opened,
+                    cluster=cluster,
+                    members=members,
+                    keys=self._keys,
+                    adversary=adversary,
+                    states=states,
+                    limits=self._rules.limits_of(members),
                 )
             except LabelDPError as exc:  # too small for any privacy, or too large; its peers get no roster
                 self._out.reject(f"cluster {cluster}: {exc}", now)

@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.protocol import pool
-from p2p_labeldp.protocol.messages import STATE_BYTES, GetManifest
+from p2p_labeldp.protocol.messages import STATE_BYTES, FlipLimits, GetManifest
 from p2p_labeldp.protocol.stored_events import Introduced
 from p2p_labeldp.runtime.outbox import Outbox
 
@@ -27,7 +27,7 @@ CAPACITY = 300_000
 
 
 class RuleChoice:
-    """Remembers the state ids of the peers, and which of them insist. ``adversary`` is the configured one."""
+    """Remembers the state ids and limits of the peers, and who insists. ``adversary`` is the configured one."""
 
     def __init__(
         self, *, machine: Outbox, adversary: Adversary | None, tolerated_loss: float, mail: bool = False
@@ -36,22 +36,28 @@ class RuleChoice:
         self._out = machine
         self._tolerated_loss, self._mail = tolerated_loss, mail
         self._known: dict[bytes, tuple[bytes, bool]] = {}
+        self._limits: dict[bytes, FlipLimits | None] = {}
         self._stored = 0
 
     def note(self, request: GetManifest, sender: bytes, now: float) -> None:
         """Stores what a peer says, before it gets the manifest. It does not ask again after the learner's restart."""
         if self.adversary is None or len(request.state) != STATE_BYTES or self._stored >= CAPACITY:
             return
-        if self._known.get(sender) != (request.state, request.insist):
-            name = self._out.name
-            event = Introduced(peer=name, at=now, peer_id=sender, state=request.state, insist=request.insist)
+        state, insist, limits = request.state, request.insist, request.limits
+        if self._known.get(sender) != (state, insist) or self._limits.get(sender) != limits:
+            event = Introduced(peer=self._out.name, at=now, peer_id=sender, state=state, insist=insist, limits=limits)
             self._out.persist(event)
             self.recall(event)
 
     def recall(self, event: Introduced) -> None:
         """Applies a stored event, now or after a restart."""
         self._known[event.peer_id] = event.state, event.insist
+        self._limits[event.peer_id] = event.limits
         self._stored += 1
+
+    def limits_of(self, members: Sequence[bytes]) -> set[FlipLimits | None]:
+        """Returns the limits on flips that these members have sent, and None if one of them has sent none."""
+        return {self._limits.get(member) for member in members}
 
     def of(self, members: Sequence[bytes]) -> tuple[Adversary | None, bytes]:
         """Returns the fields ``adversary`` and ``states`` of the roster of these members."""

@@ -149,6 +149,15 @@ class Ledger:
         releases = self._of(label_id)
         return releases[0].flipped_label if releases else None
 
+    def flip_probability(self, label_id: str) -> float | None:
+        """Returns the flip probability at which the label was released; None if it has no flipped value."""
+        releases = self._of(label_id)
+        return releases[0].flip_probability if releases else None
+
+    def is_within_budget(self, spent: Spent) -> bool:
+        """Whether releases with this guarantee fit into the budget of a label, if there is one."""
+        return self._budget is None or spent.epsilon <= self._budget
+
     def enter(self, release: Flipped | Summed) -> bool:
         """Records a release, which spends the label. Returns False if exactly this release is recorded already.
 

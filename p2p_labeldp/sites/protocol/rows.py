@@ -59,6 +59,9 @@ class RowMember:
         allowed = {round_id.hex() for round_id in (*void, *[self._opened.round_id] * self.released_here)}
         if self._row.ledger.rounds(self._label_id) - allowed:
             return "this site has exchanged labels in another round, and has no proof that the sites voted to cancel it"
+        earlier, flip = self._row.ledger.flip_probability(self._label_id), self.roster.roster.flip_probability
+        if earlier not in (None, flip):
+            return f"this site has flipped its labels with probability {earlier:g}, but the round has {flip:g}"
         return None
 
     def release(self, now: float, *, void: Collection[bytes]) -> Iterator[Event]:

@@ -21,6 +21,7 @@ from p2p_labeldp.protocol.messages import (
     Dealers,
     Digest,
     Done,
+    FlipLimits,
     GetColumns,
     GetDeal,
     GetManifest,
@@ -62,6 +63,8 @@ ROUND_START = st.binary(min_size=8, max_size=32)
 NONCE = st.binary(min_size=16, max_size=16)
 HOST, PORT = st.from_regex(r"\A[a-z0-9_.:-]{1,253}\Z"), st.integers(1, 65535)
 PLACES = st.builds(Place, HOST, PORT)
+LIMIT = st.none() | st.floats(0, allow_infinity=False)
+LIMITS = st.builds(FlipLimits, st.floats(0, 1), LIMIT, LIMIT, st.booleans())
 MESSAGES = {
     GetDeal: st.builds(GetDeal, HASH),
     Deal: st.builds(Deal, HASH, HASH, BLOB, BLOB),
@@ -69,7 +72,9 @@ MESSAGES = {
     **{kind: st.builds(kind, BLOB) for kind in (Summands, Confirmations, Shares)},
     NoSum: st.builds(NoSum, st.sampled_from(Reason)),
     GetManifest: st.builds(GetManifest, HOST, PORT)
-    | st.builds(GetManifest, HOST, PORT, st.binary(min_size=1, max_size=STATE_BYTES), st.booleans()),
+    | st.builds(
+        GetManifest, HOST, PORT, st.binary(min_size=1, max_size=STATE_BYTES), st.booleans(), st.none() | LIMITS
+    ),
     GetColumns: st.just(GetColumns()),
     Columns: st.builds(Columns, st.lists(st.text(max_size=9), max_size=3).map(tuple)),
     GetReading: st.just(GetReading()),

@@ -58,6 +58,7 @@ LETTERS = letters.pack({1: CALL.nonce + CALL.wanted, 3: CALL_REPLY.nonce + CALL_
 MESSAGES = [
     m.GetManifest("127.0.0.1", 7400),
     m.GetManifest("127.0.0.1", 7400, b"state id", True),
+    m.GetManifest("127.0.0.1", 7400, b"state id", True, m.FlipLimits(0.3, 1.0, 2.5)),
     m.GetColumns(),
     m.Columns(("age", "dose")),
     m.GetReading(),

@@ -115,6 +115,7 @@ class Small:
         self.places = {name: Place(HOST, port) for name, port in zip(NAMES, free_ports(3, HOST), strict=False)}
         self.lines = {name: [] for name in SECRETS}
         self.stopped, self.states = asyncio.Event(), {}
+        self.seen_by = {}  # the invitation as a party sees it, if that differs
 
     def start(self, *parties):
         for party in parties:
@@ -127,6 +128,9 @@ class Small:
         # A real crash closes all sockets. asyncio leaves those that it was just accepting to the garbage collector.
         asyncio.get_running_loop().call_later(0.1, gc.collect)
 
+    def _seen(self, party):
+        return self.seen_by.get(party, self.invitation)
+
     async def _serve(self, server, service, work):
         await server.start(*service.place(), tls=self.tls)
         try:
@@ -136,7 +140,7 @@ class Small:
 
     async def _learner(self):
         with closing(Store(Path("learner.key.state"), peer_id=KEYS["learner"].peer_id.hex())) as store:
-            self.learner = Learner(self.invitation, KEYS["learner"], store, self.lines["learner"].append)
+            self.learner = Learner(self._seen("learner"), KEYS["learner"], store, self.lines["learner"].append)
             last = await self._serve(self.learner.server, self.invitation.study.learner, self.learner.run)
             return last and len(last.collector.reports)
 
@@ -144,7 +148,7 @@ class Small:
         await self._serve(Relay(self.invitation, KEYS["relay"]).server, *self.invitation.study.relays, asyncio.Future)
 
     async def _site(self, party):
-        with site_state.opened(Path(party), self.invitation, self.examples) as self.states[party]:
+        with site_state.opened(Path(party), self._seen(party), self.examples) as self.states[party]:
             name, place, say = party if party in NAMES else "Graz", self.places.get(party), self.lines[party].append
             return await take_part(self.states[party], name=name, place=place, say=say, stopped=self.stopped)
 

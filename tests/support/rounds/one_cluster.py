@@ -81,6 +81,7 @@ class Cluster:
         crash: Called with a party's number (None for the learner) and an effect. It returns ``before`` or ``after`` if
             the party crashes there. The party restarts after ``away`` seconds, or never.
         patience: Seconds by which the round can outlast its deadlines. With a quorum, joining then lasts long too.
+        terms: The parameters of the round.
     """
 
     def __init__(
@@ -97,10 +98,12 @@ class Cluster:
         quorum=0,
         seed=0,
         patience=0,
+        terms=TERMS,
     ):
+        self.terms = terms
         self.adversary, self.selections, self.labels, self.old = adversary, selections, labels, old
         self.policies, self.crash, self.away = policies or {}, crash, away
-        parameters = msgspec.structs.replace(TERMS, quorum=quorum).patient(patience, keep_join=False)
+        parameters = msgspec.structs.replace(terms, quorum=quorum).patient(patience, keep_join=False)
         manifest = parameters.manifest(round_key=ROUND.sealing_public, opened=0.0)
         manifest = msgspec.structs.replace(manifest, nonce=manifests.nonce_for(patience, bytes(16)))
         self.envelope = manifests.sign(manifest, LEARNER)
@@ -142,7 +145,7 @@ class Cluster:
             keys=KEYS[party],
             coins=Chosen(party, self.selections[party]),
             example=Example(features=(float(party),), label=self.labels[party]),
-            label_space=LabelSpace(classes=TERMS.classes),
+            label_space=LabelSpace(classes=self.terms.classes),
             host=ADDRESSES[party].host,
             port=1,
             learner=LEARNER_ADDRESS,

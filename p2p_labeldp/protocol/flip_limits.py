@@ -1,0 +1,74 @@
+"""Lets a peer tell the learner which flips it accepts, so that the learner signs no roster that the peer must refuse.
+
+With more than two classes, versions up to 0.5.0 had a looser bound, and therefore flipped more labels for the same
+epsilon. Today's smaller flip probability gives a better model, but two kinds of peers would refuse it:
+
+- A peer of those versions calculates with the looser bound, and finds that the roster misses its target.
+- A peer can have a limit that the larger flip probability met, above all one on the local epsilon.
+
+So a peer sends its ``FlipLimits`` when it requests the manifest, and an older peer is known by sending none. Each
+cluster gets enough flips for all its members, but never more than version 0.5.0 planned. No peer can therefore make the
+model worse than it was.
+
+Anyone can send limits, so they must cost the learner no time. It therefore does not calculate the epsilon of a roster
+for each of them. A limit that the round's target does not meet is met through the local epsilon, which bounds all
+others.
+
+The limits come from a peer's options and from the parameters of its earlier releases, and never from a label. A learner
+that ignores them gains nothing, because each peer still checks its roster.
+"""
+
+from collections.abc import Collection
+
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.planning import RosterPlan
+from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.protocol.messages import FlipLimits
+from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.policy import Policy
+
+
+def of_peer(policy: Policy, ledger: Ledger, label_id: str, *, num_classes: int) -> FlipLimits:
+    """Returns the limits of a peer. Those that do not depend on its roster become one flip probability."""
+
+    def is_accepted(flip: float) -> bool:
+        spent = ledger.spent(label_id, num_classes=num_classes, flip_probability=flip)
+        return policy.against_all_releases(spent.local_epsilon) is None and ledger.is_within_budget(spent)
+
+    least = ledger.flip_probability(label_id)  # a label that is released again must keep its flip
+    if least is None:
+        least = 0.0 if is_accepted(0.0) else planning.least_flip(is_accepted, num_classes)
+    return FlipLimits(least, policy.epsilon, policy.colluder_epsilon, policy.trust_learner)
+
+
+def accepted_flip(plan: RosterPlan, target_epsilon: float, limits: Collection[FlipLimits | None]) -> float:
+    """Returns the flip probability for a roster whose members have sent these ``limits``; None stands for sending none.
+
+    It is at least that of ``plan``, the smallest that meets ``target_epsilon``. A member that would have refused the
+    flips of 0.5.0 too does not count, because more flips would only harm the model.
+    """
+    if plan.num_classes == 2 or not plan.pool:  # every version has the same bound for these
+        return plan.flip_probability
+    needs = [_needs(one, plan, target_epsilon) for one in limits]
+    if all(enough <= plan.flip_probability for _, enough in needs):
+        return plan.flip_probability
+    from p2p_labeldp.legacy.class_bounds import planned_flip  # legacy: what the peers of 0.5.0 accept
+
+    most = planned_flip(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes)
+    return max([plan.flip_probability, *(min(enough, most) for necessary, enough in needs if necessary <= most)])
+
+
+def _needs(limits: FlipLimits | None, plan: RosterPlan, target_epsilon: float) -> tuple[float, float]:
+    """Returns two flip probabilities: below the first, a member of 0.5.0 with these limits refused its roster, and from
+    the second on, the member accepts it.
+
+    They differ for a limit on colluders, because their epsilon can be a little smaller than the local one.
+    """
+    if limits is None:
+        return 0.0, 1.0
+    necessary, has_target = limits.least_flip, plan.rule is Rule.MALICIOUS or limits.trust_learner
+    if limits.epsilon is not None and not (has_target and target_epsilon <= limits.epsilon):
+        necessary = max(necessary, planning.flip_for_local_epsilon(limits.epsilon, plan.num_classes))
+    if limits.colluder_epsilon is None:
+        return necessary, necessary
+    return necessary, max(necessary, planning.flip_for_local_epsilon(limits.colluder_epsilon, plan.num_classes))
