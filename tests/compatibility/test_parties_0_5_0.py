@@ -19,6 +19,7 @@ from support.commands import unhurried
 from support.commands.forked import Command
 from support.commands.peer_command import ADDRESS
 from support.features import WINDOWS
+from support.network.free_ports import free_ports
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.cli.app import main
@@ -46,9 +47,9 @@ def released_code(tmp_path_factory):
 def play(tmp_path, monkeypatch, released_code):
     """Returns a function that runs a round of three peers, and returns the learner's result and the peers' outcomes."""
     monkeypatch.chdir(tmp_path)
-    Path("features.csv").write_text("age\n" + "".join(f"{age}\n" for age in range(30, 60)))
+    Path("features.csv").write_text("age,pulse\n" + "".join(f"{40 + row % 5},{60 + row % 7}\n" for row in range(30)))
     for number in range(3):
-        Path(f"{number}.json").write_text(json.dumps({"features": [40.0 + number], "label": str(number)}))
+        Path(f"{number}.json").write_text(json.dumps({"features": [40.0 + number, 62.0], "label": str(number)}))
         assert main(["keygen", f"{number}.key"]) == 0
     logs = (tmp_path / f"logs-{number}" for number in itertools.count())
 
@@ -60,11 +61,15 @@ def play(tmp_path, monkeypatch, released_code):
 
     def play(learner, peers, *options, out="out"):
         settings = ["--classes", CLASSES, "--epsilon=1", "--clusters=1", "--set=clusters.minimum_size=3"]
-        own = ["--listen=127.0.0.1:0", "--json", "--out", out, *unhurried.SETTINGS]
+        at, *ports = free_ports(4)
+        own = [f"--listen=127.0.0.1:{at}", "--json", "--out", out, *unhurried.SETTINGS]
         serving = start(learner, "learner", "features.csv", *settings, *own)
-        common = ["--classes", CLASSES, "--listen=127.0.0.1:0", "--learner", serving.says(ADDRESS)[1], "--json"]
+        common = ["--classes", CLASSES, "--learner", serving.says(ADDRESS)[1], "--json"]
         common += ["--max-epsilon=2", *options]
-        started = [start(old, "peer", f"{n}.json", "--key", f"{n}.key", *common) for n, old in enumerate(peers)]
+        started = [
+            start(old, "peer", f"{n}.json", "--key", f"{n}.key", f"--listen=127.0.0.1:{ports[n]}", *common)
+            for n, old in enumerate(peers)
+        ]
         outcomes = [json.loads(peer.output())["outcome"] for peer in started]
         return (json.loads(serving.output()) if "reported" in outcomes else None), outcomes
 
