@@ -72,7 +72,7 @@ class _Serving(Serving):
     quiet: answers.Quiet
 
 
-@grouped("table", RoundOptions, after={"context": round_source.ORDER})
+@grouped("table", RoundOptions, after={"context": round_source.ORDER, "end_command": "label"})
 @grouped(
     "serving",
     _Serving,

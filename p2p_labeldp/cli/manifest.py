@@ -89,7 +89,7 @@ File = Annotated[str, typer.Argument(metavar="FILE", help="The signed manifest."
 
 
 @app.command("create", help=CREATE_HELP)
-@grouped("table", round_source.RoundOptions, after={"as_json": round_source.ORDER})
+@grouped("table", round_source.RoundOptions, after={"as_json": f"{round_source.ORDER} label"})
 def create(
     configuration: Annotated[
         str, typer.Argument(metavar="NAME|PATH|TABLE", help="Configuration, or table of features.")

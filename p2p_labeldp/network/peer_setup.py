@@ -1,14 +1,15 @@
 """Everything a peer needs to join a round: keys, example, addresses, limits and stored state."""
 
+from __future__ import annotations
+
 import os
 from dataclasses import dataclass, field, replace
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
-from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import flip_limits, roster
 from p2p_labeldp.protocol.manifest import OpenedManifest
@@ -22,6 +23,9 @@ from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn, SteppedOut
 from p2p_labeldp.randomness import Randomness
 from p2p_labeldp.runtime.address import Address, has_port
+
+if TYPE_CHECKING:  # its module loads aiohttp, which a run without sockets does not need
+    from p2p_labeldp.network.own_features import GivenRow
 
 A_MOMENT_SECONDS = 0.1  # after the end of a round, so that rounding of clock readings does not matter
 

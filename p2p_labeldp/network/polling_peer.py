@@ -1,15 +1,19 @@
 """What ``run_peers`` needs to know about a peer that only sends requests to its learner, as in private updates."""
 
+from __future__ import annotations
+
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Name
-from p2p_labeldp.network.own_features import GivenRow
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.machine import StateMachine
+
+if TYPE_CHECKING:  # its module loads aiohttp, which a run without sockets does not need
+    from p2p_labeldp.network.own_features import GivenRow
 
 NOWHERE = "not-listening", 1
 """The address that such a peer gives. Its learner never calls it, and programs rely on this value."""

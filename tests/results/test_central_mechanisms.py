@@ -134,7 +134,7 @@ def test_ten_classes_are_planned_by_their_certified_bound(tiny):
     done = run(chosen, engine="population", seed=0, data_directory=str(tiny))
     assert done.result.views[0].method.startswith("certified bound: resampling, 10 classes")
     for cluster in done.result.clusters:
-        plan = plan_roster(cluster.size, 8.0, 0.05, num_classes=10, rule="0.2.0")
+        plan = plan_roster(cluster.size, 8.0, 0.05, num_classes=10, rule="curious")
         assert (cluster.flip_probability, cluster.epsilon) == (plan.flip_probability, 8.0)
 
 

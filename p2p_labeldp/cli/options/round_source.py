@@ -43,7 +43,7 @@ NewState: TypeAlias = Annotated[
     bool, typer.Option("--new-state", help="Create a new state file if the key's old one is lost.")
 ]
 _PUBLIC = ".public.json"  # ``public_round.SUFFIX``, whose module is slow to import
-ORDER = "label classes epsilon clusters leave_out keep read sheet separator decimal encoding"
+ORDER = "classes epsilon clusters leave_out keep read sheet separator decimal encoding"
 """The ``RoundOptions`` that the commands have."""
 
 
