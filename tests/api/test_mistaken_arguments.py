@@ -140,8 +140,10 @@ def test_one_value_is_taken_for_a_list_of_numbers_or_texts():
     assert package.load("iris", "data.peers=30").data.peers == 30
     with pytest.raises(ConfigurationError, match=r"^sizes: '8,16' given; a list is needed"):
         package.measure(sizes="8,16")
-    with pytest.raises(ConfigurationError, match=r"^leave_out: 'id' given; a list is needed"):
-        Choices(leave_out="id")
+    with pytest.raises(ConfigurationError, match=r"^read: 'id' given; a list is needed"):
+        Choices(read="id")
+    with pytest.warns(UserWarning, match="^leave_out: 'xy' is read as one column for each letter"):
+        assert Choices(leave_out="xy").leave_out == "xy"
 
 
 async def test_one_contact_is_read_as_one_address(tmp_path):

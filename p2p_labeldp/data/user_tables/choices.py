@@ -10,7 +10,7 @@ from typing import cast
 from p2p_labeldp.data.user_tables.findings import Finding, quoted, short, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import folded, normalised
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, warn_caller
 from p2p_labeldp.plain_values import classes_in
 from p2p_labeldp.remedies import Wording
 
@@ -54,8 +54,13 @@ class Choices:
         if isinstance(classes := cast("object", self.classes), str):
             classes_in(classes, field="classes")
         for name in ("leave_out", "keep", "read"):
-            if isinstance(text := getattr(self, name), str) and text[1:]:  # it would be read as a list of its letters
-                raise ConfigurationError(f"{text[:80]!r} given; a list is needed, such as ['a', 'b']", field=name)
+            if isinstance(text := getattr(self, name), str) and text[1:]:  # it is read as a list of its letters
+                remedy = "a list is needed, such as ['a', 'b']"
+                if name == "read":  # no letter is a valid entry
+                    raise ConfigurationError(f"{text[:80]!r} given; {remedy}", field=name)
+                warn_caller(
+                    [f"{name}: {text[:80]!r} is read as one column for each letter; otherwise {remedy}"], UserWarning
+                )
 
 
 @dataclass(slots=True, kw_only=True)
