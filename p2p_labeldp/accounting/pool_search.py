@@ -10,14 +10,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from p2p_labeldp.accounting import five_digits
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsilon
-
-if TYPE_CHECKING:
-    from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 
 LEAST_FLIP = 1e-12
 LEAST_EPSILON = 1e-9
@@ -27,7 +24,22 @@ LONGEST = 0.7  # largest secant step, on a log scale
 FIRST_SLOPE = -10.0  # initial guess for the slope of ln delta against ln flip or ln epsilon
 
 
-def least_flip(roster: ClassRoster, epsilon: float, delta: float) -> float:
+class PooledRoster(Protocol):
+    """What a search or a bound needs of ``multiclass_rosters.ClassRoster``, which explains the names."""
+
+    size: int
+    holding: int
+    num_classes: int
+    case: Case
+    members: int
+    least: int
+    known: int
+
+    def failing_pool(self, flip_probability: float, epsilon: float, delta: float) -> int | None: ...
+    def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float: ...
+
+
+def least_flip(roster: PooledRoster, epsilon: float, delta: float) -> float:
     """Returns the smallest flip probability of five significant digits at which ``roster`` meets (epsilon, delta).
 
     A solution always exists: with K classes, a flip probability of (K-1)/K makes the output independent of the label.
@@ -46,7 +58,7 @@ def least_flip(roster: ClassRoster, epsilon: float, delta: float) -> float:
     return min(most, five_digits.number(step))
 
 
-def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) -> float:
+def least_epsilon(roster: PooledRoster, flip_probability: float, delta: float) -> float:
     """Returns the smallest epsilon, to ``PRECISION``, at which ``roster`` meets ``delta``; at most the local epsilon.
 
     The roster must miss ``delta`` at epsilon 0, and the flip probability must be above 0.
@@ -88,7 +100,7 @@ def _least_epsilon(
     return min(most, value(_least_step(value, step_of, between, most / 2, excess, failing_pool, pool)))
 
 
-def _usual_pool(roster: ClassRoster) -> int:
+def _usual_pool(roster: PooledRoster) -> int:
     """Guesses the number of answering members with the largest delta: slightly above the roster's minimum."""
     if roster.case in (Case.LATE, Case.POOL):
         return roster.least

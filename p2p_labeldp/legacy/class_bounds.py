@@ -41,11 +41,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from functools import lru_cache
 
 import numpy as np
 
-from p2p_labeldp.accounting import planning, pool_search
 from p2p_labeldp.accounting.added_delta import added_delta
 from p2p_labeldp.accounting.distributions import binomial
 from p2p_labeldp.accounting.distributions.binomial import Floats, half_width, log_factorials, log_pmf, pmf
@@ -53,38 +51,18 @@ from p2p_labeldp.accounting.distributions.bit_draws import LARGEST_N, TAIL, BitS
 from p2p_labeldp.accounting.distributions.block_divergences import Ints
 from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING, coefficients
 from p2p_labeldp.accounting.multiclass import Classes
-from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
+from p2p_labeldp.accounting.pool_search import PooledRoster
 from p2p_labeldp.accounting.roster_cases import Case
-from p2p_labeldp.accounting.rule import Rule
 
 SUMS = 1e-14
 REPORT_CELLS = 16
 LARGEST_EXPONENT = 600.0  # keeps exp() within the range of a double
 
 
-class EarlierRoster(ClassRoster):
-    """A roster with an agreed pool, as the versions 0.3.0 to 0.5.0 calculated it."""
-
-    earlier = True
-
-
-@lru_cache(maxsize=1024)
-def roster(size: int, holding_minimum: int, num_classes: int, rule: Rule, colluders: int = 0) -> EarlierRoster:
-    """Returns the calculator that earlier versions had for a roster with an agreed pool."""
-    return EarlierRoster(size, holding_minimum, colluders, num_classes, Case.POOL, rule)
-
-
-@lru_cache(maxsize=4096)
-def planned_flip(size: int, holding_minimum: int, target_epsilon: float, num_classes: int) -> float:
-    """Returns the flip probability that a learner of 0.5.0 plans for an agreed pool, which its peers accept."""
-    allowed = planning.roster_delta(size) * (1 - planning.MARGIN)
-    return pool_search.least_flip(roster(size, holding_minimum, num_classes, Rule.MALICIOUS), target_epsilon, allowed)
-
-
 class EarlierBounds:
     """Bounds on one roster's delta by the number of members that answer, at a fixed flip probability and epsilon."""
 
-    def __init__(self, roster: ClassRoster, flip_probability: float, epsilon: float) -> None:
+    def __init__(self, roster: PooledRoster, flip_probability: float, epsilon: float) -> None:
         self._roster = roster
         classes = Classes(cluster_size=roster.size, num_classes=roster.num_classes, flip_probability=flip_probability)
         self.local = classes.local_delta(epsilon)

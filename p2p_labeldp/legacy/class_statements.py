@@ -17,7 +17,7 @@ from p2p_labeldp.accounting.ranges import check_flip
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE, against_learner, all_views
 from p2p_labeldp.config import Config
-from p2p_labeldp.legacy import class_bounds
+from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results.result import ClusterResult, ViewResult
@@ -101,7 +101,7 @@ def _fits(plan: RosterPlan, epsilon: float, delta: float, colluders: int = 0) ->
     flip = check_flip(plan.flip_probability, classes)
     if not plan.pool:  # the bound of the earlier rules has not changed
         return planning.roster_fits(size, holding, flip, epsilon, delta, colluders, num_classes=classes, rule=plan.rule)
-    return class_bounds.roster(size, holding, classes, plan.rule, colluders).fits(flip, epsilon, delta)
+    return earlier_rosters.roster(size, holding, classes, plan.rule, colluders).fits(flip, epsilon, delta)
 
 
 def _epsilon(plan: RosterPlan, delta: float, colluders: int = 0) -> float:
@@ -111,4 +111,4 @@ def _epsilon(plan: RosterPlan, delta: float, colluders: int = 0) -> float:
         return planning.roster_epsilon(size, holding, flip, delta, colluders, num_classes=classes, rule=plan.rule)
     if _fits(plan, 0.0, delta, colluders):
         return 0.0
-    return pool_search.least_epsilon(class_bounds.roster(size, holding, classes, plan.rule, colluders), flip, delta)
+    return pool_search.least_epsilon(earlier_rosters.roster(size, holding, classes, plan.rule, colluders), flip, delta)

@@ -52,7 +52,7 @@ def accepted_flip(plan: RosterPlan, target_epsilon: float, limits: Collection[Fl
     needs = [_needs(one, plan, target_epsilon) for one in limits]
     if all(enough <= plan.flip_probability for _, enough in needs):
         return plan.flip_probability
-    from p2p_labeldp.legacy.class_bounds import planned_flip  # legacy: what the peers of 0.5.0 accept
+    from p2p_labeldp.legacy.earlier_rosters import planned_flip  # legacy: what the peers of 0.5.0 accept
 
     most = planned_flip(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes)
     return max([plan.flip_probability, *(min(enough, most) for necessary, enough in needs if necessary <= most)])

@@ -51,15 +51,15 @@ def flip_probability(study: Study) -> float:
     classes = len(study.classes)
     if classes == 2:
         return least_flip_probability(study)
-    from p2p_labeldp.legacy import class_bounds  # legacy: the bound with which those sites check a roster
+    from p2p_labeldp.legacy import earlier_rosters  # legacy: the bound with which those sites check a roster
 
     def planned(size: int) -> float:
         minimum = planning.holding_minimum(size, study.tolerated_loss)
-        return class_bounds.planned_flip(size, minimum, study.epsilon, classes)
+        return earlier_rosters.planned_flip(size, minimum, study.epsilon, classes)
 
     def is_enough(size: int, flip: float) -> bool:
         minimum = planning.holding_minimum(size, study.tolerated_loss)
-        earlier = class_bounds.roster(size, minimum, classes, Rule.MALICIOUS)
+        earlier = earlier_rosters.roster(size, minimum, classes, Rule.MALICIOUS)
         return earlier.fits(flip, study.epsilon, planning.roster_delta(size))
 
     return _for_all_sizes(study, planned, is_enough)

@@ -23,7 +23,7 @@ from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.multiclass_pool import PoolBound
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.legacy import class_bounds
+from p2p_labeldp.legacy import earlier_rosters
 
 VECTORS = json.loads(Path(__file__).with_name("many_classes.json").read_text())
 
@@ -163,10 +163,10 @@ def test_every_roster_that_version_0_5_accepted_is_still_accepted():
     for _ in range(40):
         size, classes = rng.choice([2, 3, 5, 12, 40, 130]), rng.choice([3, 4, 10, 256])
         holding, epsilon = rng.randint(1, size), math.exp(rng.uniform(math.log(0.01), math.log(12)))
-        flip = class_bounds.planned_flip(size, holding, epsilon, classes)
+        flip = earlier_rosters.planned_flip(size, holding, epsilon, classes)
         assert planning.roster_fits(size, holding, flip, epsilon, size**-2, num_classes=classes, rule="malicious")
         for rule, colluders in product((Rule.MALICIOUS, Rule.CURIOUS), (0, 1)):
-            earlier = class_bounds.roster(size, holding, classes, rule, colluders).delta(flip, epsilon)
+            earlier = earlier_rosters.roster(size, holding, classes, rule, colluders).delta(flip, epsilon)
             found = planning.roster_profile(size, holding, flip, epsilon, colluders, num_classes=classes, rule=rule)
             assert found <= earlier * (1 + planning.MARGIN) + 1e-15
 
@@ -174,7 +174,7 @@ def test_every_roster_that_version_0_5_accepted_is_still_accepted():
 @pytest.mark.parametrize(("classes", "earlier", "today"), [(10, 0.5298, 0.3031), (100, 0.97253, 0.64286)])
 @pytest.mark.slow
 def test_the_flips_for_150_members_fall_and_those_of_version_0_5_stay_known(classes, earlier, today):
-    assert class_bounds.planned_flip(150, 113, 1.0, classes) == earlier
+    assert earlier_rosters.planned_flip(150, 113, 1.0, classes) == earlier
     assert planning.plan_roster(150, 1.0, 0.25, num_classes=classes, rule="malicious").flip_probability == today
 
 

@@ -23,7 +23,7 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.cli.app import main
-from p2p_labeldp.legacy import class_bounds
+from p2p_labeldp.legacy import earlier_rosters
 
 RELEASE = "3129413d"
 CLASSES = ",".join("0123456789")
@@ -86,7 +86,7 @@ def assert_all_reported(played, flip, *, by, out="out"):
 
 
 def earlier_flip():
-    return class_bounds.planned_flip(3, 3, 1.0, 10)
+    return earlier_rosters.planned_flip(3, 3, 1.0, 10)
 
 
 def test_new_parties_use_the_new_flips(play):

@@ -12,7 +12,7 @@ from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.events import Signed
-from p2p_labeldp.legacy import class_bounds
+from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network import options
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -35,7 +35,7 @@ def fewest():
 
 
 def earlier():
-    return class_bounds.planned_flip(SIZE, MINIMUM, 1.0, 10)
+    return earlier_rosters.planned_flip(SIZE, MINIMUM, 1.0, 10)
 
 
 def chosen(*limits, plan=None):
@@ -110,7 +110,7 @@ def test_a_peer_that_distrusts_a_curious_learner_has_its_limit_on_the_local_epsi
 
 
 def test_a_limit_on_colluders_that_only_the_earlier_flips_meet_gets_them():
-    earlier_bound = class_bounds.roster(SIZE, MINIMUM, 10, Rule.MALICIOUS, 1)
+    earlier_bound = earlier_rosters.roster(SIZE, MINIMUM, 10, Rule.MALICIOUS, 1)
     limit = local_epsilon(earlier(), 10) - 0.02
     assert earlier_bound.fits(earlier(), limit, 1 / SIZE**2)
     assert played(policies={2: Policy(colluders=1, colluder_epsilon=limit)}) == (earlier(), SIZE)
@@ -151,7 +151,7 @@ def test_manifest_check_expects_the_flips_that_the_peer_will_get(tmp_path, monke
     assert main(["keygen", "k"]) == 0
     ten_classes = ["by-hand", "--set=data.name=digits-10"]
     assert main(["manifest", "create", *ten_classes, "--key", "k", "--out", "round"]) == 0
-    most = class_bounds.planned_flip(3, 3, 1.0, 10)
+    most = earlier_rosters.planned_flip(3, 3, 1.0, 10)
     check = ["manifest", "check", "round", "--learner", options.keys_of("k")[1], "--classes", ",".join(TEN.classes)]
     for margin, status in ((0.01, 0), (-0.01, 1)):
         assert main([*check, f"--max-local-epsilon={local_epsilon(most, 10) + margin}"]) == status

@@ -14,7 +14,7 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import PrivacyError
-from p2p_labeldp.legacy import class_bounds
+from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.sites import flips, guarantee, messages, opening, roll_call
 from p2p_labeldp.sites.learner import Learner
@@ -45,7 +45,7 @@ def test_an_invitation_allows_a_range_whose_end_the_earlier_bound_accepts():
     (least, most), study = invitation.flip_range, invitation.study
     assert least < most - 0.05
     for size in range(study.minimum_size, study.most_rows + 1):
-        earlier = class_bounds.roster(size, planning.holding_minimum(size, study.tolerated_loss), 10, Rule.MALICIOUS)
+        earlier = earlier_rosters.roster(size, planning.holding_minimum(size, study.tolerated_loss), 10, Rule.MALICIOUS)
         assert earlier.fits(most, study.epsilon, 1 / size**2)
         assert guarantee.covers(invitation, size, least)
     text = " ".join(guarantee.sentences(invitation))

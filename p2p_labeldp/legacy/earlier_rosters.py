@@ -1,0 +1,27 @@
+"""Rosters with an agreed pool and more than two classes, calculated with the earlier bound of ``class_bounds``."""
+
+from functools import lru_cache
+
+from p2p_labeldp.accounting import planning, pool_search
+from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
+from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.accounting.rule import Rule
+
+
+class EarlierRoster(ClassRoster):
+    """A roster with an agreed pool, as the versions 0.3.0 to 0.5.0 calculated it."""
+
+    earlier = True
+
+
+@lru_cache(maxsize=1024)
+def roster(size: int, holding_minimum: int, num_classes: int, rule: Rule, colluders: int = 0) -> EarlierRoster:
+    """Returns the calculator that earlier versions had for a roster with an agreed pool."""
+    return EarlierRoster(size, holding_minimum, colluders, num_classes, Case.POOL, rule)
+
+
+@lru_cache(maxsize=4096)
+def planned_flip(size: int, holding_minimum: int, target_epsilon: float, num_classes: int) -> float:
+    """Returns the flip probability that a learner of 0.5.0 plans for an agreed pool, which its peers accept."""
+    allowed = planning.roster_delta(size) * (1 - planning.MARGIN)
+    return pool_search.least_flip(roster(size, holding_minimum, num_classes, Rule.MALICIOUS), target_epsilon, allowed)
