@@ -145,8 +145,8 @@ class Exchange:
         if self._flipped_byte is None or type(self).flip is not _OWN_FLIP:
             self._flipped_byte = np.array([self.flip()], np.uint8)
         byte = np.frombuffer(bytes([wanted]) if isinstance(wanted, bool) else wanted, np.uint8)
-        info = answer_info(self.roster.roster.round_id, self.roster.digest, asker)
-        return self._keys.seal(self._round_key, bytearray(((byte & 1) * self._flipped_byte).data), info=info)
+        label = (byte & 1) * self._flipped_byte
+        return seal_label(label, asker, roster=self.roster, keys=self._keys, round_key=self._round_key)
 
     def draw(self) -> bytes:
         """Selects a member uniformly from the roster, possibly the peer itself.
@@ -194,6 +194,14 @@ class Exchange:
 
 
 _OWN_FLIP = Exchange.flip
+
+
+def seal_label(
+    label: npt.NDArray[np.uint8], asker: bytes, *, roster: OpenedRoster, keys: KeyRing, round_key: bytes
+) -> bytes:
+    """Seals an array of one byte for the learner, bound to the member that asked. Only the cipher reads the byte."""
+    info = answer_info(roster.roster.round_id, roster.digest, asker)
+    return keys.seal(round_key, bytearray(label.data), info=info)
 
 
 def _rows(items: Sequence[bytes]) -> npt.NDArray[np.uint8]:

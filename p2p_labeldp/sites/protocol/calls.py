@@ -4,21 +4,24 @@ A site sends every other site one call. It has one byte for each of the caller's
 among the rows of the called site, or ``NOBODY`` if the member is elsewhere. For each byte, the reply has a newly
 sealed label: the flipped one, or 0. A site answers its own rows in the same way.
 
-So the lengths of calls, replies and stored events depend only on the public numbers of rows. All flipped labels are in
-memory beforehand, and a byte is looked up in a table, so the work does not depend on the selections either. Calls and
-replies are encrypted between the two sites, because the learner has the key of the sealed labels.
+So the lengths of calls, replies and stored events depend only on the public numbers of rows. A call can be repeated
+and timed, so the code that makes or answers one treats selections and flipped labels as a peer does
+(``protocol.peer.resampling``): they stay in arrays, and no branch and no address depends on them. Calls and replies are
+encrypted between the two sites, because the learner has the key of the sealed labels.
 """
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 
+import numpy as np
+
 from p2p_labeldp.crypto.keys import MemberKeys
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.messages import AnyMessage, Message, Refusal, SiteCall, SiteCallReply
 from p2p_labeldp.protocol.peer.channel import PrivateChannel
-from p2p_labeldp.protocol.report import answer_info
+from p2p_labeldp.protocol.peer.resampling import seal_label
 from p2p_labeldp.protocol.stored_events import GotSealedLabels
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.outbox import Outbox
@@ -57,8 +60,9 @@ class SiteCalls:
     ) -> None:
         self._out, self._rosters, self._keys = machine, rosters, keys
         self._selected, self._on_complete = selected, on_complete
-        # By cluster, the label for each byte of a call. It is 0 for a row of another cluster, as for ``NOBODY``.
-        self._labels = {cluster: bytearray(NOBODY + 1) for cluster in rosters.rosters}
+        self._selected_sites, self._selected_rows = np.array(selected, np.uint8).reshape(-1, 2).T
+        # By cluster, the flipped label of each of this site's rows. It is 0 for a row of another cluster.
+        self._labels = {cluster: np.zeros(len(members), np.uint8) for cluster in rosters.rosters}
         for place, member in enumerate(members):
             self._labels[member.roster.roster.cluster][place] = member.exchange.flip()
         self._me = rosters.places[keys.peer_id]
@@ -98,15 +102,18 @@ class SiteCalls:
         for place in self._hurry:
             self._out.clear_alarm(f"call {place}")
 
-    def _wanted(self, site: int) -> bytes:
-        return bytes((NOBODY, row)[place == site] for place, row in self._selected)
+    def _wanted(self, site: int) -> bytearray:
+        elsewhere = (self._selected_sites != site).view(np.uint8)
+        return bytearray((self._selected_rows | elsewhere * np.uint8(NOBODY)).data)  # ``NOBODY`` has all bits set
 
-    def _seal(self, caller: int, wanted: bytes) -> bytes:
-        opened, sealed_labels = self._rosters.opened, []
-        for row, place in zip(self._rosters.rows[caller], wanted, strict=True):
+    def _seal(self, caller: int, wanted: bytes | bytearray) -> bytes:
+        round_key, sealed_labels = self._rosters.opened.manifest.round_key, []
+        # For each row of the caller, a 1 at the wanted place. There is none for ``NOBODY``, so the label is then 0.
+        selections = np.frombuffer(wanted, np.uint8)[:, None] == np.arange(len(self._selected), dtype=np.uint8)
+        for row, selection in zip(self._rosters.rows[caller], selections.view(np.uint8), strict=True):
             roster = self._rosters.roster_of[row]
-            label, info = self._labels[roster.roster.cluster][place], answer_info(opened.round_id, roster.digest, row)
-            sealed_labels.append(self._keys.seal(opened.manifest.round_key, bytes([label]), info=info))
+            label = np.bitwise_or.reduce(selection * self._labels[roster.roster.cluster], keepdims=True)
+            sealed_labels.append(seal_label(label, row, roster=roster, keys=self._keys, round_key=round_key))
         return b"".join(sealed_labels)
 
     def _channel(self, place: int) -> PrivateChannel:

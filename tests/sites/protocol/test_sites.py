@@ -147,6 +147,26 @@ def test_a_call_gets_a_label_only_for_a_row_of_the_same_cluster(monkeypatch, req
     assert called([0, 0], sender=LEARNER) == Refusal("not_in_roster")
 
 
+def test_no_label_and_no_selection_reaches_a_cipher_as_bytes(monkeypatch):
+    """Python takes a ``bytes`` of length one from a table by its value, so the time could depend on that value."""
+    seen = set()
+
+    def watch(owner, name):
+        cipher = getattr(owner, name)
+
+        def watched(self, first, content, **options):
+            if len(content) == 1:
+                seen.add((name, type(content)))
+            return cipher(self, first, content, **options)
+
+        monkeypatch.setattr(owner, name, watched)
+
+    watch(type(keys_of(0)), "seal")
+    watch(PrivateChannel, "encrypt")
+    run.StudyRun(study(*[(0,)] * 4), secrets=0).run(PHASE_SECONDS / 2)
+    assert seen == {("seal", bytearray), ("encrypt", bytearray)}
+
+
 def test_the_learner_accepts_no_report_before_the_certificate_and_nothing_from_outsiders(waiting):
     digest, ask = waiting.round_of(0)[1].digest, partial(waiting.network.request, id_of(LEARNER))
     assert ask(SiteReports(digest, (b"x", b"y")), id_of(0)) == Refusal("not_yet", retry=True)
