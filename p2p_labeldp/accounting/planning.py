@@ -48,7 +48,15 @@ from p2p_labeldp.accounting import flip_search, pool_search
 from p2p_labeldp.accounting.bisection import doubled, smallest, smallest_integer
 from p2p_labeldp.accounting.five_digits import number, step_of
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
-from p2p_labeldp.accounting.ranges import LEAST_FLIP, check_count, check_delta, check_epsilon, check_flip, check_target
+from p2p_labeldp.accounting.ranges import (
+    LEAST_FLIP,
+    check_count,
+    check_delta,
+    check_epsilon,
+    check_flip,
+    check_target,
+    usual_delta,
+)
 from p2p_labeldp.accounting.roster_cases import Case, cases
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_of_flags, takes_flags
@@ -121,7 +129,7 @@ def roster_delta(size: int) -> float:
     """
     if check_count(size, "cluster_size") < 2:
         raise ClusterTooSmall("a cluster of 1 cannot hide whose label is reported; use 2 members or more")
-    return 1 / size**2
+    return usual_delta(size)
 
 
 @lru_cache(maxsize=4096, typed=True)  # every peer calls this; typed, so that False does not match a cached 0.0

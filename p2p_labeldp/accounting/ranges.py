@@ -24,6 +24,11 @@ def check_target(epsilon: float, field: str = "target_epsilon") -> float:
     return float(epsilon)
 
 
+def usual_delta(size: int) -> float:
+    """Returns 1/s^2, the delta of a cluster of s members. ``planning.roster_delta`` also checks the size."""
+    return 1 / size**2
+
+
 def check_delta(delta: float, field: str = "delta") -> float:
     """Returns ``delta`` if it is in [0, 1)."""
     return check_number(delta, field, least=0, below=1)

@@ -11,7 +11,7 @@ from p2p_labeldp.accounting import cluster, coalition, planning
 from p2p_labeldp.accounting.bisection import smallest_integer
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import fair_bits
-from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target
+from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import as_roster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
@@ -83,7 +83,8 @@ def plan(
         planner = _Planner(size, classes, size, target_delta, as_roster(rule, classes))
     else:
         planner = _Planner(size, classes, holding, target_delta, rule)
-    if tolerated_loss is not None and target_delta == 1 / size**2:  # a round's faster search can end a little higher
+    if tolerated_loss is not None and target_delta == usual_delta(size):
+        # A round's faster search can end a little higher.
         roster = planning.plan_roster(size, target, tolerated_loss, num_classes=num_classes, rule=rule)
         flips = {LEARNER: roster.flip_probability}
     else:

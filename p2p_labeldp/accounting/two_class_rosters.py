@@ -27,6 +27,7 @@ from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import local_delta, loss_at_epsilon
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING, deltas_by_count
+from p2p_labeldp.accounting.ranges import usual_delta
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.roster_colluders import remainder
 from p2p_labeldp.accounting.rule import Rule
@@ -75,7 +76,7 @@ class TwoClassRoster:
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
     def _least_that_fits(self, flip_probability: float, epsilon: float, local: float) -> float:
-        usual = 1 / self.size**2
+        usual = usual_delta(self.size)
         low, high = (0.0, usual) if self.fits(flip_probability, epsilon, usual) else (usual, local)
         low = max(low, LEAST_DELTA)
         while high > 1.01 * low:

@@ -21,6 +21,7 @@ from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
 from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import peer_source, population_source, table
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError, check_integer
@@ -127,7 +128,7 @@ def audit(
     trials: int = _TRIALS,
     flip_probability: float | None = None,
     delta: float | None = None,
-    confidence: float = 0.99,
+    confidence: float = AUDIT_CONFIDENCE,
     seed: int = 0,
     engine: str = "population",
     peers: int | None = None,

@@ -37,6 +37,7 @@ from p2p_labeldp.auditing.error_bars.umbrella import STEPS
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import PEERS
 from p2p_labeldp.errors import ConfigurationError
@@ -140,7 +141,7 @@ def measure(
     flip_probability: float | None = None,
     epsilon: float | None = None,
     trials: int = _TRIALS,
-    confidence: float = 0.99,
+    confidence: float = AUDIT_CONFIDENCE,
     seed: int = 0,
     steps: int = STEPS,
     engine: str = "population",

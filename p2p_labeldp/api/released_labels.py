@@ -21,7 +21,7 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.ledger.history import check_peers
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
-from p2p_labeldp.accounting.ranges import check_count, check_target
+from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import as_roster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warn_of_default
@@ -90,7 +90,7 @@ class ReleasedLabels:
     @property
     def delta(self) -> float:
         """Delta of the release: 1/s^2 for resampling, where s is the smallest cluster size; else ``sums_delta``."""
-        return 1 / self.release.smallest**2 if isinstance(self.release, LabelRounds) else self.sums_delta
+        return usual_delta(self.release.smallest) if isinstance(self.release, LabelRounds) else self.sums_delta
 
     def scorer(self, metric: str = "accuracy") -> Callable[[Any, Any, Any], float]:
         """Returns a scorer for ``cross_val_score`` that reads released labels only, so it costs no further privacy.

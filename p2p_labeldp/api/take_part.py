@@ -21,6 +21,7 @@ from p2p_labeldp.api.peer_outcome import Course
 from p2p_labeldp.api.peer_outcome import PeerOutcome as PeerOutcome  # programs import it from here
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.data.user_tables.own_row import OwnRow, real_names
+from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.events import Ended, Event, Outcome, Reason
 from p2p_labeldp.network import deployed_peers, options
@@ -61,7 +62,7 @@ async def take_part(
     max_local_epsilon: float | None = None,
     colluders: int | None = None,
     max_colluder_epsilon: float | None = None,
-    minimum_size: int = 3,
+    minimum_size: int = DEFAULT_MINIMUM_SIZE,
     trust_learner: bool = False,
     label_budget: float | None = None,
     enrolment: str | None = None,

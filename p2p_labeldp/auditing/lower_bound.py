@@ -23,10 +23,10 @@ import scipy  # loads its slow parts at their first use
 
 from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.observations import Reals
+from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.errors import ConfigurationError, check_integer
 
-CONFIDENCE = 0.99
-"""Default confidence. At 0.95, one in forty audits of a perfectly private mechanism would give a bound above 0."""
+CONFIDENCE = AUDIT_CONFIDENCE
 
 
 def clopper_pearson_low(successes: Any, trials: int, alpha: float) -> Reals:

@@ -14,6 +14,7 @@ from p2p_labeldp.cli.options.data_source import Mechanism, warn_of_keys
 from p2p_labeldp.cli.output.answers import Json, Quiet, answer, refusing
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table
 
 HELP = """\
@@ -64,7 +65,9 @@ def command(
         typer.Option(metavar="F", help="Flip probability, 0 to 1 - 1/K. Default: 0.1, or that of --mechanism."),
     ] = None,
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
-    confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of interval and bound.")] = 0.99,
+    confidence: Annotated[
+        float, typer.Option(metavar="C", help="Confidence of interval and bound.")
+    ] = AUDIT_CONFIDENCE,
     seed: measuring.Seed = 0,
     engine: measuring.Engine = "population",
     peers: measuring.Peers = None,

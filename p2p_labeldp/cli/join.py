@@ -81,6 +81,7 @@ def command(
 ) -> int:
     import asyncio
 
+    from p2p_labeldp.accounting.ranges import usual_delta
     from p2p_labeldp.protocol.messages import Place
     from p2p_labeldp.protocol.peer.policy import check_delta
     from p2p_labeldp.reports.epsilon_scale import delta_warning
@@ -123,7 +124,7 @@ def command(
     lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
     for sentence in (*guarantee.sentences(invited), *notes):
         lines.say(sentence)
-    delta = 1 / study.minimum_size**2
+    delta = usual_delta(study.minimum_size)
     if warning := delta_warning(delta, "--max-delta "):
         lines.say(f"warning: {warning}")
     if trust_learner and (invited.adversary or max_epsilon is None):

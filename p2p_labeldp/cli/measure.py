@@ -16,6 +16,7 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.defaults import AUDIT_CONFIDENCE
 from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
@@ -92,7 +93,9 @@ def command(
     peers: measuring.Peers = None,
     mechanism: Mechanism = None,
     seed: measuring.Seed = 0,
-    confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of each measured epsilon.")] = 0.99,
+    confidence: Annotated[
+        float, typer.Option(metavar="C", help="Confidence of each measured epsilon.")
+    ] = AUDIT_CONFIDENCE,
     jobs: Annotated[int, typer.Option(metavar="N", help="Sizes measured at the same time, each in a process.")] = 1,
     dask: answers.Dask = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the rows as one JSON object.")] = False,

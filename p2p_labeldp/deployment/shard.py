@@ -4,6 +4,7 @@ from pathlib import Path
 
 import msgspec
 
+from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.deployment import example_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 
@@ -15,7 +16,7 @@ class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     max_local_epsilon: float | None = None
     colluders: int | None = None
     max_colluder_epsilon: float | None = None
-    minimum_size: int = 3
+    minimum_size: int = DEFAULT_MINIMUM_SIZE
     trust_learner: bool = False
     max_delta: float | None = None
     mechanism: str | None = None

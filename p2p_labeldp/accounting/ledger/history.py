@@ -14,6 +14,7 @@ import msgspec
 from p2p_labeldp.accounting.ledger import sum_of_releases
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, Release, UpdateRounds
+from p2p_labeldp.accounting.ranges import usual_delta
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 
 AnyRelease: TypeAlias = LabelRounds | MaskedSums | NoisySteps | PureRelease | UpdateRounds
@@ -75,7 +76,7 @@ class History:
     def default_delta(self) -> float | None:
         """1/s^2, where s is the size of the smallest cluster; None if there is no cluster or if s = 1."""
         sizes = [release.smallest for release in self.releases if isinstance(release, LabelRounds)]
-        return 1 / min(sizes) ** 2 if min(sizes, default=1) > 1 else None
+        return usual_delta(min(sizes)) if min(sizes, default=1) > 1 else None
 
     @property
     def subsets(self) -> set[Subset]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
+from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.network.options import policy_of as policy_of
 from p2p_labeldp.reports.epsilon_scale import NEGLIGIBLE_ABOVE
 
@@ -92,7 +93,7 @@ class Limits:
     max_local_epsilon: MaxLocalEpsilon = None
     colluders: Colluders = None
     max_colluder_epsilon: MaxColluderEpsilon = None
-    minimum_size: MinimumSize = 3
+    minimum_size: MinimumSize = DEFAULT_MINIMUM_SIZE
     trust_learner: TrustLearner = False
     max_delta: MaxDelta = None
     mechanism: Mechanism = None

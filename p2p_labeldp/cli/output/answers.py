@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.defaults import MAX_ACCOUNTED_SIZE
 from p2p_labeldp.errors import (
     ClusterTooSmall,
     ConfigurationError,
@@ -46,8 +47,7 @@ OPTIONS = {
 }
 """Option that sets each parameter, for error messages."""
 
-MAX_CLUSTER_SIZE = 10**7
-"""Largest cluster size that the commands accept. Computing its epsilon takes some seconds."""
+MAX_CLUSTER_SIZE = MAX_ACCOUNTED_SIZE
 LEAST_FLIP = 1e-300
 EVERYONE = "the learner and all other peers, also malicious ones"
 """Adversary of a local guarantee."""

@@ -32,6 +32,7 @@ from functools import lru_cache
 
 from p2p_labeldp.accounting import masked_sums, planning
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import randomized_response
@@ -42,7 +43,6 @@ from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_
 from p2p_labeldp.wording import counted
 
 LEAST_SIZE = 2
-DEFAULT_MINIMUM_SIZE = 3  # with two members, each one knows whose flipped label the other one reports
 MECHANISMS = "resampling", "masked_counts"  # those that a learner can announce to its peers
 MAX_NAME = 40  # characters of a class name in messages; the learner could choose very long ones
 

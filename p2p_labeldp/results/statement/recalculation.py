@@ -15,6 +15,7 @@ from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.labels import MAX_CLASSES
+from p2p_labeldp.defaults import MAX_ACCOUNTED_SIZE
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
@@ -27,8 +28,7 @@ from p2p_labeldp.results.statement.content import Engine, StatedCluster, Stateme
 from p2p_labeldp.wording import counted
 
 TOLERANCE = 1e-9
-MAX_CLUSTER_SIZE = 10**7
-"""Largest cluster that is calculated, so that a file cannot cause unlimited work."""
+MAX_CLUSTER_SIZE = MAX_ACCOUNTED_SIZE
 
 
 def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[Check]:

@@ -1,0 +1,13 @@
+"""Defaults and limits that several layers share. This module imports nothing, so a command's help can show them."""
+
+DEFAULT_MINIMUM_SIZE = 3
+"""Smallest cluster that a peer accepts. With two members, each one knows whose flipped label the other one reports."""
+
+AUDIT_CONFIDENCE = 0.99
+"""Default confidence. At 0.95, one in forty audits of a perfectly private mechanism would give a bound above 0."""
+
+MAX_FAN_OUT = 16
+"""Most gossip partners in a period. With this limit, a learner cannot make peers flood each other."""
+
+MAX_ACCOUNTED_SIZE = 10**7
+"""Largest cluster whose epsilon is calculated, in some seconds. So no option or file can cause unlimited work."""
