@@ -296,6 +296,11 @@ class Collector(StateMachine):
             if has_port(peer.host):
                 self.send(peer, Refusal("too_late"), lambda *_: None, now, now + GRACE_SECONDS)
 
+    @property
+    def unfinished(self) -> list[Address]:
+        """The peers of the round that have neither reported nor said that they abstain or leave."""
+        return [peer for peer in self._still_waiting() if peer.peer_id not in self._gone]
+
     def _still_waiting(self) -> list[Address]:
         if not self.rosters:
             return self._signer.recorded_addresses()

@@ -84,6 +84,7 @@ class OwnRecord:
                 sequence=record.sequence,
                 over_by=context.opened.manifest.opened + context.opened.manifest.limit,
                 round_secret=peer.round_secret,
+                learner=context.learner.peer_id,
             )
         )
 
