@@ -1,6 +1,6 @@
 """Runs state machines: it moves their signed messages, keeps their time and passes their events to a store.
 
-It knows no protocol. A state machine may import the modules at this level, but none of the three folders of hosts.
+It imports no protocol. A state machine may import the modules at this level, but none of the three folders of hosts.
 
 machine.py, effects.py     what all state machines share
 outbox.py                  what a part of a state machine may do

@@ -21,8 +21,8 @@ JITTER = 0.75, 1.25  # random factor of each pause
 FIRST_TICK_PERIODS = 1.5  # periods over which a phase's first exchanges are spread, which would else come at once
 TICKS_A_PHASE = 9  # about six exchanges bring all new records to all members
 LAST_PERIODS = 12  # slow gossip ends this many periods before the join deadline
-# Shortest pause, in multiples of the time that the last exchanges took. Without it, 455 peers on a busy computer sent
-# 72,611 messages, and none reported.
+# Shortest pause, in multiples of the time that the last exchanges took. Without it, peers on a busy computer would
+# start exchanges faster than they finish them, and the growing queues would make them miss their deadlines.
 BUSY_TIMES = 4.0
 ALARM = "gossip"
 

@@ -73,7 +73,7 @@ async def _as_ordered(
 
 def main() -> int:
     """Entry point of the learner process in a local run."""
-    from p2p_labeldp.engines.processes.learner import as_process, print_address  # which Windows cannot import
+    from p2p_labeldp.engines.processes.learner import as_process, print_address
 
     given = [word for word in sys.argv[5:] if not word.startswith("--")]
     secret = bytes.fromhex(given[0]) if given else randomness.secure().identity()
