@@ -7,7 +7,9 @@ Where the key applies comes from ``config/scopes.py``.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
+from pathlib import Path
 
 import msgspec
 
@@ -22,7 +24,8 @@ INTRODUCTION = """\
 
 This page is for looking up a setting. It lists every key with its default, its meaning and its allowed values.
 "The paper" is [Label differential privacy via clustering](https://arxiv.org/abs/2110.02159). In the section
-`[updates]`, it means [Bhowmick et al.](https://arxiv.org/abs/1812.00984) instead.
+`[updates]`, it means [Bhowmick et al.](https://arxiv.org/abs/1812.00984) instead. The [glossary](../glossary.md)
+defines the terms.
 
 A configuration is a TOML file with the sections below, of which only `[data]` is required. A command takes the path of
 such a file, or the name of a built-in configuration; `p2p-labeldp configs` lists these names. An unknown key is an
@@ -35,7 +38,8 @@ To change one key on the command line, add `--set SECTION.KEY=VALUE`, for exampl
 `none` restores the key's default. The one exception is `mechanism.kind`, where `none` is the name of a mechanism.
 
 The column "applies to" says in which commands a key has an effect, with the engines in brackets if it needs certain
-ones. "Both pipelines" means all commands that take a configuration, for rounds of labels and for private updates.
+ones. It means rounds of labels unless it says otherwise, and in the section `[updates]` it means private updates.
+"Both pipelines" means all commands that take a configuration, for rounds of labels and for private updates.
 `manifest create` and Python's `open_round` count as `learner`, and `simulate` counts as `run`. If you give a key that
 has no effect, in a file, with `--set` or from Python, a warning or an error names it and says what to use instead. The
 same holds for two settings that contradict each other. The built-in configurations serve several commands, so their
@@ -48,7 +52,18 @@ such a key unset. Some keys show a default that holds only in the usual case, an
 
 def page() -> str:
     """Returns the page as Markdown."""
-    return "\n".join([INTRODUCTION, *_sections(Config)])
+    return "\n".join([INTRODUCTION, *map(_with_links, _sections(Config))])
+
+
+def _with_links(text: str) -> str:
+    """Turns each path of a page of the manual into a link, whose text is the title of that page."""
+
+    def link(found: re.Match[str]) -> str:
+        lines = (Path(__file__).parents[1] / found[1]).read_text(encoding="utf-8").splitlines()
+        title = next(line[2:] for line in lines if line.startswith("# "))
+        return f"[{title}](../{found[1]}{found[2] or ''})"
+
+    return re.sub(r"docs/([\w/-]+\.md)(#[\w-]+)?", link, text)
 
 
 def _sections(parent: type[Section]) -> Iterator[str]:
@@ -71,7 +86,8 @@ def _rows(section: type[Section]) -> Iterator[tuple[str, str, str, str]]:
             meaning += f"\n\nAllowed: {allowed}."
         default = "—" if field.default is None else f"`{json.dumps(field.default)}`"
         key = f"{section.PATH}.{field.name}"
-        yield f"`{key}`", default, _applies_to(SCOPES[key]), meaning
+        usual = "private updates: " if section.PATH == "updates" else "rounds of labels: "
+        yield f"`{key}`", default, _applies_to(SCOPES[key]).removeprefix(usual), meaning
 
 
 def _applies_to(scope: Scope) -> str:

@@ -40,8 +40,8 @@ class Conditions(Section, frozen=True, kw_only=True):
     """Seconds that are added to each message between two regions. This needs at least two ``regions``."""
 
     without_port: Annotated[float, Real(at_least=0, at_most=1, unit="share of the peers")] = 0.0
-    """Share of the peers that have no open port, so that the learner carries their calls. It needs ``exchange.mail``.
-    These peers are spread evenly over the rows, regardless of their clusters."""
+    """Share of the peers that have no open port, so that the learner carries their calls. These peers are spread evenly
+    over the rows, regardless of their clusters."""
 
     def __post_init__(self) -> None:
         super().__post_init__()

@@ -15,8 +15,8 @@ class Data(Section, frozen=True, kw_only=True):
     one of the image sets ``mnist``, ``fashion-mnist`` and ``cifar-10``."""
 
     csv: Annotated[str | None, Text()] = None
-    """Path of your own table, relative to the working directory, or to your home directory after ``~/``. Despite the
-    key's name, the table can also be a workbook or have another supported format."""
+    """Path of your own table, relative to the working directory. Despite the key's name, the table can also be a
+    workbook or have another supported format."""
 
     label: Annotated[str | None, Text()] = None
     """Name of the table's column that holds the private labels. It is required with ``csv``."""
@@ -26,8 +26,8 @@ class Data(Section, frozen=True, kw_only=True):
     default the classes are read from the label column, which reveals that each of them occurs."""
 
     leave_out: Annotated[tuple[str, ...], Texts()] = ()
-    """Columns of the table that are neither used nor published. Columns that cannot be features, such as identifiers,
-    are left out automatically, and a note names each of them. To use such a column anyway, see ``data.keep``."""
+    """Columns of the table that are neither used nor published. docs/reference/reading-tables.md#how-columns-are-read
+    lists those that are left out automatically."""
 
     keep: Annotated[tuple[str, ...], Texts()] = ()
     """Columns to use as features although they would be left out automatically, because they look like identifiers,
@@ -44,9 +44,7 @@ class Data(Section, frozen=True, kw_only=True):
     """Encoding of a text file, by any name that Python knows, such as ``utf-8``. By default it is detected."""
 
     read: Annotated[tuple[str, ...], Texts()] = ()
-    """Corrections to how the table is read. ``COLUMN:OLD=NEW`` reads the value OLD as NEW in that column.
-    ``COLUMN:OLD=`` treats the value OLD as missing. ``COLUMN:number`` and ``COLUMN:category`` set the type of a column,
-    which is otherwise detected."""
+    """Corrections to how the table is read, in the forms of ``--read``; see docs/guide/tables.md#answer-questions."""
 
     sheet: Annotated[str | None, Text()] = None
     """Name of the sheet to read from a workbook, or of the file to read from an archive. It is needed only if there is
@@ -57,12 +55,11 @@ class Data(Section, frozen=True, kw_only=True):
     make a trial faster, and its model less accurate."""
 
     test_share: Annotated[float, Real(at_least=0, below=1)] = 0.2
-    """Share of the rows that are held out to test the model. Their labels are not protected. With 0, every label is
-    protected, but no accuracy is measured. A larger share makes the test more exact, but leaves fewer rows for
-    training. The image sets ignore this key, because they come with their own test rows.
+    """Share of the rows that are held out to test the model. Their labels are not protected; see
+    docs/guide/tables.md#held-out-rows. A larger share makes the test more exact, but leaves fewer rows for training.
+    The image sets ignore this key, because they come with their own test rows.
 
-    In private updates, the features of held-out rows are not protected either, and 0 is allowed only with
-    ``updates.public_table``.
+    In private updates, their features are not protected either.
     """
 
     verify: Annotated[bool, Truth()] = True

@@ -13,30 +13,12 @@ class Mechanism(Section, frozen=True, kw_only=True):
     it."""
 
     kind: Annotated[str, MechanismKey()] = "resampling"
-    """The mechanism that protects the labels. Two mechanisms run on every engine and with real peers:
+    """The mechanism that protects the labels: ``resampling``, ``masked_counts``, ``masked_feature_sums``,
+    ``uniform_rr``, ``cluster_rr``, ``one_stage_rr`` or ``two_stage_rr``. docs/optional/mechanisms.md describes them,
+    says where each runs, and explains the saved value ``own``.
 
-    - ``resampling``: each peer flips its label, and reports the flipped label of a random member of its cluster. This
-      is Algorithm 2 of the paper.
-    - ``masked_counts``: each cluster reveals only a noisy count of each class, and no party sees the exact counts.
-
-    The others run only on the engine ``population``:
-
-    - ``masked_feature_sums``: for each class, the peers add up the feature vectors of the people in that class. They
-      reveal only these sums, with noise.
-    - ``uniform_rr``: each peer flips its own label and reports the result. The letters ``rr`` stand for randomized
-      response.
-    - ``cluster_rr``: a trusted party sees all labels, and adds noise to the class frequencies of each cluster. It then
-      redraws some labels at random from these noisy frequencies. This is Algorithm 1 of the paper.
-    - ``one_stage_rr``: a flip chooses only among the classes that are common in the cluster. A trusted party, which
-      sees all labels, finds these classes from noisy counts.
-    - ``two_stage_rr``: like ``one_stage_rr``, but without a trusted party. Some members first report their flipped
-      labels, and the common classes are estimated from these reports.
-    - ``none``: the labels stay unchanged. With your own table this is allowed only in a seeded run, which has no
-      privacy anyway.
-
-    To use a mechanism that you wrote yourself, pass it with the option ``--mechanism``. Such a run saves the value
-    ``own`` for this key. That value does not load your mechanism, so to repeat the run, you must pass ``--mechanism``
-    again.
+    With ``none``, the labels stay unchanged. With your own table this is allowed only in a seeded run, which has no
+    privacy anyway.
     """
 
     flip_probability: Annotated[float | None, Real(at_least=0, below=1)] = None
@@ -50,26 +32,22 @@ class Mechanism(Section, frozen=True, kw_only=True):
     Unless you give a ``flip_probability``, the default is 1, because publications usually compare mechanisms at this
     value.
 
-    The delta that goes with this epsilon depends on the mechanism. For ``resampling``, delta is 1/s^2 in a cluster of s
-    members. For ``masked_feature_sums``, delta is ``mechanism.delta``. For the other mechanisms, delta is 0.
+    The delta that goes with this epsilon depends on the mechanism. docs/optional/mechanisms.md#overview lists it.
     """
 
     tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = 0.05
-    """Share of a cluster's members that may drop out of a round. The noise is chosen so that the guarantee still holds
-    without them, so a larger share needs more noise. If more members drop out, the cluster sends no reports. The
-    default is small because the peers of a simulation all stay. With ``resampling``, the default is 0.25 where peers
-    can leave: in a deployment, and if ``conditions.leaving`` is set. ``LabelDPClassifier`` and ``release_labels`` have
-    an argument of the same name, whose default is 0."""
+    """Share of a cluster's members that may drop out of a round. A larger share needs more noise; see
+    docs/guide/deploy.md#if-peers-leave. The default is small because the peers of a simulation all stay. With
+    ``resampling``, the default is 0.25 where peers can leave: in a deployment, and if ``conditions.leaving`` is set."""
 
     colluding_share: Annotated[float, Real(at_least=0, below=1)] = 0.05
-    """For ``masked_counts`` and ``masked_feature_sums``: share of malicious peers that the guarantee tolerates. In
-    these mechanisms, a group of peers produces the noise together, and this share of the group may work with the
-    learner. The honest members must produce enough noise on their own, so a larger share needs more noise."""
+    """For ``masked_counts`` and ``masked_feature_sums``: share of malicious peers that the guarantee tolerates. A
+    larger share needs more noise; see docs/optional/masked-sums.md#who-sees-what."""
 
     one_group: Annotated[bool | None, Truth()] = None
     """For ``masked_counts``: whether all peers produce the noise as one group. Otherwise each cluster is a group of its
-    own. One group is safer, because malicious peers can choose their cluster and could nearly fill a small cluster. The
-    default is true for up to 512 peers, and false for more, because deployed peers refuse a group of more than 512."""
+    own. One group is safer; see docs/optional/masked-sums.md#how-many-malicious-peers-are-tolerated. The default is
+    true for up to 512 peers, and false for more, because deployed peers refuse a group of more than 512."""
 
     floor: Annotated[float, Real(above=0, at_most=0.5)] = 0.01
     """For ``cluster_rr``: when a label is redrawn, every class has at least this probability (tau in the paper). With K
@@ -83,7 +61,7 @@ class Mechanism(Section, frozen=True, kw_only=True):
 
     noise_share: Annotated[float, Real(above=0, below=1)] = 0.5
     """For ``cluster_rr``: share of epsilon that is spent on publishing the noisy class frequencies of each cluster. The
-    rest is spent on the labels themselves. The default divides epsilon evenly."""
+    rest is spent on the labels themselves."""
 
     delta: Annotated[float | None, Real(at_least=1e-15, below=1)] = None
     """For ``masked_feature_sums``: the delta of the guarantee. It should be well below 1/n for n peers. The default is
@@ -91,10 +69,10 @@ class Mechanism(Section, frozen=True, kw_only=True):
 
     colluders: Annotated[int | None, Whole(at_least=0)] = None
     """For ``masked_counts``: every group must tolerate at least this many malicious members, however small the group
-    is. ``colluding_share`` alone is not enough, because the learner decides who is in a group and could put all its
-    helpers into a small group. The default depends on the command:
+    is. docs/optional/masked-sums.md#how-many-malicious-peers-are-tolerated says why. The default depends on the
+    command:
 
-    - For ``deploy``, it is ``colluding_share`` times the number of peers.
+    - For ``deploy``, it is ``colluding_share`` times the number of peers in the smallest group.
     - For ``learner``, it is ``colluding_share`` times ``exchange.quorum``, provided that all peers form one group.
     - In all other cases it is 0.
     """

@@ -11,8 +11,7 @@ MagnitudeKind: TypeAlias = Literal["absolute", "relative"]
 
 
 class Updates(Section, frozen=True, kw_only=True):
-    """Settings for private updates, which protect the features as well as the labels. In each round, some peers send a
-    randomized update of the model, called a report, and the learner adds noise to the average of these reports.
+    """Settings for the training that docs/optional/updates.md describes.
 
     The defaults below are those for a built-in data set. For your own table, the defaults of ``rounds``,
     ``sampling_rate``, ``learning_rate`` and ``budget`` are chosen from its numbers of rows and features.
@@ -51,7 +50,7 @@ class Updates(Section, frozen=True, kw_only=True):
     the update is simply the gradient."""
 
     local_rate: Annotated[float, Real(above=0, at_most=1e100)] = 0.1
-    """Step size of a peer's own gradient steps. It has no effect if ``local_steps`` is 1."""
+    """Step size of a peer's own gradient steps."""
 
     learning_rate: Annotated[float, Real(above=0, at_most=1e100)] = 0.5
     """Step size with which the learner moves the model along the noisy average of the reports."""
@@ -75,16 +74,14 @@ class Updates(Section, frozen=True, kw_only=True):
     much noise ``central_epsilon`` would have needed. A value of 0 gives no central guarantee."""
 
     budget: Annotated[float | None, Real(above=0)] = None
-    """Largest local epsilon that a peer spends on all its reports together. When this budget is used up, the peer sends
-    only empty answers, which look like reports to everyone but the learner. With your own table, the default budget
-    pays for 1.5 × ``sampling_rate`` × ``rounds`` reports, rounded up. That is normally three reports. With a built-in
-    data set, there is no limit by default. But the built-in configuration ``updates``, which ``federate`` runs if you
-    name no data, sets a budget of 18."""
+    """Largest local epsilon that a peer spends on all its reports together. With your own table, the default budget
+    pays for 1.5 × ``sampling_rate`` × ``rounds`` reports, rounded up. With a built-in data set, there is no limit by
+    default. But the built-in configuration ``updates``, which ``federate`` runs if you name no data, sets a budget of
+    18."""
 
     breach_distance: Annotated[float, Real(above=0, at_most=2)] = 0.5
-    """A guess counts as a reconstruction of an update if it is within this distance of the update's true direction. The
-    default corresponds to an angle of 29 degrees. This key affects only the value ``reconstruction`` in the JSON
-    result, which is not a guarantee of the run."""
+    """A guess counts as a reconstruction of an update if it is within this distance of the update's true direction.
+    This key affects only the value ``reconstruction`` in the JSON result, which is not a guarantee of the run."""
 
     round_seconds: Annotated[float | None, Real(above=0, at_most=1e6)] = None
     """Longest time that a round waits for missing peers, in seconds. The default is 60 s plus 0.3 s for each peer. Such
@@ -96,12 +93,11 @@ class Updates(Section, frozen=True, kw_only=True):
     default grows with the number of peers, so that their requests do not overload the learner."""
 
     masked: Annotated[bool, Truth()] = False
-    """Whether the peers add the noise themselves and hide their updates under masks that cancel in the sum. The central
-    epsilon then holds against the learner too, so single updates are not randomized. ``mechanism.tolerated_loss`` and
+    """Whether the peers add the noise themselves and hide their updates under masks that cancel in the sum; see
+    docs/optional/updates-in-depth.md#updates-under-masks. ``mechanism.tolerated_loss`` and
     ``mechanism.colluding_share`` say how many peers may be missing or malicious. This mode is off by default, because
     it runs only on the engines ``population`` and ``virtual``."""
 
     public_table: Annotated[str | None, Text()] = None
-    """Path of a table that needs no protection, and has the same columns as ``data.csv``, including the label. The
-    classes, the categories and the scales of the features are then taken from this table, which also serves to test the
-    model. By default, held-out rows of your table serve this purpose, and so lose their protection."""
+    """Path of a table that needs no protection, and takes the place of the held-out rows; see
+    docs/optional/updates.md#which-rows-are-protected."""

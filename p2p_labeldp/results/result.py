@@ -88,7 +88,7 @@ class ViewResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     method_code: MethodCode | None = None
     """The method for programs: ``exact``, ``bound``, ``local`` (the peer's own flip), ``own_noise`` (its share of a
     sum's noise), ``encryption``, ``trusted``, ``unchanged`` (no privacy) or ``claimed`` (by a user's mechanism). Left
-    out in signed statements, and in results of earlier versions."""
+    out in signed statements."""
 
 
 class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -108,7 +108,7 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     majority: float | None
     """Accuracy of always predicting the most frequent true label; null whenever ``non_private`` is null."""
     held_out: int | None = None
-    """Number of held-out rows; missing in older results."""
+    """Number of held-out rows."""
 
 
 class LearnerResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -226,20 +226,20 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The conditions of the network and their effects, in every run on the virtual engine; otherwise left out."""
     rule: str = ""
     """Sentences that name the weakest rule of the clusters, and say when epsilon holds and whether that is proved. Left
-    out for mechanisms other than resampling, and in results of earlier versions."""
+    out for mechanisms other than resampling."""
     turnout: Turnout | None = None
     """Who fell silent, which clusters were lost and how many labels may be spent; only from a real learner."""
     gossip: GossipResult | None = None
     """How many peers knew their whole cluster when the rosters were signed; left out if no peers gossiped."""
     learner: LearnerResult | None = None
-    """How the model was trained; left out if none was trained, and in results of earlier versions."""
+    """How the model was trained; left out if none was trained."""
     open_to_all: bool | None = None
     """Whether a real learner could let anyone join, and so add members of its own. It is false if the round needed
-    enrolments by another key. Left out for simulations and studies, and in results of earlier versions."""
+    enrolments by another key. Left out for simulations and studies."""
     mechanism: str | None = None
-    """The ``mechanism.kind``, or ``permute`` for a trusted shuffler; left out in results of earlier versions."""
+    """The ``mechanism.kind``, or ``permute`` for a trusted shuffler."""
     plain_notes: dict[str, str] | None = None
-    """The words of the report page for each of the ``notes`` that names an option; not in earlier results."""
+    """The words of the report page for each of the ``notes`` that names an option."""
 
     @property
     def study(self) -> bool:

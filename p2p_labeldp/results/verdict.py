@@ -67,7 +67,7 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     risk: RiskFigures | None = None
     """Ranking and calibration; only for a user's table with two classes, if the held-out rows have both."""
     plain_advice: dict[str, str] | None = None
-    """The words of the report page for each ``advice`` that names an option; not in earlier results."""
+    """The words of the report page for each ``advice`` that names an option."""
 
     def advising(self, advice: Sequence[str]) -> Verdict:
         """Returns the verdict with this advice."""

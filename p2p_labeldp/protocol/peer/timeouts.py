@@ -8,7 +8,7 @@ from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import Retries
 
 ASK_TRIES = 4  # tries of a call without a reply that fit into the exchange phase
-TIMED_TRIES = 2  # the same for the shorter phase of a timetable, where more tries would leave too little time for a reply
+TIMED_TRIES = 2  # the same for the shorter phase of a timetable; more would leave too little time for a reply
 REPEATS = 2  # every version repeats a refused call at least this often within ``silence_seconds``
 # The long pause of a request to the learner is a third of the time that is left. Below 5 s, it would fill its queue.
 _LEARNER_TRIES, _LEARNER_SECONDS = 3, 5.0
