@@ -272,8 +272,8 @@ def as_begun(
     """Returns the round that was ``planned`` from ``config``, with the defaults of the version that has begun it."""
     from p2p_labeldp.network import learner
 
-    if (signed := learner.signed_manifest(setup)) is None or signed.patience:
+    if (signed := learner.signed_manifest(setup)) is None or 0 < signed.patience == planned.deployed_terms.patience:
         return planned
-    from p2p_labeldp.legacy import signed_rounds  # legacy: no earlier version signed a patience
+    from p2p_labeldp.legacy import signed_rounds  # legacy: earlier versions signed a shorter patience, or none
 
     return signed_rounds.as_signed(planned, config, signed, loss_is_given=loss_is_given, say=say)

@@ -9,7 +9,9 @@ made_up_members.py a learner that adds members of its own, and the enrolments th
 scenario.py        draws a round and its faults from a seed
 scenario_run.py    runs one such round and checks it
 pool_witness.py    records calls, endorsements and certificates for these checks
-sum_scenario.py    the same for masked counts
+letter_run.py      runs a round with mail, whose faults letter_faults.py draws
+visit_run.py       runs a round of hourly visits, whose faults visit_faults.py draws
+sum_scenario.py    draws, runs and checks a round of masked counts
 studies/           the same for studies among sites
 node_faults.py     draws the faults of a seed for a user's own nodes
 search.py          runs many rounds

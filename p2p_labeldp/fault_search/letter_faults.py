@@ -2,6 +2,8 @@
 
 They add these three things to the scenarios of ``pauses``. So in most of them everybody comes back and nobody lies, and
 every cluster must get its pool. The others have the faults of ``any`` too. ``letter_run`` simulates them.
+
+Those are the scenarios of the even seeds. The odd seeds have the rounds of hourly visits of ``visit_faults``.
 """
 
 import random
@@ -13,7 +15,7 @@ from msgspec import structs
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.fault_search import pauses
+from p2p_labeldp.fault_search import pauses, visit_faults
 from p2p_labeldp.runtime.virtual.faults import LEARNER, AnyFault, Crash, Tampering, Visits
 
 PRESET = "letters"
@@ -33,6 +35,8 @@ def draw(
     """
     if local.terms.adversary != "malicious":
         raise ConfigurationError("letters need the adversary malicious; leave it out", field="--adversary")
+    if local.seed is not None and local.seed % 2:
+        return visit_faults.draw(local, rng)
     conditions, visitors = Conditions(without_port=rng.choice(_SHARES_WITHOUT_PORT)), rng.choice(_SHARES_OF_VISITORS)
     local = replace(local, terms=structs.replace(local.terms, mail=MAIL_SECONDS), conditions=conditions)
     local, drawn = pauses.draw(local, rng, lasts=lasts + MAIL_SECONDS * bool(visitors), faults_of=faults_of)

@@ -17,6 +17,7 @@ from p2p_labeldp.protocol.stored_events import (
     Replied,
     StepEnded,
     Summed,
+    Visited,
     Waited,
 )
 
@@ -66,7 +67,8 @@ class MemoryStore:
                     event
                     for event in self._log
                     if not isinstance(
-                        event, OpenedWith | Heard | Introduced | Recorded | Replied | StepEnded | Posted | Waited
+                        event,
+                        OpenedWith | Heard | Introduced | Recorded | Replied | StepEnded | Visited | Posted | Waited,
                     )
                 ]
         self._log.append(fact)

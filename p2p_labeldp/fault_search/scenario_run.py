@@ -197,9 +197,7 @@ class ScenarioRun:
                 return
             reply = self.network.reached(self._ids[LEARNER], setup.manifest_request(), self._ids[party])
             if reply is None:
-                waited = self.network.now - self._first_asked.setdefault(party, self.network.now)
-                rest = waiting.pause_after(waited, kinds=bool(self.study.terms.patience))
-                self.network.at(self.network.now + max(AGAIN_SECONDS, rest), self._start, party)
+                self._ask_again(party)
                 return
             self._first_asked.pop(party, None)
             assert isinstance(reply, ManifestReply)
@@ -218,6 +216,12 @@ class ScenarioRun:
             skew=late + self._skew(self._ids[party]),
             disk_seconds=sum(fault.seconds for fault in faults if isinstance(fault, SlowDisk) and fault.party == party),
         )
+
+    def _ask_again(self, peer: int) -> None:
+        """Repeats the start of a peer that has got no manifest."""
+        waited = self.network.now - self._first_asked.setdefault(peer, self.network.now)
+        rest = waiting.pause_after(waited, kinds=bool(self.study.terms.patience))
+        self.network.at(self.network.now + max(AGAIN_SECONDS, rest), self._start, peer)
 
     def _peer_setup(self, party: int, starts: int) -> PeerSetup:
         """Returns the setup of a peer. A restart changes its randomness, so it repeats only the choices it stored.

@@ -18,6 +18,7 @@ from p2p_labeldp.config import Config, tolerated_loss
 from p2p_labeldp.experiment import preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound, prepare_deployed
+from p2p_labeldp.protocol.letters import VISITS
 from p2p_labeldp.protocol.manifest import Manifest
 
 
@@ -30,6 +31,8 @@ def as_signed(
     say: Callable[[str], None],
 ) -> PreparedRun:
     """Returns ``planned`` with the split of a table and the defaults that an earlier version has ``signed``."""
+    if signed.patience:
+        return _with_earlier_patience(planned, signed)
     if planned.config.exchange.patience is None:
         planned = _without_patience(planned)
     seed, has_table = None, isinstance(source, Config) and source.data.csv is not None
@@ -44,6 +47,13 @@ def as_signed(
         earlier = _without_patience(earlier)
         planned, seed = replace(earlier, study=replace(earlier.study, seed=None)), preparation.PUBLIC_SEED
     return _with_earlier_defaults(planned, source, signed, loss_is_given=loss_is_given, say=say, seed=seed)
+
+
+def _with_earlier_patience(planned: PreparedRun, signed: Manifest) -> PreparedRun:
+    """Keeps the default of 0.5.0, in which the visits after the last roster were a part of the usual patience."""
+    if signed.patience != planned.usual_patience:
+        return planned  # the learner refuses the round, and says why
+    return replace(planned, usual_patience=signed.patience - (VISITS - 1) * signed.mail)
 
 
 def _without_patience(planned: PreparedRun) -> PreparedRun:

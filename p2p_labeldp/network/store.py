@@ -264,7 +264,7 @@ class Store:
                 self._erase("WHERE kind != 'LeftRound'")
             case Closed():
                 self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Introduced', 'Recorded', 'Replied', 'StepEnded')")
-                self._erase("WHERE kind IN ('Posted', 'Waited')")
+                self._erase("WHERE kind IN ('Visited', 'Posted', 'Waited')")
         self._log(event)
 
     def _log(self, event: Event) -> None:

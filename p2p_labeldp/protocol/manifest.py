@@ -129,6 +129,11 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         """Time at which the round is over in any case, in seconds since it opened."""
         return self.deadlines.report + GRACE_SECONDS + self.patience
 
+    @property
+    def last_roster(self) -> float:
+        """Last time at which a peer accepts a roster in a round with mail. It leaves time for all further visits."""
+        return self.limit - (VISITS - 1) * self.mail
+
 
 def nonce_for(patience: int, random: bytes) -> bytes:
     """Returns the nonce of a manifest, given 16 random bytes. With fewer of them, rounds still differ in their key."""

@@ -45,6 +45,14 @@ def quiet_after(waited: float) -> float:
     return QUIET_SECONDS + pause_after(waited)
 
 
+def late_after(told: float) -> float:
+    """Returns the seconds after which a peer is late, if it was ``told`` to return within so many.
+
+    A peer that stays online ignores that time, and can make its longest pause between two requests.
+    """
+    return max(told, 2 * QUIET_SECONDS + PAUSE_SECONDS)
+
+
 def gone_after(patience: float) -> float:
     """Returns the seconds without news after which missing peers count as gone. The rest still need time to report."""
     return min(GONE_SECONDS, patience / 2)

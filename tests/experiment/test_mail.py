@@ -1,8 +1,11 @@
 """``exchange.mail`` and ``conditions.without_port`` in configurations and simulations."""
 
-import pytest
+import asyncio
 
-from p2p_labeldp import load
+import pytest
+from support.bugs import wasted_visits
+
+from p2p_labeldp import load, open_round
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import prepare, run
 from p2p_labeldp.protocol import letters
@@ -60,5 +63,26 @@ def test_the_defaults_of_a_real_round_leave_time_to_join_and_for_all_visits(mail
         config(f"exchange.mail={mail}", f"exchange.quorum={quorum}"), engine="virtual", seed=0
     ).deployed_terms
     assert terms.adversary == "malicious"
-    assert terms.patience >= max(86_400, letters.VISITS * mail)
+    assert terms.patience >= max(86_400, mail) + (letters.VISITS - 1) * mail
     assert terms.deadlines.join > mail
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:anyone can join")
+def test_a_learner_resumes_a_round_that_has_the_default_patience_of_0_5_0(tmp_path, monkeypatch):
+    async def open_and_stop(settings):
+        rows, own = [[float(row)] for row in range(8)], {"key": tmp_path / "key", "resumable": True}
+        settings = {"exchange.mail": 5400, "clusters.minimum_size": 3} | settings
+        async with open_round(rows, classes=[0, 1], epsilon=1.0, listen="127.0.0.1:0", settings=settings, **own):
+            raise asyncio.CancelledError
+
+    def start(settings):
+        with pytest.raises(asyncio.CancelledError):
+            asyncio.run(open_and_stop(settings))
+
+    with monkeypatch.context() as earlier:
+        wasted_visits.reserve_no_time(earlier)
+        start({})
+    start({})
+    with pytest.raises(ConfigurationError, match="other parameters"):
+        start({"exchange.patience": 100_000})

@@ -5,7 +5,7 @@ import pytest
 
 from p2p_labeldp import events
 from p2p_labeldp.protocol import stored_events
-from p2p_labeldp.protocol.stored_events import Certified, Introduced, Posted, TookPool, Waited
+from p2p_labeldp.protocol.stored_events import Certified, Introduced, Posted, TookPool, Visited, Waited
 
 POOLED = events.Pooled(peer="learner", at=2.0, cluster=0, pool=b"\x1f")
 SETTLED = events.Settled(peer="learner", at=3.0, cluster=0, present=b"\x1f", finished=b"\7", agreed=True, best_pool=5)
@@ -16,6 +16,7 @@ PUBLIC_FORMS = {
     Introduced(peer="learner", at=1.0, peer_id=bytes(32), state=b"state id", insist=True): None,
     Certified(peer="learner", at=2.5, cluster=0, endorsements=(b"one", b"another")): None,
     Posted(peer="learner", at=1.5, cluster=0, place=2, reach=b"\4", calls=b"letters"): None,
+    Visited(peer="learner", at=0.5, member=bytes(32)): None,
     Waited(peer="learner", at=9.0, cluster=0, seconds=7.5): None,
     POOLED: POOLED,
     SETTLED: SETTLED,

@@ -22,6 +22,7 @@ list of all peers.
 from __future__ import annotations
 
 import random
+from contextlib import suppress
 from typing import Annotated
 
 import msgspec
@@ -149,11 +150,23 @@ class Directory:
         self._round_id = round_id
         self._expires_by, self._patience = expires_by, patience
         self._enrolment_key = enrolment_key
+        self._own_key = b""
         self._elsewhere: set[bytes] = set()  # signers of records of other clusters
 
     def add_own(self, envelope: bytes) -> None:
         """Adds the peer's own record. That needs no enrolment, because a peer without one never shows its record."""
-        self.mates.add(open_entry(envelope, KIND, _decoder, self._keys.verify))
+        own = open_entry(envelope, KIND, _decoder, self._keys.verify)
+        self._own_key = own.content.sealing_key
+        self.mates.add(own)
+
+    def has_another_own_key(self, envelopes: tuple[bytes, ...]) -> bool:
+        """Whether one of these records is the peer's own, but names another key for its calls than it has now."""
+        for envelope in envelopes:
+            with suppress(ProtocolError):
+                entry = open_entry(envelope, KIND, _decoder, self._keys.verify)
+                if entry.signer == self._keys.peer_id and entry.content.sealing_key != self._own_key:
+                    return True
+        return False
 
     def absorb(self, envelopes: tuple[bytes, ...], now: float) -> tuple[int, list[str]]:
         """Adds received records. Returns the number of new ones and the reasons for refused ones."""

@@ -149,10 +149,11 @@ class ClusterPool:
         bit = 1 << self._places[member]
         self._left = self._left | bit if is_gone else self._left & ~bit
 
-    @property
-    def takes_latecomers(self) -> bool:
-        """Whether a member that accepted its roster now could be of use, as long as the cluster has not agreed."""
-        return True
+    def refusal_of_latecomer(self) -> Refusal | None:
+        """Returns the reply to a member that asks for its roster, unless it could be of use by accepting it now."""
+        if self.agreed or self.done:
+            return Refusal("too_late")
+        return Refusal("not_yet", retry=True) if self.is_hopeless() else None  # until it gives the cluster up
 
     def has(self, member: bytes) -> bool:
         """Whether a member is in the pool."""

@@ -70,6 +70,7 @@ from p2p_labeldp.protocol.stored_events import (
     Recorded,
     Rostered,
     TimedBy,
+    Visited,
     Waited,
     exported,
 )
@@ -223,7 +224,7 @@ class Collector(StateMachine):
 
     def _recall(self, event: Event) -> None:
         match event:
-            case Heard() | Recorded() | Introduced():
+            case Heard() | Recorded() | Introduced() | Visited():
                 self._signer.recall(event)
             case Departed():
                 self._leavers.recall(event)
@@ -263,7 +264,7 @@ class Collector(StateMachine):
                 reply = self._signer.take_record(message, sender, now)
             case GetRoster():
                 self._leavers.note(sender, now, is_gone=False)  # a peer that has its outcome asks no more
-                reply = self._signer.reply_with_roster(message, sender)
+                reply = self._signer.reply_with_roster(message, sender, now)
                 if isinstance(reply, RosterReply):
                     self._pools.uninformed.discard(sender)
             case GetPool():
@@ -333,6 +334,7 @@ class Collector(StateMachine):
         if (agreement := self._agreement_of(member)) is not None:
             agreement.note_leaver(member, is_gone=is_gone)
         if is_gone:
+            self._signer.attendance.forget(member)
             self._unpooled.discard(member)
             self._pools.uninformed.discard(member)
         elif agreement is None and member in self._cluster_of and member not in self.reports:
@@ -349,9 +351,7 @@ class Collector(StateMachine):
                 return None
             remaining = len(set(roster.members) - self._gone)
             return Refusal("too_late") if remaining < roster.plan.holding_minimum else None
-        if agreement.agreed or agreement.done or not agreement.takes_latecomers:
-            return Refusal("too_late")
-        return Refusal("not_yet", retry=True) if agreement.is_hopeless() else None  # until it gives the cluster up
+        return agreement.refusal_of_latecomer()
 
     def awaited(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""

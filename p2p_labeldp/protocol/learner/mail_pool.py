@@ -9,9 +9,23 @@ It is the agreement of ``cluster_pool``, with four changes:
 * Hours can pass between the pool and its certificate. A member that accepted its roster in that time would spend its
   label although it cannot report, so it gets the roster only if its endorsement is needed.
 
+A cluster is just as silent if the learner's network is down. So the silence shows that a member has gone only if others
+got through meanwhile, and three rules make sure of that:
+
+* The learner goes on only when a member polls that has nothing to add, and never because a timer has run out.
+* A member that returns late begins the silence anew, because whatever kept it away may have kept the others away too.
+* A pool with few reports also needs a majority of the members to have polled during the silence.
+
+The wait for the last reports is the exception, because the members that have reported do not come again to show that
+the network works. The learner cannot know why the rest is missing, so it waits much longer there.
+
+These rules use only the times of polls and whose letters they carry, which depend on no label and on no selection.
+
 A member can make the learner store at most 2 s + 1 events, for a roster of s members: one with its calls, one with its
 endorsement, one for each answer, and one for each step by which its reach grows.
 """
+
+from collections import Counter
 
 from msgspec.structs import replace
 
@@ -24,12 +38,14 @@ from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mailbox import Mailbox
 from p2p_labeldp.protocol.learner.silence import Silence
 from p2p_labeldp.protocol.manifest import Manifest
-from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Post
+from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Post, Refusal
 from p2p_labeldp.protocol.stored_events import Certified, GaveUp, Posted, Waited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
 VISITS_AFTER_POOL = 3  # one to endorse the pool, one to report, and one in reserve
+VISITS_FOR_LAST_REPORTS = 12  # a night if the visits are hourly, and 24 minutes if the peers stay online
+LATE_RETURNS = 4  # of one member that begin the silence anew; one that is always late must not hold up its cluster
 
 
 class MailPool(ClusterPool):
@@ -41,21 +57,35 @@ class MailPool(ClusterPool):
         super().__init__(roster, times, machine=machine, keys=keys)
         self._mailbox = Mailbox(self._size)
         self._absence = manifest.mail
-        self._silence = Silence(machine, cluster=roster.cluster, longest=max(manifest.mail, waiting.GONE_SECONDS))
+        usual, self._for_last_reports = (
+            max(manifest.mail, waiting.GONE_SECONDS),
+            VISITS_FOR_LAST_REPORTS * manifest.mail,
+        )
+        self._silence = Silence(
+            machine, cluster=roster.cluster, usual=usual, longest=max(usual, self._for_last_reports)
+        )
         self._pool_due = manifest.limit - VISITS_AFTER_POOL * manifest.mail
         self._endorsements_are_overdue = False
+        self._late_returns: Counter[int] = Counter()  # by place
+        self._started = self._ticked_at = 0.0  # between these times, the learner has run without a break
+        self._recalled_at = 0.0  # its last stored event before a restart; it has forgotten earlier polls without news
 
     def note_return(self, member: bytes, now: float) -> None:
-        """A member that has polled before asks for the manifest at each visit, so that is no news."""
-        if not self._present >> self._places[member] & 1:
+        """A member asks for the manifest at each visit, so that is news only before its first poll and the pool."""
+        if not self._pool and not self._present >> self._places[member] & 1:
             super().note_return(member, now)
 
-    @property
-    def takes_latecomers(self) -> bool:
+    def refusal_of_latecomer(self) -> Refusal | None:
         can_endorse = (self._present & ~self._left).bit_count()
-        return not self._pool or can_endorse < pool.majority(self._size) or self._endorsements_are_overdue
+        is_needed = not self._pool or can_endorse < pool.majority(self._size) or self._endorsements_are_overdue
+        if is_needed or self.agreed or self.done:
+            return super().refusal_of_latecomer()
+        may_be_needed = self._ticked_at >= self.news_at + self._absence  # unless an outage explains the silence
+        return Refusal("not_yet", retry=True) if may_be_needed else Refusal("too_late")
 
     def recall(self, event: Pooled | Certified | GaveUp | Posted | Waited) -> None:
+        if isinstance(event, Posted | Waited):
+            self._recalled_at = event.at
         if isinstance(event, Waited):
             self._silence.recall(event)
         elif isinstance(event, Posted):
@@ -86,6 +116,7 @@ class MailPool(ClusterPool):
         # again, and it takes them before any pool. So they still count, also if the visit breaks off.
         reach = pool.bitmap(claimed | self._reaches.get(place, 0) & self._mailbox.answerers(place), self._size)
         reached, had_endorsed = self._ever_reached.get(place), member in self._endorsements
+        last_poll = self._polled_at.get(place)
         reply = super().reply(replace(poll, reach=reach), member, now, pause=pause)
         if not isinstance(reply, PoolReply):
             return reply
@@ -99,18 +130,35 @@ class MailPool(ClusterPool):
             event = Posted(peer=self._out.name, at=now, cluster=self._roster.cluster, place=place, **news)
             self._out.persist(event)
             self._recall_poll(event)
+        elif last_poll is not None and not self.agreed:
+            self._note_poll_without_news(place, now, last_poll=last_poll, pause=pause)
+            reply = replace(reply, pool=self._pool)
         if not isinstance(poll, Post):
             return reply
         has_answers = pool.everyone(self._size) if poll.endorsement else claimed  # with a pool, it takes no more
         return self._mailbox.deliver(reply, place, has_answers=has_answers)
 
+    def _note_poll_without_news(self, place: int, now: float, *, last_poll: float, pause: float) -> None:
+        """Goes on without the missing members, if this poll shows that they could have come."""
+        away = now - max(last_poll, self._recalled_at) - pause
+        if away > waiting.late_after(self._absence) and self._late_returns[place] < LATE_RETURNS:
+            self._late_returns[place] += 1
+            self._news_at = now
+        quiet = self._silence.measure(now, news_at=self.news_at, started=self._started) - pause
+        if quiet >= self._absence and last_poll >= self.news_at:  # otherwise the reply can bring it new letters
+            self._endorsements_are_overdue |= bool(self._pool)
+            self._tick_patiently(now, news_at=now - quiet, pause=0.0)
+
     def _can_certify(self, since: float) -> bool:
-        return super()._can_certify(since - self._absence)
+        return super()._can_certify(max(since - self._absence, self.news_at + waiting.QUIET_SECONDS))
 
     def tick(self, now: float, *, started: float, pause: float) -> None:
-        quiet = self._silence.measure(now, news_at=self.news_at, started=started) - pause
-        self._endorsements_are_overdue |= bool(self._pool) and quiet >= self._absence
-        if now >= self._pool_due and not self._pool and (choice := self._current_choice()) is not None:
+        self._started, self._ticked_at = started, now
+        if self.agreed:
+            quiet = self._silence.measure(now, news_at=self.news_at, started=started) - pause
+            if quiet >= self._for_last_reports:
+                self._tick_patiently(now, news_at=now - quiet, pause=0.0)
+        elif now >= self._pool_due and not self._pool and (choice := self._current_choice()) is not None:
             self._fix(choice, now)
-        elif quiet >= self._absence or self.is_hopeless():
-            self._tick_patiently(now, news_at=now - quiet, pause=0.0)
+        elif self.is_hopeless():  # members have said that they leave, so this does not rest on their silence
+            super().tick(now, started=started, pause=pause)

@@ -65,6 +65,7 @@ class PeerDiscovery:
     It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``rule`` is the one
     for which it plans rosters ahead. With ``ends_joining``, the missing peers of a quorum count as gone when nobody has
     joined for a long time. ``awaits_gossip`` says that the members will have each other's records before their roster.
+    ``late`` gets ``now``, and returns how many peers do not count for the quorum because they have stopped coming.
     """
 
     def __init__(
@@ -79,6 +80,7 @@ class PeerDiscovery:
         rule: Rule = Rule.VERSION_0_2,
         ends_joining: bool = False,
         awaits_gossip: bool = False,
+        late: Callable[[float], int] = lambda _now: 0,
     ) -> None:
         self._machine = machine
         self._records = census
@@ -95,7 +97,7 @@ class PeerDiscovery:
         self._saved_count = 0
         self._stored_records: Counter[bytes] = Counter()  # by signer
         self._over = False
-        self._all_there = all_there
+        self._all_there, self._late = all_there, late
         self._rule = rule
         self._ends_joining, self._awaits_gossip = ends_joining, awaits_gossip
         self._news_at = self._pulled_at = 0.0  # when it last got a new record, and when it last asked for records
@@ -161,7 +163,7 @@ class PeerDiscovery:
         self._plan_ahead()
         self._machine.set_alarm("pull", now + max(self._manifest.gossip_period, rest))
         if self._ends_joining:
-            self._end_early(now)
+            self.end_early(now)
 
     def on_final_pull(self, now: float) -> None:
         """Requests records once more before the rosters are signed.
@@ -221,7 +223,7 @@ class PeerDiscovery:
                 self._expected.discard(to.peer_id)  # it takes no part
             if isinstance(reply, Offer) and not self._over:
                 self._absorb(reply.records, cluster, now)
-                self._end_early(now)
+                self.end_early(now)
 
         self._machine.send(to, digest, on_reply, now, now + SEND_SECONDS)
 
@@ -234,10 +236,22 @@ class PeerDiscovery:
         if self._over:
             return Done()
         refused = self._absorb(message.records, None, now)
-        self._end_early(now)
+        self.end_early(now)
         if refused == [_FULL]:
             return Refusal("cluster_full")
         return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
+
+    def has_new_key(self, message: Push, member: bytes, cluster: int, now: float) -> bool:
+        """Whether a rostered member has joined anew, and so has lost the key for which the others write their calls."""
+        known = self._records.get(member, cluster)
+        if known is None or not message.records:
+            return False
+        try:
+            entry = self._open(message.records[0], now)
+        except ProtocolError:
+            return False
+        old, new = known.content, entry.content
+        return entry.signer == member and new.sequence >= old.sequence and new.sealing_key != old.sealing_key
 
     def take_new_address(self, message: Push, member: bytes, cluster: int, now: float) -> None:
         """Replaces the record of a rostered member by a later one, if that changes only its address.
@@ -253,12 +267,12 @@ class PeerDiscovery:
                 if (entry.signer, new.cluster, new) == (member, cluster, moved) and new.sequence > old.sequence:
                     self._absorb((entry.envelope,), None, now)
 
-    def _end_early(self, now: float) -> None:
+    def end_early(self, now: float) -> None:
         """Ends the join phase if the learner has the records of ``quorum`` peers, and waits for no other record.
 
         Without gossip, the records of every cluster must also fit into one message.
         """
-        present = len(self._records) - len(self._records.gone)
+        present = len(self._records) - len(self._records.gone) - self._late(now)
         if self._expected or not (0 < self._manifest.quorum <= present or self._rest_is_gone(now)):
             return
         if self._awaits_gossip or all(len(self._records.members(one)) <= MAX_EARLY_MEMBERS for one in self._records):

@@ -22,7 +22,8 @@ class PeerRecords:
 
     def __init__(self, *, mail: bool = False) -> None:
         self._without_port = PeerRecords() if mail else None
-        self.gone: set[bytes] = set()  # peers that have left; the roster still lists them, because members know them
+        self.gone: set[bytes] = set()  # peers that have said that they leave
+        self.left_out: set[bytes] = set()  # peers without a port that no roster lists
         self._clusters: dict[int, GossipSet[PeerRecord]] = {}
         self._cluster_named: dict[bytes, int] = {}  # signer -> cluster of its first record
         self._proofs: dict[int, tuple[bytes, ...]] = {}
@@ -49,7 +50,16 @@ class PeerRecords:
 
     def without_port(self, cluster: int) -> list[PeerEntry]:
         """Returns the records of a cluster's members without a port, in the order of their arrival."""
-        return [] if self._without_port is None else list(self._without_port.of(cluster) or ())
+        known = None if self._without_port is None else self._without_port.of(cluster)
+        return [entry for entry in known or () if entry.signer not in self.left_out]
+
+    def ids_without_port(self) -> set[bytes]:
+        """Returns the ids of the members without a port in all clusters."""
+        return {entry.signer for cluster in self.clusters for entry in self.without_port(cluster)}
+
+    def has_no_port(self, peer_id: bytes) -> bool:
+        """Whether there was a record without a port of this peer."""
+        return self._without_port is not None and self._without_port.has(peer_id)
 
     def listed(self, cluster: int) -> list[PeerEntry]:
         """Returns the records of all members that a roster would list now.
@@ -78,7 +88,7 @@ class PeerRecords:
 
     def has(self, peer_id: bytes) -> bool:
         """Whether there was a record of this peer, even if the peer is excluded now."""
-        return peer_id in self._cluster_named or (self._without_port is not None and self._without_port.has(peer_id))
+        return peer_id in self._cluster_named or self.has_no_port(peer_id)
 
     def knows(self, entry: PeerEntry) -> bool:
         """Whether exactly this record is known."""

@@ -14,6 +14,9 @@ If the manifest has a ``quorum``, the learner need not wait for the deadline. Su
 ten minutes, and all have joined after one. It then lets gossip finish (``gossip_survey``), signs the rosters, and sends
 them to the members itself (``early_endings``). A peer that comes after that is told that joining is over.
 
+In a round with mail, the rosters leave out the peers without a port that have stopped coming (``attendance``). While
+the learner cannot tell them from the victims of an outage, it signs nothing, also after the join deadline.
+
 After a restart the learner still has the addresses of the peers, and in a patient round their records. It requests what
 it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
 """
@@ -30,6 +33,7 @@ from p2p_labeldp.events import Adversary, Name
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.learner import early_endings, gossip_survey
+from p2p_labeldp.protocol.learner.attendance import Attendance
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
 from p2p_labeldp.protocol.learner.gossip_survey import GossipSurvey
@@ -47,7 +51,7 @@ from p2p_labeldp.protocol.messages import (
     Refusal,
     RosterReply,
 )
-from p2p_labeldp.protocol.stored_events import Heard, Introduced, Recorded, Rostered, SignedRoster
+from p2p_labeldp.protocol.stored_events import Heard, Introduced, Recorded, Rostered, SignedRoster, Visited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.outbox import Outbox
@@ -64,7 +68,7 @@ class RosterSigner:
         is_gathering: Whether peers can still join, which ends with the rosters or with the round.
         on_deadline: Called when joining is over. The learner then calls ``sign``, ``enter``, ``publish``, ``deliver``.
         on_timetable: Called when ``early_endings`` has signed earlier deadlines for the rest of the round.
-        on_refusal: Called when a member has refused its roster.
+        on_refusal: Called when a member has refused its roster, or can no longer accept it.
         without_roster: Returns the reply to a member that would spend its label in vain if it accepted its roster now.
     """
 
@@ -91,6 +95,9 @@ class RosterSigner:
         self._deadlines, self._period = opened.manifest.deadlines, opened.manifest.gossip_period
         self.rosters: dict[int, ClusterRoster] = {}
         self.records = PeerRecords(mail=bool(opened.manifest.mail))
+        self.attendance = Attendance(out, mail=opened.manifest.mail)
+        self._is_put_off = False  # whether joining would be over, if it were clear who is absent
+        self._on_refusal = on_refusal
         self.discovery = PeerDiscovery(
             machine=out,
             census=self.records,
@@ -101,6 +108,7 @@ class RosterSigner:
             rule=Rule.of(adversary),
             ends_joining=ends_joining,
             awaits_gossip=bool(fan_out),
+            late=lambda now: len(self.attendance.late(now)),
         )
         self._fan_out, self._flawless_network = fan_out, flawless_network
         self._join_due = self._deadlines.join
@@ -138,7 +146,7 @@ class RosterSigner:
         """Whether a roster lists this peer, or its record is there."""
         return peer_id in self.cluster_of or self.records.has(peer_id)
 
-    def recall(self, event: Heard | Recorded | Introduced) -> None:
+    def recall(self, event: Heard | Recorded | Introduced | Visited) -> None:
         """Applies a stored event of joining after a restart."""
         match event:
             case Heard():
@@ -148,6 +156,8 @@ class RosterSigner:
                 self.discovery.recall_records(event)
             case Introduced():
                 self._rules.recall(event)
+            case Visited():
+                self.attendance.recall(event)
 
     def resume(self, now: float, *, has_timetable: bool) -> None:
         """Continues after a restart with rosters. It sends them again if the members still need a timetable, instead of
@@ -165,7 +175,11 @@ class RosterSigner:
     # -- joining ---------------------------------------------------------------------------------------------------
 
     def start(self, now: float, *, restarted: bool) -> None:
-        """Sets the timers of joining."""
+        """Begins joining, or continues it after a restart."""
+        self.attendance.expect(self.records.ids_without_port() - self.records.gone)
+        self._set_timers(now, restarted=restarted)
+
+    def _set_timers(self, now: float, *, restarted: bool) -> None:
         join = max(self._deadlines.join, now + RECOVERY_PERIODS * self._period) if restarted else self._deadlines.join
         self._out.set_alarm("pull", now if restarted else now + self._period)
         self._out.set_alarm("final pull", join - self._period / 2)
@@ -185,14 +199,33 @@ class RosterSigner:
         return ManifestReply(self._envelope, elapsed, self._fan_out if message.state else 0)
 
     def take_record(self, message: Push, sender: bytes, now: float) -> Message:
-        """Takes a peer's own record. In a patient round, ``Done`` promises that the peer's roster will list it."""
+        """Takes a peer's own record. In a patient round, ``Done`` says that the learner has stored it."""
         if not self._opened.manifest.patience or self._is_gathering():
-            return self.discovery.take_record(message, now)
+            reply = self.discovery.take_record(message, now)
+            self._note_presence(sender, now)
+            return reply
         if self._out.over or not self.knows(sender):
             return Refusal("too_late")
-        if sender in self.cluster_of:
-            self.discovery.take_new_address(message, sender, self.cluster_of[sender], now)
+        if (cluster := self.cluster_of.get(sender)) is not None:
+            if self.discovery.has_new_key(message, sender, cluster, now):
+                self._on_refusal(sender, now)
+                return Refusal("too_late")
+            self.discovery.take_new_address(message, sender, cluster, now)
         return Done()
+
+    def _note_presence(self, peer_id: bytes, now: float) -> None:
+        """Notes that a peer waits for its roster. That can complete the quorum, or show who else is absent."""
+        if not (self._opened.manifest.mail and self._is_gathering() and self.records.has(peer_id)):
+            return
+        if self.records.has_no_port(peer_id):
+            self.attendance.note_visit(peer_id, now)
+        else:
+            self.attendance.note_request(now)
+        if not self._is_put_off:
+            self.discovery.end_early(now)
+        elif not self.attendance.is_in_doubt(now):
+            self._out.clear_alarm("join")
+            self._on_deadline(now)
 
     def _on_final_pull(self, now: float) -> None:
         self.discovery.on_final_pull(now)
@@ -222,8 +255,14 @@ class RosterSigner:
 
     def _on_join_alarm(self, now: float) -> None:
         """Ends joining. A learner that was frozen first catches up with the members, as it does after a restart."""
-        if self._opened.manifest.patience and now > self._join_due + waiting.PAUSE_SECONDS:
-            self.start(now, restarted=True)
+        manifest = self._opened.manifest
+        latest = manifest.last_roster - manifest.mail  # so that every member still comes by in time
+        if manifest.patience and now > self._join_due + waiting.PAUSE_SECONDS:
+            self._is_put_off = False
+            self._set_timers(now, restarted=True)
+        elif now < latest and self.attendance.is_in_doubt(now):
+            self._is_put_off, self._join_due = True, latest
+            self._out.set_alarm("join", latest)
         else:
             self._on_deadline(now)
 
@@ -232,6 +271,7 @@ class RosterSigner:
         self.discovery.end()
         if self._fan_out:
             self.survey.end(now)
+        self.records.left_out = self.attendance.absent() | (self.records.gone & self.records.ids_without_port())
         self._store_addresses(now)
         signed = []
         for cluster in sorted(self.records.clusters):
@@ -295,6 +335,9 @@ class RosterSigner:
             self.rosters[signed.cluster] = roster = ClusterRoster.of(signed, keys=self._keys)
             self.cluster_of.update(dict.fromkeys(roster.members, signed.cluster))
             self.ordinals.update(zip(roster.members, signed.ordinals, strict=True))
+            self.records.left_out |= {one.signer for one in self.records.without_port(signed.cluster)} - {
+                *roster.members
+            }
 
     def publish(self, at: float) -> None:
         """Publishes the events about all rosters, which were signed at ``at``. A restart can publish the same again."""
@@ -302,12 +345,15 @@ class RosterSigner:
             for event in roster.facts(by=self._out.name, at=at, name_of=self.name_of):
                 self._out.observe(event)
 
-    def reply_with_roster(self, message: GetRoster, sender: bytes) -> Message:
+    def reply_with_roster(self, message: GetRoster, sender: bytes, now: float) -> Message:
         """Returns the roster of a cluster, unless the sender's label would be spent in vain."""
         if message.round_id != self._opened.round_id:
             return Refusal("another_round")
+        self._note_presence(sender, now)
         if self._is_gathering():
             return Refusal("not_yet", retry=True)
+        if sender in self.records.left_out:
+            return Refusal("too_late")
         roster = self.rosters.get(message.cluster)
         if roster is None:
             return Refusal("no_roster")

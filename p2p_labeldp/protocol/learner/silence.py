@@ -9,14 +9,14 @@ stores the count now and then, and continues from there.
 from p2p_labeldp.protocol.stored_events import Waited
 from p2p_labeldp.runtime.outbox import Outbox
 
-STEPS = 16  # events that are stored in one silence; a restart loses at most one step
+STEPS = 16  # events that are stored in a silence of the usual length; a restart loses at most one step
 
 
 class Silence:
-    """The silence of one cluster. It is stored until it has lasted for ``longest`` seconds."""
+    """The silence of one cluster. The learner mostly waits for ``usual`` seconds, and at most for ``longest``."""
 
-    def __init__(self, out: Outbox, *, cluster: int, longest: float) -> None:
-        self._out, self._cluster, self._longest = out, cluster, longest
+    def __init__(self, out: Outbox, *, cluster: int, usual: float, longest: float) -> None:
+        self._out, self._cluster, self._step, self._longest = out, cluster, usual / STEPS, longest
         self._seconds = self._stored = self._measured_at = 0.0
 
     def recall(self, event: Waited) -> None:
@@ -29,7 +29,7 @@ class Silence:
             self._seconds = self._stored = 0.0
         self._seconds += max(now - max(self._measured_at, news_at, started), 0.0)
         self._measured_at = now
-        if self._stored < self._longest and self._seconds >= self._stored + self._longest / STEPS:
+        if self._stored < self._longest and self._seconds >= self._stored + self._step:
             self._stored = self._seconds
             self._out.persist(Waited(peer=self._out.name, at=now, cluster=self._cluster, seconds=self._seconds))
         return self._seconds

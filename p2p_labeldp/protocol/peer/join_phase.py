@@ -165,6 +165,10 @@ class JoinPhase:
             self._peer.reject(cause(exc), now)
             self._peer.end(Outcome.REFUSED, Reason.ROSTER_MISMATCH, now)
             return
+        if context.opened.manifest.mail and self._peer.directory.has_another_own_key(reply.records):
+            about = "roster: it has a key that this peer erased when it left the round, so nobody could open its calls"
+            self._peer.refuse(Reason.ROSTER_MISMATCH, about, now)
+            return
         self._gossip.take_records((*reply.proofs, *reply.records), now)
         self._try_to_commit(now)
         if self._phase.state is PeerState.COMMITTING:
@@ -181,7 +185,7 @@ class JoinPhase:
             self._peer.end(Outcome.LATE, None, now)  # under such a roster, the time for calls is over
             return
         manifest = self._context.opened.manifest
-        if manifest.mail and manifest.limit - now < (VISITS - 1) * manifest.mail:  # the first visit is now
+        if manifest.mail and now > manifest.last_roster:
             about = f"policy: the round ends too soon for {VISITS} visits that are {manifest.mail} s apart"
             self._peer.refuse(Reason.POLICY, about, now)
             return

@@ -151,6 +151,20 @@ class Visits(Fault, frozen=True, tag="visits"):
     away: float
 
 
+class Absence(Fault, frozen=True, tag="absence"):
+    """A peer that visits on a schedule stays away for ``seconds`` from ``start``, or for ever if that is None."""
+
+    party: int
+    start: float
+    seconds: float | None
+
+
+class Staggering(Fault, frozen=True, tag="staggering"):
+    """Peers that visit on a schedule do not come together. Each is later by a time of its own, up to ``seconds``."""
+
+    seconds: float
+
+
 class Tampering(Fault, frozen=True, tag="tampering"):
     """The learner withholds, changes, redirects or replaces each letter that it delivers with this probability."""
 
@@ -193,6 +207,8 @@ AnyFault: TypeAlias = (
     | Lie
     | Accident
     | Visits
+    | Absence
+    | Staggering
     | Tampering
 )
 LinkFault: TypeAlias = AnyFault | Outages | Regions

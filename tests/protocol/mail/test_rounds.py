@@ -14,7 +14,7 @@ from p2p_labeldp.protocol.learner import peer_records
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import Call, Digest, Mail, Post, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.stored_events import Closed, Posted, Recorded, TookPool, Waited
+from p2p_labeldp.protocol.stored_events import Closed, Posted, Recorded, TookPool, Visited, Waited
 from p2p_labeldp.runtime.effects import Persist
 
 
@@ -191,14 +191,14 @@ def test_a_member_cannot_make_the_learner_store_more_than_one_letter_a_slot():
 
 
 def test_the_state_file_of_the_learner_loses_letters_and_records_at_the_end(tmp_path):
-    played = MailRound(4).visit(0, 1, 2, 3).wait(100).play(60)
+    played = MailRound(4, mail=1800).visit(0, 1, 2, 3).wait(200).visit(3).play(60)
     with closing(Store(tmp_path / "learner.state", peer_id="learner")) as store:
         for event in played.stores[None].facts():
             store(event)
-        assert {Posted, Recorded, Waited} <= set(map(type, store.facts()))
+        assert {Posted, Recorded, Visited, Waited} <= set(map(type, store.facts()))
         store(played.wait(25 * HOUR).of(None, Closed)[0])
         for kept in (store, played.stores[None]):
-            assert not {Posted, Recorded, Waited} & set(map(type, kept.facts()))
+            assert not {Posted, Recorded, Visited, Waited} & set(map(type, kept.facts()))
 
 
 @pytest.mark.slow

@@ -1,0 +1,42 @@
+"""Rules for a round of visits in which nobody lies: no label is wasted if people do what their peers tell them.
+
+* A cluster loses no report if all its members return within the printed times. A visit that does not get through counts
+  as a return, because the owner could do no more.
+* A roster lists no peer that had stayed away for twice the printed time when it was signed.
+* A roster lists every peer whose printed time had not passed then.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import pairwise
+from typing import NamedTuple
+
+from p2p_labeldp.auditing.witnessed import Witnessed
+from p2p_labeldp.events import Ended, Joined, Name, Signed
+
+
+class Visit(NamedTuple):
+    """A start of a peer. ``return_by`` is the time that it printed, or None if it failed or had its outcome."""
+
+    at: float
+    return_by: float | None
+
+
+def violations(seen: Witnessed, visits: Mapping[Name, Sequence[Visit]], *, mail: float) -> Iterable[str]:
+    """Yields a line for each broken rule. ``visits`` has those of each peer, the earliest first."""
+    ended = {event.peer for event in seen.honest(Ended)}
+    cluster_of = {event.peer: event.cluster for event in seen.honest(Joined)}
+    for cluster, signed_at in {event.cluster: event.at for event in seen.honest(Signed)}.items():
+        members = seen.rosters[cluster].members
+        for peer in (peer for peer, own in cluster_of.items() if own == cluster):
+            before = [visit for visit in visits[peer] if visit.at <= signed_at]
+            if peer in members and signed_at > before[-1].at + 2 * mail:
+                yield f"the roster of cluster {cluster} lists {peer}, which had stopped coming"
+            if peer not in members and any(signed_at <= (visit.return_by or 0.0) for visit in before):
+                yield f"the roster of cluster {cluster} leaves out {peer}, which still had time to return"
+        all_returned = all(peer in ended and _is_punctual(visits[peer], mail) for peer in members)
+        if all_returned and len(members) >= seen.rules.minimum_size and (lost := set(members) - seen.reports.keys()):
+            yield f"cluster {cluster} lost {len(lost)} of its reports, although all members returned in time"
+
+
+def _is_punctual(visits: Sequence[Visit], mail: float) -> bool:
+    return all(later.at <= (earlier.return_by or earlier.at + mail) for earlier, later in pairwise(visits))

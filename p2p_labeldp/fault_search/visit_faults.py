@@ -1,0 +1,59 @@
+"""Scenarios of the guide's round for hourly visits, with its real times and with people who behave like people.
+
+No peer has a port, and nobody lies. All peers visit once an hour, mostly from a scheduler and so in the same minute.
+Some join late, are away for a night, or never come back. The learner's process keeps running while its network is down,
+which to the learner looks as if everybody had left. ``visit_run`` simulates these scenarios.
+"""
+
+import random
+from dataclasses import replace
+
+from msgspec import structs
+
+from p2p_labeldp.config import Conditions
+from p2p_labeldp.config.sections import Exchange
+from p2p_labeldp.engines.interface import LocalRound
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.virtual.faults import LEARNER, Absence, AnyFault, Partition, Restart, Staggering
+
+HOUR = 3600
+MAIL_SECONDS = 5400, 9000  # with the second, one visit may fail
+_LONG_JOIN_HOURS = 8
+_VISITS_AFTER_ROSTER = 5
+_LONG_JOIN_SHARE, _STAGGERED_SHARE, _NIGHT_SHARE, _VANISHING_SHARE, _RESTART_SHARE = 0.4, 0.3, 0.3, 0.3, 0.3
+_OUTAGES, _OUTAGE_HOURS = (0, 1, 1, 2), (1, 1, 1, 2, 5)
+_NIGHT_HOURS = 8, 23
+
+
+def draw(local: LocalRound, rng: random.Random) -> tuple[LocalRound, tuple[AnyFault, ...]]:
+    """Returns the round with the default times of a deployed learner, or with longer joining, and its faults."""
+    mail, peers, is_long = rng.choice(MAIL_SECONDS), range(len(local)), rng.random() < _LONG_JOIN_SHARE
+    terms = structs.replace(local.terms, mail=mail)
+    if is_long:
+        terms = terms.slowed(1.0, joining=_LONG_JOIN_HOURS * HOUR / terms.deadlines.join)
+    terms = terms.patient(Exchange(mail=mail).patience_seconds(usual=waiting.PATIENCE_SECONDS), keep_join=is_long)
+    signed = int(terms.deadlines.join // HOUR) if is_long or not terms.quorum else 0  # about the hour of the rosters
+
+    def group() -> list[int]:
+        return sorted(rng.sample(peers, rng.randint(1, len(peers) // 2)))
+
+    def any_hour() -> int:
+        """Returns a time shortly before one of the round's full hours."""
+        return rng.randint(max(signed - 2, 1), signed + _VISITS_AFTER_ROSTER) * HOUR - 60
+
+    faults: list[AnyFault] = [Staggering(seconds=HOUR)] * (rng.random() < _STAGGERED_SHARE)
+    if is_long:
+        faults += [Absence(party=peer, start=0, seconds=rng.randrange(4, _LONG_JOIN_HOURS) * HOUR) for peer in group()]
+    if rng.random() < _VANISHING_SHARE:
+        start = rng.choice((HOUR, any_hour()))
+        faults += [Absence(party=peer, start=start, seconds=None) for peer in group()]
+    if rng.random() < _NIGHT_SHARE:
+        start, seconds = rng.choice(((signed + 1) * HOUR, any_hour())), rng.randint(*_NIGHT_HOURS) * HOUR
+        faults += [Absence(party=peer, start=start, seconds=seconds) for peer in group()]
+    for _ in range(rng.choice(_OUTAGES)):
+        seconds = rng.choice(_OUTAGE_HOURS) * HOUR
+        faults.append(Partition(start=any_hour(), seconds=seconds, sources=(LEARNER,), targets=tuple(peers)))
+    if rng.random() < _RESTART_SHARE:
+        start = any_hour() + rng.randrange(HOUR)
+        faults.append(Restart(party=LEARNER, start=start, away=rng.choice((1, HOUR)), moved=False))
+    return replace(local, terms=terms, conditions=Conditions(without_port=1.0)), tuple(faults)

@@ -1,0 +1,28 @@
+"""Turns off the rules by which a round of visits wastes no label. Each function plants one behaviour of 0.5.0."""
+
+from p2p_labeldp.config.sections import Exchange
+from p2p_labeldp.protocol.learner.attendance import Attendance
+from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
+from p2p_labeldp.protocol.learner.mail_pool import MailPool
+
+
+def count_all_silence(monkeypatch):
+    """The learner goes on after a silence of ``mail`` seconds, also if nobody could reach it."""
+
+    def tick(self, now, *, started, pause):
+        quiet = self._silence.measure(now, news_at=self.news_at, started=started) - pause
+        if quiet >= self._absence:
+            self._tick_patiently(now, news_at=now - quiet, pause=0.0)
+
+    monkeypatch.setattr(MailPool, "tick", tick)
+    monkeypatch.setattr(MailPool, "_can_certify", lambda self, at: ClusterPool._can_certify(self, at - self._absence))
+
+
+def list_everybody(monkeypatch):
+    """Quorum and roster count a peer however long it has been silent."""
+    monkeypatch.setattr(Attendance, "late", lambda *_: {})
+
+
+def reserve_no_time(monkeypatch):
+    """The visits after the last roster are a part of the day for which a round waits."""
+    monkeypatch.setattr(Exchange, "patience_seconds", lambda self, *, usual: max(usual, 10 * self.mail))
