@@ -4,8 +4,8 @@ Saved files have the names of their views, such as ``learner+1``.
 
 In resampling, what the learner may do without breaking the guarantee depends on the *rule* by which peers decide to
 report, and on whether anyone could join. A roster names its rule in the field ``adversary``. ``rule_of`` returns the
-words for each rule. Signed guarantees contain these words, and ``verify`` compares them. So whoever changes them after
-a release must add the earlier words to ``legacy.statements``.
+words for each rule. Signed guarantees contain them as ``RuleClaims.signed``, and ``verify`` compares them. So whoever
+changes those after a release must add the earlier words to ``legacy.statements``.
 """
 
 from collections.abc import Iterable
@@ -41,12 +41,19 @@ class RuleClaims:
         learner: Name of the adversary, short enough for a row of a table.
         holds: A sentence that says when the epsilon holds.
         proof: A sentence that says how much of this is proved.
+        signed_proof: The words for ``proof`` in saved files, if they differ. Earlier versions verify only these.
     """
 
     name: str
     learner: str
     holds: str
     proof: str
+    signed_proof: str = ""
+
+    @property
+    def signed(self) -> str:
+        """The sentences as a result and its signed guarantee contain them."""
+        return str(replace(self, proof=self.signed_proof or self.proof))
 
     def __str__(self) -> str:
         return f"Rule: {self.name}. {self.holds} {self.proof}"
@@ -75,8 +82,10 @@ RULES: dict[str | None, RuleClaims] = {
         learner="learner alone, even if it breaks the protocol",
         holds="Epsilon holds against the learner even if it breaks the protocol, provided that no member helps it,"
         " restores older state or releases its label again.",
-        proof="This is proved, assuming that timing shows nothing about labels and selections. So rely on the local"
-        " epsilon if a relay or an observer of the network helps the learner.",
+        proof="This is proved, assuming that timing shows nothing about labels and selections, even to whoever carries"
+        " or watches the calls. If you doubt that assumption, rely on the local epsilon.",
+        signed_proof="This is proved, assuming that timing shows nothing about labels and selections. So rely on the"
+        " local epsilon if a relay or an observer of the network helps the learner.",
     ),
 }
 """The rules by a roster's ``adversary``, the weakest first. None is the rule of version 0.2.0 and earlier."""
@@ -112,7 +121,7 @@ def stated_rule(clusters: Iterable[ClusterResult], config: Config, *, open_to_al
     """Returns the sentences on the rule that a result and its signed guarantee contain; empty if there is no rule."""
     adversaries = [cluster.adversary for cluster in clusters]
     exchanged = adversaries and config.resamples
-    return str(rule_of(*adversaries, open_to_all=open_to_all)) if exchanged else ""
+    return rule_of(*adversaries, open_to_all=open_to_all).signed if exchanged else ""
 
 
 def mechanism_code(kind: str, exchange: str) -> str:

@@ -87,8 +87,7 @@ def about_letters(accepted: Guaranteed) -> Iterator[str]:
     if accepted.by_letter:
         yield (
             f"The learner carries the encrypted calls between this peer and {accepted.by_letter} of the other"
-            f" {accepted.size - 1} members. It cannot read them, but it can time them, so the guarantee assumes that a"
-            " member's time to handle a call shows neither a label nor a selection."
+            f" {accepted.size - 1} members. It can time them, but it cannot read them."
         )
     if not accepted.has_port:
         yield (

@@ -128,13 +128,13 @@ def _rule(statement: Statement, *, alone: bool) -> Iterator[Check]:
         return
     text = f"{rule.name}. {rule.holds} {rule.proof}"
     earlier = None
-    if statement.rule != str(rule):  # legacy: version 0.3.0 used other words, and earlier versions stated none
+    if statement.rule != rule.signed:  # legacy: version 0.3.0 used other words, and earlier versions stated none
         from p2p_labeldp.legacy.statements import earlier_rule
 
         earlier = earlier_rule(statement.versions, weakest(*(cluster.adversary for cluster in statement.clusters)))
-    if statement.rule == earlier != str(rule):
+    if statement.rule == earlier != rule.signed:
         text += " The statement has the words of version 0.3.0, which claimed more."
-    if statement.rule not in (str(rule), earlier) and (statement.rule or agreed_pool):
+    if statement.rule not in (rule.signed, earlier) and (statement.rule or agreed_pool):
         yield failed(name, f"the statement does not say what follows from the rules of its clusters: {text}")
     elif alone and agreed_pool:
         yield unchecked(name, f"only the directory of the run shows that the rosters have the stated rule: {text}")
