@@ -68,7 +68,8 @@ class ServiceClient(HttpClient):
 
 def proxy_for(service: Service) -> URL | None:
     """Returns the proxy through which to call a service, or None."""
-    return proxies.proxy_for(service.place()[0], secure=service.secure)
+    host, port = service.place()
+    return proxies.proxy_for(host, port=port, secure=service.secure)
 
 
 def _why(error: Exception) -> str:

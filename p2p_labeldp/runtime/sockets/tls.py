@@ -8,11 +8,15 @@ Either all parties of a round use TLS or none.
 A peer without an open port calls only the learner, so it needs no certificate. It can trust the system's authorities.
 """
 
+import os
 import ssl
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+
+_HAS_KEYCHAIN = sys.platform == "darwin"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,8 +81,24 @@ def trusting_the_system() -> ssl.SSLContext:
     Python 3.13 also demands extensions that an authority made by plain ``openssl req -x509`` lacks. They are not
     demanded here, so that all parties accept the same certificates.
     """
-    context = ssl.create_default_context()
+    context = _trusting_the_keychain() or ssl.create_default_context()
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
+
+
+def _trusting_the_keychain() -> ssl.SSLContext | None:
+    """Returns settings with which macOS checks certificates, because Python does not read its keychain.
+
+    Returns None if the environment names the authorities, and on other systems, whose authorities Python finds itself.
+    """
+    if not _HAS_KEYCHAIN or os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR"):
+        return None
+    try:
+        import truststore
+    except ImportError:  # a small installation that was updated without its requirements
+        return None
+    context = truststore.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_default_certs()  # an authority that was added to Python's own file stays trusted
     return context
 
 

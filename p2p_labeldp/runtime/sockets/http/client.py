@@ -226,7 +226,10 @@ class HttpClient:
             )
         except AuthenticationFailed as error:
             self._names.forget(to.host)
-            raise _FaultyResponse(f"{format_address(to)} gave no answer that verifies: {error.detail}") from error
+            why = error.detail if "signature" in answer.fields else "no signature, as from a proxy or a login page"
+            raise _FaultyResponse(
+                f"{format_address(to)} gave no answer that verifies: {why} (HTTP status {answer.status})"
+            ) from error
         traffic.messages_received += 1
         traffic.bytes_received += len(answer.body)
         if answer.status == 200 and answer.fields["content-type"] == CONTENT_TYPE:

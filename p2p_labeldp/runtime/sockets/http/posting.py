@@ -114,7 +114,10 @@ async def post(
         async with session.post(
             url, data=body, headers=fields, allow_redirects=False, ssl=tls or True, proxy=via, proxy_headers=to_proxy
         ) as response:
-            return await _read(response, longest)
+            try:
+                return await _read(response, longest)
+            except Unreadable as exc:
+                raise Unreadable(f"{exc} (HTTP status {response.status})") from None
     except aiohttp.ClientHttpProxyError as exc:
         raise Unreadable(f"the proxy answered with status {exc.status}") from exc
     except aiohttp.ClientError as exc:

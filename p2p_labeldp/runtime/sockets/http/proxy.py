@@ -5,19 +5,21 @@ import urllib.request
 from yarl import URL
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.runtime.address import bracketed
 
 
-def proxy_for(host: str, *, secure: bool) -> URL | None:
+def proxy_for(host: str, *, secure: bool, port: int | None = None) -> URL | None:
     """Returns the proxy in ``HTTPS_PROXY``, or in ``HTTP_PROXY`` for requests without TLS.
 
-    Returns None if no proxy is set, or if ``NO_PROXY`` lists the host.
+    Returns None if no proxy is set, or if ``NO_PROXY`` lists the host, alone or as ``HOST:PORT``.
 
     Raises:
         ConfigurationError: The variable does not name an HTTP proxy.
     """
     scheme = "https" if secure else "http"
     text = urllib.request.getproxies().get(scheme)
-    if text is None or urllib.request.proxy_bypass(host):
+    names = [host] if port is None else [host, f"{bracketed(host)}:{port}"]
+    if text is None or any(map(urllib.request.proxy_bypass, names)):
         return None
     try:
         url = URL(text if "://" in text else f"http://{text}")
