@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, TypeAlias, cast
 
@@ -33,7 +34,7 @@ from p2p_labeldp.experiment import deployed_learner, public_round, training
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.learner import LearnerSetup, stored_round
+from p2p_labeldp.network.learner import Farewell, LearnerSetup, stored_round
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.results import run_directory
@@ -111,7 +112,8 @@ async def open_round(
     """Runs the learner of one round among real peers, in your own event loop. Use it with ``async with``.
 
     The learner listens as long as the block runs. Give its ``address`` to the peers, and await its ``result()``. If you
-    leave the block earlier, the round ends with the reports that have arrived.
+    leave the block earlier, the round ends with the reports that have arrived. If you stay in it after the result, the
+    learner tells returning peers without a port that the round is over.
 
     By default anyone can join a round of labels, also members that the learner makes up, so the peers can rely only on
     the local epsilon. The function warns of this, unless ``settings`` has another party's ``policy.enrolment_key``.
@@ -187,6 +189,7 @@ async def open_round(
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
+    missing: asyncio.Queue[Farewell] = asyncio.Queue()
     address: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
     async with listening(on_event) as tell, AsyncExitStack() as files:
         with naming_arguments():
@@ -207,6 +210,7 @@ async def open_round(
                 tls=tls,
                 linger=_LINGER_SECONDS,
                 announce=address.set_result,
+                on_missing=missing.put_nowait,
                 sink=None if on_event is None else tell,
             )
             if isinstance(public, PublicRun):
@@ -227,7 +231,21 @@ async def open_round(
             if task.done():
                 with naming_arguments():
                     task.result()
-            yield OpenRound(str(address.result()), task)
+            answering = asyncio.create_task(_answer_missing(missing, address.result().port, stopped))
+            try:
+                yield OpenRound(str(address.result()), task)
+            finally:
+                answering.cancel()
+                await asyncio.wait([answering])
+
+
+async def _answer_missing(missing: asyncio.Queue[Farewell], port: int, stopped: asyncio.Event) -> None:
+    """Tells the visitors that have missed the end of the round, as long as the caller stays in its block."""
+    farewell = await missing.get()
+    try:
+        await replace(farewell, setup=replace(farewell.setup, port=port), longest=math.inf).answer(stopped)
+    except (ConfigurationError, OSError) as exc:  # the result does not depend on it
+        _log.warning("the peers that have missed the end of the round cannot be told: %s", exc)
 
 
 async def _lead_labels(

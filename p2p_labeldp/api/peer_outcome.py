@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.api import array_warnings
-from p2p_labeldp.events import Adversary, Away, Ended, Event, Guaranteed, Outcome, Reason
+from p2p_labeldp.events import Adversary, Away, Ended, Event, Explained, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import deployed_peers
 from p2p_labeldp.network.peer_causes import cause_of, objection_in
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -17,6 +17,7 @@ from p2p_labeldp.remedies import for_python, with_options
 from p2p_labeldp.reports import epsilon_scale
 from p2p_labeldp.results import peer_guarantee
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
+from p2p_labeldp.wording import in_utc
 
 if TYPE_CHECKING:
     from p2p_labeldp.updates.protocol.manifest import OpenedFederation
@@ -34,7 +35,7 @@ class PeerOutcome:
 
     Args:
         outcome: Equals a text such as ``reported``, ``abstained`` or ``refused``. It is ``waiting`` after a visit
-            with ``once``, if the round goes on.
+            with ``once``, unless the peer knows that its round is over.
         reason: Why there is no report, such as ``policy`` or ``label_spent``.
         spent: Whether the label has been released, in this round or an earlier one.
         epsilon: Epsilon against the learner alone. If labels were exchanged under another rule than ``malicious``, a
@@ -46,10 +47,12 @@ class PeerOutcome:
             no labels are exchanged.
         open_to_all: Whether the learner could let anyone join the round of labels.
         mechanism: ``resampling`` or ``masked_counts``, as the learner has chosen; None for private updates.
-        return_by: If the outcome is ``waiting``, the time by which to call ``take_part`` again; otherwise None. After a
-            failed visit it is the present time, and ``cause`` says what failed.
+        return_by: The time by which to call ``take_part`` again, if the outcome is ``waiting`` or the peer could not
+            store its state; otherwise None. After a failure it is the present time, and ``cause`` says what failed.
         by_letter: Number of members whose encrypted calls with this peer the learner carries, because one of the two
             has no open port. The learner can time these calls, and the guarantee assumes that this shows nothing.
+        over_by: After a failed visit, the time at which the round ends at the latest. It can be over already.
+        earlier: Whether a visit only repeats the stored outcome of its last round, because the learner did not answer.
 
     Example:
         >>> import asyncio
@@ -76,6 +79,8 @@ class PeerOutcome:
     mechanism: str | None = None
     return_by: datetime | None = None
     by_letter: int = 0
+    over_by: datetime | None = field(default=None, compare=False)
+    earlier: bool = field(default=False, compare=False)
 
 
 @dataclass(slots=True)
@@ -86,12 +91,15 @@ class Course:
     guarantee: Guaranteed | None = None
     away: Away | None = None
     objection: str = ""
+    explained: Explained | None = None
 
     def __call__(self, event: Event) -> None:
         if isinstance(event, Guaranteed):
             self.guarantee = event
         elif isinstance(event, Away):
             self.away = self.away or event
+        elif isinstance(event, Explained):
+            self.explained = event
         self.objection = objection_in(event) or self.objection
 
     def end(self, ended: Ended) -> None:
@@ -102,9 +110,17 @@ class Course:
         """Returns the outcome, with the given fields of a guarantee."""
         ended = self.ended
         assert ended is not None
-        cause = "" if ended.outcome is Outcome.REPORTED else cause_of(ended, self.objection)
-        cause = for_python(_with_arguments(cause) if ended.reason is Reason.POLICY else cause)
-        return PeerOutcome(outcome=ended.outcome, reason=ended.reason, spent=spent, cause=cause, **guarantee)
+        explained = self.explained or Explained(peer=ended.peer)
+        cause = "" if ended.outcome is Outcome.REPORTED else cause_of(ended, self.objection, explained)
+        return PeerOutcome(
+            outcome=ended.outcome,
+            reason=ended.reason,
+            spent=spent,
+            cause=for_python(_with_arguments(cause) if ended.reason is Reason.POLICY or explained.cause else cause),
+            return_by=in_utc(time.time()) if explained.is_fault else None,
+            earlier=explained.is_earlier,
+            **guarantee,
+        )
 
     async def of_labels(self, policy: Policy, *, spent: bool) -> PeerOutcome:
         """Returns the outcome of a round of labels, or of a visit to one."""
@@ -116,7 +132,8 @@ class Course:
         if self.away is None:
             return found
         return_by = ended_at + timedelta(seconds=self.away.seconds)
-        return replace(found, return_by=return_by, cause=_with_arguments(self.away.cause))
+        over_by = None if self.away.over_by is None else in_utc(self.away.over_by)
+        return replace(found, return_by=return_by, over_by=over_by, cause=_with_arguments(self.away.cause))
 
     def of_updates(self, runs: list[OpenedFederation], *, spent: float) -> PeerOutcome:
         """Returns the outcome of private updates. ``runs`` has the run, if the peer has accepted it."""

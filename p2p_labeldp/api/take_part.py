@@ -134,9 +134,10 @@ async def take_part(
         keep: Columns whose numbers are right although they are far outside those of the learner's table.
 
     Raises:
-        ConfigurationError: An argument is wrong, a named value does not fit the round, or the key is in use. Nothing
-            was released. With ``updates``, a value that does not fit counts as unknown and only causes a warning,
-            because the learner would see the peer stop. Do not stop the peer for that warning either.
+        ConfigurationError: An argument is wrong, a named value does not fit the round, the key is in use, or
+            its state file can't be opened. Nothing was released, and an unfinished round is kept. With ``updates``, a
+            value that does not fit counts as unknown and only causes a warning, because the learner would see the peer
+            stop. Do not stop the peer for that warning either.
 
     Example:
         >>> import asyncio
@@ -271,10 +272,11 @@ async def _release_label(
         once=once,
         **call.to_open(),
     ) as peer:
-        if peer.spent and (last := peer.last_outcome()) and not another_roster and label_budget is None:
-            # Every round would refuse it, and its learner may never answer. One visit too many is no mistake.
+        is_done = peer.spent and peer.last_outcome() and not another_roster and label_budget is None
+        if is_done and (not once or peer.has_changed_learner):  # one visit too many to its own learner is no mistake
+            # Every round would refuse it, and this learner may never answer.
             refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
-            return Course(ended=last if once else refused).outcome(spent=True)
+            return Course(ended=refused).outcome(spent=True)
         course = await call.run(peer)
         spent = peer.spent
     return await course.of_labels(policy, spent=spent)

@@ -1,11 +1,11 @@
-"""The part of `learner` that runs if ``--out`` already holds the result of its round.
+"""The part of `learner` that runs after its result is saved, also if it finds that result in ``--out`` at its start.
 
 The learner opens no new round then. It listens for a while, so that peers which have missed the end learn of it.
 """
 
-import asyncio
 import base64
 import json
+import math
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -23,7 +23,7 @@ from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import preparation, public_round, tolerated_colluders
 from p2p_labeldp.experiment.public_round import PublicRound
-from p2p_labeldp.network.learner import LearnerSetup, hosting
+from p2p_labeldp.network.learner import Farewell, LearnerSetup
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.learner.round_over import RoundOver
@@ -31,13 +31,14 @@ from p2p_labeldp.results.statement import evidence_checks
 from p2p_labeldp.results.turnout import UNKNOWN, Turnout
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.sockets import event_loop
-from p2p_labeldp.runtime.sockets.stop_signals import Stopping, first_of
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.updates.protocol.manifest import open_federation
 from p2p_labeldp.updates.public_run import PublicRun
 from p2p_labeldp.wording import clock_time
 
 SUPERVISED_SECONDS = 2 * waiting.QUIET_SECONDS
-"""How long it listens with ``--exit-status``, where a platform waits for its status. A waiting peer asks this often."""
+"""How long it listens with ``--exit-status``, where a platform waits for its status. A waiting peer asks this often.
+With mail it listens for that time if it is longer, because visitors come less often."""
 
 
 class _Evidence(msgspec.Struct):
@@ -134,28 +135,26 @@ def _tell_returning_peers(
     say: Callable[[str], None],
     supervised: bool,
 ) -> None:
+    is_run = isinstance(chosen, PublicRun)
+    machine, opened_at, mail = _of_updates(manifest, setup.keys) if is_run else _of_labels(out, setup.keys)
+    longest = max(SUPERVISED_SECONDS, mail) if supervised else math.inf
+    answer(Farewell(machine, setup, opened_at, longest), stopping, say)
+
+
+def answer(farewell: Farewell, stopping: Stopping, say: Callable[[str], None]) -> None:
     """Answers peers until all missing ones have asked, until none can still be waiting, or until a signal."""
-    keys = setup.keys
-    machine, opened_at = _of_updates(manifest, keys) if isinstance(chosen, PublicRun) else _of_labels(out, keys)
-    if (elapsed := max(time.time() - opened_at, 0.0)) >= machine.until:
+    if farewell.seconds <= 0:
         return
-    if supervised:
-        machine.until = min(machine.until, elapsed + SUPERVISED_SECONDS)
-    if machine.missing is None or machine.missing:
-        until = clock_time(machine.until - elapsed)
-        say(f"some peers may have missed the end; the learner tells those that return, at most until {until}")
-    listening = replace(setup, store=None, sink=None)
-    event_loop.run(stopping.around(partial(_answer, machine, listening, opened_at)))
+    if farewell.machine.missing is None or farewell.machine.missing:
+        say(
+            "some peers may have missed the end; the learner tells those that return, at most until"
+            f" {clock_time(farewell.seconds)}. Stopping it sooner does not change the result"
+        )
+    event_loop.run(stopping.around(farewell.answer))
 
 
-async def _answer(machine: RoundOver, setup: LearnerSetup, opened_at: float, stopped: asyncio.Event) -> None:
-    async with hosting(setup) as host:
-        host.start(machine, elapsed=max(time.time() - opened_at, 0.0))
-        await first_of(host.finished(), stopped.wait())
-
-
-def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float]:
-    """Returns the state machine, and the Unix time at which the round opened."""
+def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float, float]:
+    """Returns the state machine, the Unix time at which the round opened, and the seconds of its mail."""
     evidence = evidence_checks.read(out)
     assert evidence is not None
     manifest = manifests.open_manifest(evidence.manifest, keys=keys, learner=keys.peer_id).manifest
@@ -169,16 +168,16 @@ def _of_labels(out: Path, keys: Keys) -> tuple[RoundOver, float]:
         evidence.manifest,
         keys=keys,
         until=manifest.limit if manifest.patience else 0.0,  # without patience, nobody waits for long
-        missing=missing,
+        missing=None if manifest.mail and not (members or result.complete) else missing,  # only rosters name peers
         members=members,
         receipts=receipts,
         join_deadline=manifest.deadlines.join,
         is_sum=manifest.masking is not None,
     )
-    return machine, manifest.opened
+    return machine, manifest.opened, manifest.mail
 
 
-def _of_updates(signed: bytes, keys: Keys) -> tuple[RoundOver, float]:
+def _of_updates(signed: bytes, keys: Keys) -> tuple[RoundOver, float, float]:
     """Like ``_of_labels``. A run has no limit: each peer's patience begins when it misses the learner."""
     manifest = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
-    return RoundOver(signed, keys=keys, until=time.time() - manifest.opened + manifest.patience), manifest.opened
+    return RoundOver(signed, keys=keys, until=time.time() - manifest.opened + manifest.patience), manifest.opened, 0.0

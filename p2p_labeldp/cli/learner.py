@@ -46,7 +46,7 @@ round, and the same command continues it; SIGUSR1 still ends it. A round without
 with status 4 if labels are spent, which means that they count as released.
 
 If the learner finds its own finished result in --out, it opens no new round. It tells returning peers that the round is
-over, and then exits.
+over, and then exits. With exchange.mail it also does so at the end of its round, if peers without a port are missing.
 
 If the configuration or --set has a key of `updates`, the learner runs private updates, for peers with --updates. Its
 TABLE then gives only columns and scales, data.peers is the number of peers, and --epsilon is the central epsilon.
@@ -125,7 +125,7 @@ def command(
     from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
-    from p2p_labeldp.network.learner import LearnerSetup, stored_round
+    from p2p_labeldp.network.learner import Farewell, LearnerSetup, stored_round
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports import summary
     from p2p_labeldp.reports.terminal import result_table
@@ -179,7 +179,8 @@ def command(
             return
         chosen = round_source.with_signed_count(chosen, setup, configuration, overrides, table)
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
-        setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say))
+        missing: list[Farewell] = []
+        setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say), on_missing=missing.append)
         work = partial(lead, prepared, setup, say=say, progress=page, out=directory, how_to_end=to_end)
         done = event_loop.run(stopping.around(work, cancel=interruptible))
         if done is None:
@@ -196,6 +197,11 @@ def command(
                 typer.echo(next_commands.for_saved_run(out))
         if store is not None:
             store.forget()
+        stopping.expect_another()
+        if missing and not stopping.asked:
+            stack.close()  # others can now use the result
+            sys.stdout.flush()
+            finished_learner.answer(missing[0], stopping, say)
         shown.callback(stay_until_interrupted, page)  # after the state file is closed and Ctrl-C is no longer caught
     if exit_status:
         statuses.end_with(reports=len(done.noisy.labels), members=done.result.peers, say=say)

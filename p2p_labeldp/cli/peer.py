@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp import events
-from p2p_labeldp.cli.options.exit_status import Once
+from p2p_labeldp.cli.options.exit_status import Once, locks_are_faults
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
@@ -200,7 +200,8 @@ def command(
             given=given,
         )
         own_limits = update_peer.policy_of(policy, **unused, another_roster=another_roster)
-        status = _send_updates(open_peer, own_limits, serving, tls=tls, as_json=as_json)
+        with locks_are_faults(exit_status):
+            status = _send_updates(open_peer, own_limits, serving, tls=tls, as_json=as_json)
         return int(status) if exit_status else 0
     opened = deployed_peers.opened(
         own_example,
@@ -233,7 +234,7 @@ def command(
         ends.append(ended)
         tell_outcome(ended, as_json=as_json, further=returns.fields(ended.peer, spent=bool(returns) and party.spent))
 
-    with opened as party, Stopping() as stopping:
+    with locks_are_faults(exit_status or once), opened as party, Stopping() as stopping:
         if as_text:
             typer.echo(f"this peer is {peer_id}" + (f"@{listen}" if listen else ", without an open port"), err=True)
         warn_without_limit(policy, budget=label_budget, log_json=serving.log_json)
@@ -241,13 +242,18 @@ def command(
         spent = party.spent
     ended = ends[0] if ends else None
     status, line = peer_ending.of(
-        ended, spent=spent, stopped=stopping.asked, interrupted=stopping.interrupted, objection=objections.last
+        ended,
+        spent=spent,
+        stopped=stopping.asked,
+        interrupted=stopping.interrupted,
+        objection=objections.last,
+        explained=returns.explained,
     )
-    if returns:
+    if returns and not returns.has_fault:
         status, line = returns.ending(spent=spent, stopped=stopping.asked)
-    if status and as_text:
+    if (status or returns.explained) and as_text:
         typer.echo(line, err=True)
-    elif status and (stopping.asked or returns):  # the outcome alone does not say whether the round can be continued
+    elif status and (stopping.asked or returns or returns.has_fault):  # the outcome does not say whether to come back
         serving.say(line)
     return int(status) if exit_status or once else 0
 
@@ -274,11 +280,13 @@ def _send_updates(
 ) -> Exit:
     """Runs a peer of private updates to its outcome."""
     from p2p_labeldp.cli.output import update_peer as output
+    from p2p_labeldp.cli.output.visits import Returns
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
     from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT
 
     log, as_text = serving.open_log(), not (serving.quiet or serving.log_json)
-    tell = _Objections(log.hear if log else _say if as_text else None)
+    objections = _Objections(log.hear if log else _say if as_text else None)
+    tell = Returns(objections)
     ends: list[events.Ended] = []
     place, announce = serving.operator_place(), output.announcer(serving.say, budget=policy.budget)
     with open_peer(policy=policy, on_run=announce) as party, Stopping() as stopping:
@@ -293,7 +301,8 @@ def _send_updates(
             answered=party.has_answered,
             budget=policy.budget,
             stopped=stopping.asked,
-            objection=tell.last,
+            objection=objections.last,
+            explained=tell.explained,
         )
     tell_outcome(ends[0], as_json=as_json)
     if as_text:

@@ -85,7 +85,7 @@ def command(
     log = serving.open_log()
     on_event = None if serving.quiet and log is None else Announcer(serving.say, None if log is None else log.hear)
     returns, spent = Returns(on_event), set()
-    with statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
+    with statuses.locks_are_faults(exit_status or once), Stopping() as stopping, ExitStack() as stack:
         open_peer = (
             _for_updates(shard, policy, serving, once) if shard.updates else _for_labels(shard, policy, bind, once)
         )
@@ -106,13 +106,17 @@ def command(
             tell_outcome(outcome, as_json=as_json, further=returns.fields(outcome.peer, spent=outcome.peer in spent))
 
         for party in list(waiting.values()) if exit_status else ():
-            last = party.last_outcome()
+            last = None if party.has_changed_learner else party.last_outcome()
             if last is not None and (last.outcome is Outcome.REPORTED or party.spent):  # its learner may be gone by now
                 ended(last)
+        if repeated := len(setups) - len(waiting):
+            serving.say(f"{repeated} of {len(setups)} peers had already finished; their stored outcomes are repeated")
         if parties := list(waiting.values()):
             take_part(
                 parties, tell=returns, ended=ended, stopping=stopping, operator=place, tls=tls, resumable=exit_status
             )
+    if returns.explained is not None and returns.has_fault and (exit_status or once):
+        raise OSError(f"{returns.explained.cause}. {statuses.AFTER_A_FAULT}")
     if returns:
         status, line = returns.ending(spent=bool(spent), stopped=stopping.asked)
         serving.say(line)

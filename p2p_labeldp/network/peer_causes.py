@@ -1,17 +1,19 @@
 """Says in words why a deployed peer did not report. Commands and Python programs share these sentences."""
 
-from p2p_labeldp.events import Ended, Event, Outcome, Reason, Rejected
+from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejected
 from p2p_labeldp.remedies import with_options
 
 _POLICY = "policy: "  # begins the text of a refusal for which the round does not fit the peer
 _CAUSES: dict[Outcome | Reason, str] = {
     Outcome.LATE: "joining had ended, or the cluster had finished or could no longer report",
     Outcome.UNREACHABLE: with_options("the learner did not answer; check {}", "--learner"),
-    Reason.CLOCK_SKEW: "this clock differs too much from the learner's; set it (Linux: timedatectl set-ntp true)",
+    Reason.CLOCK_SKEW: "this clock differs too much from the learner's; set it if it is wrong"
+    " (Linux: timedatectl set-ntp true)",
     Reason.CLUSTER_TOO_SMALL: "the cluster had too few members",
-    Reason.CRASHED: "this peer was away for too long, or could not store its state",
+    Reason.CRASHED: "the round has ended while this peer was away or could not reach the learner",
     Reason.LABEL_SPENT: "the ledger has an earlier release",
-    Reason.NO_POOL: "the cluster agreed on no pool that is large enough; too many members or the learner were away",
+    Reason.NO_POOL: "the round ended before this peer had an agreed pool that is large enough; it was ended early, or"
+    " this peer, too many members or the learner were away",
     Reason.NO_RECEIPT: "the learner sent no receipt; it may have the report",
     Reason.NOT_ADMITTED: "the round needs another enrolment",
     Reason.NOT_CALLED: with_options("no call reached this peer's address; check {} and the firewall", "--listen"),
@@ -28,8 +30,10 @@ def objection_in(event: Event) -> str:
     return about.removeprefix(_POLICY) if about.startswith(_POLICY) else ""
 
 
-def cause_of(ended: Ended, objection: str = "") -> str:
+def cause_of(ended: Ended, objection: str = "", explained: Explained | None = None) -> str:
     """Returns in words why a peer did not report. ``objection`` is the last text of ``objection_in``."""
+    if explained is not None and explained.cause:
+        return explained.cause
     if ended.reason is Reason.POLICY and objection:
         return f"the round does not fit this peer: {objection}"
     return _CAUSES.get(ended.reason or ended.outcome, "the exchange with the other members failed")

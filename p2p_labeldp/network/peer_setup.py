@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Self
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol import flip_limits, roster
+from p2p_labeldp.protocol import flip_limits, report, roster
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, STATE_BYTES, FlipLimits, GetManifest
 from p2p_labeldp.protocol.parties import masking_peer
@@ -127,6 +129,34 @@ class PeerSetup:
         """Returns the outcome of the last round in the state file; None if there is none, or if it is unfinished."""
         past = None if self.store is None else restart.read(self.store.facts())
         return None if past is None or past.unfinished else past.outcome
+
+    @property
+    def has_changed_learner(self) -> bool:
+        """Whether the state file shows that its last round had another learner.
+
+        A file of version 0.5.0 or earlier shows that only by its receipt.
+        """
+        if self.store is None or (past := restart.read(self.store.facts())) is None:
+            return False
+        learner = past.joined.learner
+        if not learner and isinstance(past.ended, EndedIn) and past.ended.receipt:
+            with suppress(ProtocolError):
+                learner = report.open_receipt(past.ended.receipt, keys=self.keys)[0]
+        return learner not in (b"", self.learner.peer_id)
+
+    @property
+    def over_by(self) -> float | None:
+        """Unix time at which the unfinished round is over at the latest; None without such a round."""
+        return None if (past := self._unfinished_round()) is None else past.joined.over_by
+
+    @property
+    def lacks_receipt(self) -> bool:
+        """Whether the peer has sent a report in its unfinished round."""
+        return (past := self._unfinished_round()) is not None and past.reported is not None
+
+    def is_over_at(self, now: float) -> bool:
+        """Whether the peer has an unfinished round that has certainly ended at Unix time ``now``."""
+        return (past := self._unfinished_round()) is not None and _is_over(past, now)
 
     def check_learner(self, now: float) -> None:
         """Checks that the peer has not spent its label in a round of another learner that goes on at Unix time ``now``.

@@ -215,7 +215,7 @@ class Store:
         event = fact
         if not isinstance(event, stored_events.KINDS):
             return
-        try:
+        with self._writing():
             with self._transaction():
                 if isinstance(event, Flipped | Summed):
                     self._release(event)
@@ -225,6 +225,11 @@ class Store:
                     self._append(event)
             if isinstance(event, _CHECKPOINTED):
                 self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        try:
+            yield
         except sqlite3.Error as exc:  # for example a full disk; a label that can't be recorded is not released
             raise OSError(f"{str(self.path)!r} can't be written: {exc}") from exc
 
@@ -290,9 +295,10 @@ class Store:
 
         So does the ``Described`` event of the run with the id ``keeping``.
         """
-        with self._transaction():
-            self._erase("", keeping=keeping)
-        self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+        with self._writing():
+            with self._transaction():
+                self._erase("", keeping=keeping)
+            self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
 
     def close(self) -> None:
         """Closes and unlocks the file."""

@@ -10,9 +10,12 @@ again some time. So whatever stops it, it stores no outcome, and the same comman
 """
 
 import asyncio
+import re
 from collections.abc import Awaitable
 
-from p2p_labeldp.events import Away, Ended, Event, Name, Outcome
+from p2p_labeldp.events import Away, Ended, Event, Explained, Name, Outcome, Reason, printable
+from p2p_labeldp.network.peer_causes import cause_of
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.sockets.host import Host, Sink
@@ -47,7 +50,25 @@ class Visit:
             return False
         return True
 
-    def pause(self, host: Host, *, cause: str = "") -> None:
+    def conclude(self, setup: PeerSetup, host: Host, failure: Ended | None, *, in_time: bool) -> None:
+        """Publishes how a peer has stopped that has no outcome of its round. ``failure`` has kept it from the round."""
+        cause = _with_failure(cause_of(failure) if failure else TIMED_OUT, host) if failure or not in_time else ""
+        if setup.is_in_a_round:
+            self.pause(host, cause=cause, over_by=setup.over_by if cause else None)
+        elif not cause:  # it was stopped before it could join
+            self(Ended(peer=self._name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY))
+        else:
+            failure = failure or Ended(peer=self._name, outcome=Outcome.UNREACHABLE)
+            has_no_news = failure.outcome is Outcome.UNREACHABLE or failure.reason is Reason.CLOCK_SKEW
+            is_done = setup.once and setup.spent and not setup.has_changed_learner
+            last = setup.last_outcome() if is_done and has_no_news else None  # its learner can be gone by now
+            if last is not None:
+                self(Explained(peer=self._name, is_earlier=True))
+            elif failure.outcome is Outcome.UNREACHABLE:
+                self(Explained(peer=self._name, cause=cause))
+            self(last or failure)
+
+    def pause(self, host: Host, *, cause: str = "", over_by: float | None = None) -> None:
         """Publishes that the peer has to come back, and when. After a failure, that is as soon as possible."""
         if not self._away.is_set():
             seconds, at = 0.0, 0.0
@@ -55,5 +76,11 @@ class Visit:
                 manifest, at = peer.opened.manifest, host.now
                 unseen = 2 * waiting.QUIET_SECONDS  # there can have been news since its last poll
                 seconds = 0.0 if cause else max(min(manifest.mail - unseen, manifest.limit - at), 0.0)
-            self(Away(peer=self._name, at=at, seconds=seconds, cause=cause))
+            self(Away(peer=self._name, at=at, seconds=seconds, cause=cause, over_by=over_by))
         self(Ended(peer=self._name, outcome=Outcome.WAITING))
+
+
+def _with_failure(cause: str, host: Host) -> str:
+    """Adds the error of the last request, without the id with which the learner's address begins."""
+    failure = printable(re.sub(r"[0-9a-f]{64}@", "", host.last_failure))
+    return f"{cause} ({failure})" if failure else str(cause)

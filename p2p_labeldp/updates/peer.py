@@ -119,7 +119,13 @@ class UpdatePeer(PollingPeer):
     def finished(self, machine: StateMachine) -> None:
         ended = machine.outcome if isinstance(machine, Contributor) else None
         if self.store is not None and ended is not None and ended.outcome is Outcome.REPORTED:
-            self.store(RunClosed(peer=self.name, at=ended.at, manifest=b""))
+            self.store(RunClosed(peer=self.name, at=ended.at, manifest=b"", learner=self.learner.peer_id))
+
+    @property
+    def has_changed_learner(self) -> bool:
+        """Whether the state file shows that its last finished run had another learner."""
+        log = [] if self.store is None else self.store.facts()
+        return any(isinstance(event, RunClosed) and event.learner not in (b"", self.learner.peer_id) for event in log)
 
     def last_outcome(self) -> Ended | None:
         """Returns the outcome of the peer's last run, if it took part until the end."""

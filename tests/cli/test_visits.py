@@ -2,19 +2,28 @@
 
 import asyncio
 import json
+import os
 import re
+import signal
+import sqlite3
 import ssl
 import threading
-from contextlib import contextmanager
+import time
+from contextlib import closing, contextmanager
 from pathlib import Path
 from queue import Queue
+from unittest import mock
 
 import pytest
+from support.commands.forked import Command
+from support.features import needs
+from support.network.free_ports import free_ports
 
 from p2p_labeldp import open_round
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import options, visits
+from p2p_labeldp.network.store import Store
 
 ROWS = [[0.0], [1.0], [2.0]]
 AGAIN = r"The round goes on: run this command again by \d{4}-\d\d-\d\d \d\d:\d\d UTC\. "
@@ -66,6 +75,11 @@ def test_the_status_and_the_last_line_of_each_visit_say_what_to_do(capsys):
     assert re.search(AGAIN + "Label free so far\n$", printed[0].err)
     assert re.search(AGAIN + "Label spent: it counts as released\n$", printed[1].err)
     assert "The learner carries the encrypted calls between this peer and 2 of the other 2 members" in printed[1].err
+    assert (printed[1].err.count("assuming"), printed[1].err.count("assumes"), printed[1].err.count("relay")) == (
+        1,
+        0,
+        0,
+    )
     assert "cannot check by gossip" in printed[-1].err
     second, last = json.loads(printed[1].out), json.loads(printed[-1].out)
     assert (second["outcome"], second["spent"], second["return_by"][-1]) == ("waiting", True, "Z")
@@ -88,6 +102,102 @@ def test_a_shard_without_ports_visits_for_all_its_peers(capsys):
     assert statuses[0] in (6, 7)
     assert statuses[-1] == 0
     assert capsys.readouterr().out.splitlines()[-3:] == ["reported"] * 3
+
+
+@pytest.fixture
+def visit(capsys):
+    """Returns a function that makes a visit, and returns its status and its last line."""
+    for number, row in enumerate(ROWS):
+        Path(f"{number}.json").write_text(json.dumps({"features": row, "label": "yes"}))
+        main(["keygen", f"{number}.key"])
+
+    def run(address, number=0, how="--once"):
+        own = f"peer {number}.json --key {number}.key --classes no,yes --learner {address} --max-epsilon 1 {how}"
+        return main(own.split()), capsys.readouterr().err.splitlines()[-1]
+
+    return run
+
+
+def spend_labels(visit, address):
+    free = [0, 1, 2]
+    while free:
+        free = [number for number in free if visit(address, number)[0] == 6]
+
+
+def nobody():
+    return f"{'ab' * 32}@127.0.0.1:{free_ports(1)[0]}"
+
+
+def full_disk(step):
+    error = sqlite3.OperationalError("database or disk is full")
+    error.sqlite_errorname = "SQLITE_FULL"
+    return mock.patch.object(Store, step, side_effect=error)
+
+
+@pytest.mark.parametrize("how", ["--once", "--exit-status", "--updates --exit-status"])
+def test_a_locked_state_file_and_a_full_disk_are_faults(visit, how):
+    with closing(Store(Path("0.key.state"), peer_id=options.keys_of("0.key")[1])):
+        locked = visit(nobody(), how=how)
+    with full_disk("_open"):
+        full = visit(nobody(), how=how)
+    assert [(status, "this command again" in line) for status, line in (locked, full)] == [(1, True)] * 2
+
+
+@pytest.mark.slow
+def test_a_learner_on_a_full_disk_has_a_status_after_which_its_service_restarts(visit):
+    with full_disk("_open"):
+        assert main(["learner", "by-hand", "--key", "0.key", "--exit-status"]) == 1
+
+
+@pytest.mark.slow
+def test_a_disk_that_fills_during_a_visit_keeps_the_round(visit):
+    member = {"key": "01" * 32, "port": 0, "example": {"features": [0], "label": "no"}}
+    with learner() as address, full_disk("_append"):
+        status, line = visit(address)
+        shard = {"learner": address, "classes": ["no", "yes"], "host": "", "peers": [member]}
+        Path("shard.json").write_text(json.dumps(shard))
+        assert status == main(["shard", "shard.json", "--state", "state", "--once"]) == 1
+    assert line.endswith("round is kept: repair the fault, and run this command again")
+
+
+@pytest.mark.slow
+def test_without_a_learner_the_round_may_be_over_and_after_the_limit_it_is(visit, monkeypatch):
+    with learner() as address:
+        spend_labels(visit, address)
+    monkeypatch.setattr(visits, "FIRST_ANSWER_SECONDS", 0.01)
+    status, line = visit(address)
+    assert (status, "The round may be over, but can last until 2" in line) == (7, True)
+    right = time.time
+    monkeypatch.setattr(time, "time", lambda: right() + 40 * 86_400)
+    for beginning in ("no report: the round has ended", "nothing was sent now"):
+        status, line = visit(address)
+        assert (status, line[: len(beginning)]) == (4, beginning)
+
+
+@pytest.mark.slow
+@needs("signals")
+def test_a_learner_saves_its_result_and_then_stays_for_its_visitors(visit, tmp_path):
+    main(["keygen", "learner.key"])
+    Path("rows.csv").write_text("a,b\n0.5,1.5\n1.5,0.5\n2.25,2.5\n")
+    for number in range(3):
+        Path(f"{number}.json").write_text(json.dumps({"features": [1, number], "label": "no"}))
+    words = (
+        f"--classes no,yes --epsilon 1 --clusters 1 --exit-status --listen 127.0.0.1:{free_ports(1)[0]}"
+        " --set clusters.minimum_size=3 --set exchange.quorum=3 --set exchange.mail=7200"
+    )
+    command = "learner", "rows.csv", "--key", "learner.key", "--out", "out", *words.split()
+    for number in (0, 1):  # it does so again after a reboot
+        with Command(*command, logs=tmp_path / f"logs-{number}") as running:
+            if not number:
+                spend_labels(visit, address := running.says(r"the learner is (\S+);")[1])
+                os.kill(running.process.pid, signal.SIGUSR1)
+            until = running.says("tells those that return, at most until (.*?) UTC")[1]
+            assert until > time.strftime("%Y-%m-%d %H:%M", time.gmtime(time.time() + 3600))
+            assert Path("out/result.json").exists()
+            assert visit(address, number)[0] == 4
+            running.process.terminate()
+            running.output()
+            assert running.process.exitcode == 4
 
 
 @pytest.mark.parametrize(

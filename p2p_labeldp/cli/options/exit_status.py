@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import signal
 from collections.abc import Callable, Iterator
@@ -11,12 +12,14 @@ from typing import TYPE_CHECKING, Annotated, NoReturn, TypeAlias
 
 import typer
 
-from p2p_labeldp.errors import InUse, LabelDPError
+from p2p_labeldp.errors import ConfigurationError, InUse, LabelDPError
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.store import Store
 
 INTERRUPTED = "stopped by a signal; the same command continues the round"
+AFTER_A_FAULT = "An unfinished round is kept: repair the fault, and run this command again"
+_SYSTEM_FAULTS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO)
 
 ExitStatus: TypeAlias = Annotated[
     bool,
@@ -46,13 +49,28 @@ Once: TypeAlias = Annotated[
 
 @contextmanager
 def locks_are_faults(wanted: bool) -> Iterator[None]:
-    """Gives a locked file the status of a fault, not of invalid input: the lock of a lost computer ends later."""
+    """Gives a full or failing disk the status of a fault, and if that is ``wanted`` a locked file too.
+
+    After the status of invalid input, a script or a service would not come back to its round.
+    """
     try:
         yield
     except InUse as exc:
         if wanted:
-            raise OSError(str(exc)) from exc
+            raise OSError(f"{exc}. Run this command again when the other process has ended") from exc
         raise
+    except ConfigurationError as exc:
+        if _is_from_the_disk(exc):
+            raise OSError(f"{exc}. Is the disk full? {AFTER_A_FAULT}") from exc
+        raise
+
+
+def _is_from_the_disk(error: BaseException) -> bool:
+    return (
+        getattr(error, "errno", None) in _SYSTEM_FAULTS
+        or getattr(error, "sqlite_errorname", "").startswith(("SQLITE_FULL", "SQLITE_IOERR"))
+        or (error.__cause__ is not None and _is_from_the_disk(error.__cause__))
+    )
 
 
 def how_to_end(command: str | None, *, interruptible: bool) -> str:

@@ -1,26 +1,36 @@
 """Exit status and last line of ``peer``."""
 
-from p2p_labeldp.cli.options.exit_status import INTERRUPTED
-from p2p_labeldp.events import Ended, Outcome, Reason
+from p2p_labeldp.cli.options.exit_status import AFTER_A_FAULT, INTERRUPTED
+from p2p_labeldp.events import Ended, Explained, Outcome, Reason
 from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.wording import printable
 
+EARLIER = "nothing was sent now; this is the stored outcome of the last round"
 _LEFT_FREE = (
     "Label free: the same command joins again. If this peer had accepted a roster, it has left that round for good"
 )
 
 
 def of(
-    ended: Ended | None, *, spent: bool, stopped: bool, interrupted: bool = False, objection: str = ""
+    ended: Ended | None,
+    *,
+    spent: bool,
+    stopped: bool,
+    interrupted: bool = False,
+    objection: str = "",
+    explained: Explained | None = None,
 ) -> tuple[Exit, str]:
     """Returns a peer's exit status and the last line to print.
 
     ``spent`` says whether its label is recorded as released, and ``stopped`` whether a signal stopped the peer. If
-    it was only ``interrupted``, its round is still in its state file. ``objection`` is that of ``cause_of``.
+    it was only ``interrupted``, its round is still in its state file. The last two arguments go to ``cause_of``.
     """
+    if explained is not None and explained.is_fault:
+        return Exit.FAULT, printable(f"{explained.cause}. {AFTER_A_FAULT}")
+    earlier = f"{EARLIER}: " if explained is not None and explained.is_earlier else ""
     if ended is not None and ended.outcome is Outcome.REPORTED:
-        return Exit.REPORTED, "reported"
+        return Exit.REPORTED, f"{earlier}reported"
     label = "Label spent: it counts as released" if spent else "Label free: the same command joins the next round"
     if interrupted:
         return Exit.STOPPED, INTERRUPTED
@@ -31,6 +41,4 @@ def of(
     status = Exit.SPENT if spent else Exit.FREE
     if ended.reason in (Reason.POLICY, Reason.LABEL_SPENT):
         status = Exit.REFUSED
-    elif (ended.outcome, ended.reason) == (Outcome.FAILED, Reason.CRASHED):
-        status = Exit.FAULT
-    return status, printable(f"no report: {cause_of(ended, objection)}. {label}")
+    return status, printable(f"{earlier}no report: {cause_of(ended, objection, explained)}. {label}")

@@ -7,7 +7,7 @@ that is spent. Only the last line of `peer` has it, and only if that line goes t
 from collections.abc import Callable, Iterator
 
 from p2p_labeldp.cli.output import peer_ending
-from p2p_labeldp.events import Ended, Outcome, Reason
+from p2p_labeldp.events import Ended, Explained, Outcome, Reason
 from p2p_labeldp.network.peer_causes import cause_of
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.updates.protocol.contributor import LEAST_PATIENCE_SECONDS
@@ -52,11 +52,12 @@ def ending(
     stopped: bool,
     answered: bool = True,
     objection: str = "",
+    explained: Explained | None = None,
 ) -> tuple[Exit, str]:
     """Returns the exit status and the last line of a peer.
 
     ``spent`` is the epsilon of its reports in all runs, or None if the line must not show it. ``answered`` says whether
-    the peer has answered any round, with a report or without. ``objection`` is that of ``cause_of``.
+    the peer has answered any round, with a report or without. The last two arguments are those of ``cause_of``.
     """
     if spent is not None:
         ledger = f"Epsilon spent in all runs: {spent:.6g}" + ("" if budget is None else f" of {budget:.6g}")
@@ -65,7 +66,9 @@ def ending(
     else:
         limit = "" if budget is None else f" The limit for all runs is {budget:.6g}"
         ledger = f"The spent epsilon is shown only on a terminal, because it reveals the peer's sampling.{limit}"
-    status, _ = peer_ending.of(ended, spent=answered, stopped=stopped)
+    status, line = peer_ending.of(ended, spent=answered, stopped=stopped, explained=explained)
+    if status is Exit.FAULT:
+        return status, f"{line}. {ledger}"
     if status is Exit.REPORTED:
         return status, f"the run is over. {ledger}"
     if status is Exit.STOPPED or ended is None:
@@ -76,5 +79,4 @@ def ending(
 
 _CAUSES: dict[Outcome | Reason, str] = {
     Outcome.LATE: "all its places were taken, or its rounds were over",
-    Reason.CRASHED: "this peer could not store its state",
 }

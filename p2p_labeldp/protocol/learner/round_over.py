@@ -1,4 +1,4 @@
-"""The state machine of a learner that is started again after its round, for the peers that have missed the end.
+"""The state machine of a learner after its round, for the peers that have missed the end.
 
 A peer cannot tell a learner that has finished from one that is down. So if it was asleep or switched off when the round
 ended, it would wait until the round's limit. This machine gives such a peer its outcome. It needs only what the saved
@@ -18,6 +18,7 @@ from functools import partial
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.protocol import report
+from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     GetManifest,
@@ -29,7 +30,7 @@ from p2p_labeldp.protocol.messages import (
     Report,
 )
 from p2p_labeldp.runtime import waiting
-from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.machine import StateMachine
 from p2p_labeldp.runtime.retries import Retries, Try
 
@@ -93,7 +94,8 @@ class RoundOver(StateMachine):
             self._end_soon_if_all_know(now)
         match message:
             case GetManifest() if sender in self._members:
-                self._notify(Address(sender, message.host, message.port), now)
+                if has_port(message.host):
+                    self._notify(Address(sender, message.host, message.port), now)
                 return ManifestReply(self._manifest, now)
             case GetManifest():
                 return ManifestReply(self._manifest, max(now, self._join_deadline))
@@ -125,3 +127,34 @@ class RoundOver(StateMachine):
     def _end_soon_if_all_know(self, now: float) -> None:
         if self.missing is not None and not self.missing:
             self.hasten_alarm(_END, now + LAST_SECONDS)
+
+
+class MissingVisitors:
+    """Finds the peers without a port that do not know their outcome. Call it with each reply of ``collector``.
+
+    The learner cannot call these peers when its round ends, so it has to stay until they come by.
+    """
+
+    def __init__(self, collector: Collector) -> None:
+        self._collector = collector
+        self._dismissed: set[bytes] = set()
+
+    def __call__(self, sender: bytes, reply: Message) -> None:
+        if isinstance(reply, Refusal) and not reply.retry and sender in self._collector.addresses:
+            self._dismissed.add(sender)
+
+    def round_over(self, keys: KeyRing) -> RoundOver | None:
+        """Returns the machine that tells them, once the round is over; None if nobody is missing."""
+        collector, manifest = self._collector, self._collector.opened.manifest
+        missing = {peer.peer_id for peer in collector.unfinished if not has_port(peer.host)} - self._dismissed
+        if not missing:
+            return None
+        return RoundOver(
+            collector.envelope,
+            keys=keys,
+            until=manifest.limit,
+            missing=missing,
+            members=[member for roster in collector.rosters.values() for member in roster.members],
+            receipts={member: collector.receipt_of(member) for member in collector.reports},
+            join_deadline=manifest.deadlines.join,
+        )

@@ -68,6 +68,8 @@ class Host:
         awaited: Id of the party whose request sets ``reached``.
         reached: Set when a signed request of that party arrives.
         fixed_replies: Encoded replies by the kind of request, which the state machine then never sees.
+        on_reply: Called with the verified sender of a request and the reply, also before the state machine has started.
+        last_failure: The latest error, other than a timeout, of a request that may be logged. Any reply empties it.
 
     Raises:
         ConfigurationError: A party with a store was given the simulated clock.
@@ -114,6 +116,8 @@ class Host:
         self._faults = LimitedLog(_log.warning)
         self.awaited, self.reached = b"", asyncio.Event()
         self.fixed_replies: dict[type[Message], bytes] = {}
+        self.on_reply: Callable[[bytes, Message], None] = lambda _sender, _reply: None
+        self.last_failure = ""
         self._looked_up = clock is not None  # a local run has no host names
         self._clock = clock
         self._key = key
@@ -242,7 +246,8 @@ class Host:
             self.reached.set()
         message = self._codec.decode(body)
         if self._machine is None or self._broken is not None:
-            refusal = encode(Refusal("not_ready", retry=True))
+            self.on_reply(sender, not_ready := Refusal("not_ready", retry=True))
+            refusal = encode(not_ready)
             return Uncounted(refusal) if message._private else refusal
         if type(message) in self.fixed_replies:
             return self.fixed_replies[type(message)]
@@ -251,6 +256,7 @@ class Host:
         reply = self._machine.receive(message, sender, self.now)
         self._settle()
         self._received.set()
+        self.on_reply(sender, reply)
         encoded = (Uncounted if self._hides(type(message)) else Reply)(self._codec.encode(reply))
         if detail := getattr(self._machine, "refusal_detail", ""):  # a program's own machine can lack it
             encoded.detail, self._machine.refusal_detail = detail, ""
@@ -281,6 +287,7 @@ class Host:
                 self._log_failure(send, exc)
             report = partial(machine.failed, send.send_id, "unreachable")
         else:
+            self.last_failure = ""
             report = partial(machine.answered, send.send_id, reply)
         if self._broken is None:
             report(self.now)
@@ -288,6 +295,7 @@ class Host:
                 self._settle()
 
     def _log_failure(self, send: Send, error: Exception) -> None:
+        self.last_failure = str(error)
         request = f"{type(send.message).__name__} to {send.to.peer_id.hex()[:SHORT_ID]}@{send.to.host}:{send.to.port}"
         if (fault := fault_in(error)) is None:
             _log.debug("%s: %s", request, error)

@@ -35,6 +35,7 @@ class Stopping:
     def __init__(self) -> None:
         self.asked = self.interrupted = False
         self._first = ""  # name of the first signal
+        self._is_terminated = False  # whether any signal was SIGTERM
         self._event: asyncio.Event | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._before: dict[signal.Signals, Any] = {}
@@ -46,6 +47,11 @@ class Stopping:
     def __exit__(self, *_: object) -> None:
         for number, handler in self._before.items():
             signal.signal(number, handler)
+
+    def expect_another(self) -> None:
+        """Forgets the signal that has ended a round, before further work. After SIGTERM the system expects an exit."""
+        if not self._is_terminated:
+            self.asked, self._first = False, ""
 
     def event(self) -> asyncio.Event:
         """Returns an event of the running loop that is set after the first signal."""
@@ -80,6 +86,7 @@ class Stopping:
         if self.asked and number == signal.SIGINT:
             raise KeyboardInterrupt
         self._first = self._first or signal.Signals(number).name
+        self._is_terminated |= signal.Signals(number).name in ("SIGTERM", "SIGBREAK")
         self.asked = True
         if self._loop is not None and self._event is not None and not self._loop.is_closed():
             self._loop.call_soon_threadsafe(self._event.set)  # also wakes the loop

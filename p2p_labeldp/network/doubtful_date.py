@@ -1,0 +1,73 @@
+"""Keeps a restarted learner from acting on a wrong date.
+
+After a restart, only the wall clock shows how old the round is, and just after a reboot that clock can be days ahead.
+A learner that believed it would end the round and erase its key, and all spent labels would be lost. So it leaves the
+round as it is, until one of these things happens:
+
+* A peer sends a request. The server accepts it only if the two clocks agree.
+* The clock is set back.
+* The learner has waited for as long as the round had left at its last stored event. The round is then over by any date.
+* The operator ends the round.
+
+A date that is ahead but within the limit would still shorten the round. With mail, the learner therefore waits after
+any long gap, which costs nothing because its peers ask by themselves. Other rounds can have steps that it must begin.
+"""
+
+import asyncio
+import logging
+import time
+from contextlib import suppress
+
+from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.manifest import Manifest
+from p2p_labeldp.runtime.codec import Message
+from p2p_labeldp.runtime.sockets.host import Host
+from p2p_labeldp.runtime.sockets.stop_signals import first_of
+from p2p_labeldp.runtime.waiting import GONE_SECONDS
+from p2p_labeldp.wording import clock_time, duration
+
+_log = logging.getLogger(__name__)
+
+_LOOK_SECONDS = 1.0  # between two readings of the clock
+
+
+def is_doubtful(manifest: Manifest, stored_at: float) -> bool:
+    """Whether a peer should confirm the clock. ``stored_at`` is the round's time at its last stored event."""
+    believed = min(manifest.limit, stored_at + GONE_SECONDS) if manifest.mail else manifest.limit
+    return bool(manifest.patience) and time.time() - manifest.opened >= believed
+
+
+async def confirmed_time(host: Host, copy: Collector, stored_at: float, stopped: asyncio.Event) -> float:
+    """Waits as described above, and returns the seconds since the round opened.
+
+    ``copy`` is a restored learner that only shows who is still expected. None of its effects is carried out.
+    """
+    manifest, confirmed = copy.opened.manifest, asyncio.Event()
+    copy.start(stored_at)
+    members = {peer.peer_id for peer in copy.unfinished}.union(*(roster.members for roster in copy.rosters.values()))
+
+    def elapsed() -> float:
+        return max(time.time() - manifest.opened, stored_at)
+
+    def on_reply(sender: bytes, _reply: Message) -> None:
+        if sender in members or elapsed() < manifest.limit:  # a newcomer may continue the round, but not end it
+            confirmed.set()
+
+    async def corrected() -> None:
+        while is_doubtful(manifest, stored_at):  # noqa: ASYNC110  no event says that the clock was set
+            await asyncio.sleep(_LOOK_SECONDS)
+
+    if copy.over or copy.complete or not members:
+        return elapsed()
+    _log.warning(
+        "by this clock it is %s, %s. If the clock is wrong, set it. The round is kept as it is until a peer's request"
+        " confirms the time or you end the round, at most for %s",
+        clock_time(0.0),
+        "after the round's limit" if elapsed() >= manifest.limit else "long after the round's last step",
+        duration(manifest.limit - stored_at),
+    )
+    host.on_reply = on_reply
+    with suppress(TimeoutError):
+        async with asyncio.timeout(manifest.limit - stored_at):
+            await first_of(confirmed.wait(), corrected(), stopped.wait())
+    return stored_at if stopped.is_set() else elapsed()
