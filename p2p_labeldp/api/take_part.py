@@ -83,6 +83,7 @@ async def take_part(
     resumable: bool = False,
     once: bool = False,
     keep: Sequence[str] = (),
+    leave: bool = False,
 ) -> PeerOutcome:
     """Runs one peer, which holds one example, in a round of a real learner.
 
@@ -132,6 +133,8 @@ async def take_part(
         once: Do only what can be done now, and return within seconds. If the outcome is ``waiting``, make the same
             call again by its ``return_by``. It cannot be combined with ``listen``.
         keep: Columns whose numbers are right although they are far outside those of the learner's table.
+        leave: Only leave the round for good, and erase its secrets. A spent label stays spent. The outcome's ``cause``
+            says whether the learner could be told.
 
     Raises:
         ConfigurationError: An argument is wrong, a named value does not fit the round, the key is in use, or
@@ -198,6 +201,7 @@ async def take_part(
             label_budget=label_budget,
             another_roster=another_roster,
             once=once,
+            leave=leave,
         )
 
 
@@ -259,6 +263,7 @@ async def _release_label(
     label_budget: float | None,
     another_roster: bool,
     once: bool,
+    leave: bool,
 ) -> PeerOutcome:
     if policy.trusts_in_vain:
         array_warnings.warn(["trust_learner has no effect without max_epsilon or max_colluder_epsilon"], UserWarning)
@@ -270,11 +275,12 @@ async def _release_label(
         another_roster=another_roster,
         label_budget=label_budget,
         once=once,
+        leave=leave,
         **call.to_open(),
     ) as peer:
         is_done = peer.spent and peer.last_outcome() and not another_roster and label_budget is None
-        if is_done and (not once or peer.has_changed_learner):  # one visit too many to its own learner is no mistake
-            # Every round would refuse it, and this learner may never answer.
+        if is_done and not leave and (not once or peer.has_changed_learner):
+            # Every round would refuse it, and this learner may never answer. One visit too many is no mistake.
             refused = Ended(peer=peer.name, outcome=Outcome.REFUSED, reason=Reason.LABEL_SPENT)
             return Course(ended=refused).outcome(spent=True)
         course = await call.run(peer)
@@ -282,10 +288,10 @@ async def _release_label(
     return await course.of_labels(policy, spent=spent)
 
 
-async def _send_updates(call: _Call, policy: Policy, *, once: bool, **unused: object) -> PeerOutcome:
+async def _send_updates(call: _Call, policy: Policy, *, once: bool, leave: bool, **unused: object) -> PeerOutcome:
     from p2p_labeldp.updates import peer as update_peer  # needs SciPy, which a small peer lacks
 
-    update_peer.refuse_visits(once)
+    update_peer.refuse_visits(once, leave=leave)
     limits = update_peer.policy_of(policy, **unused)
     if limits.budget is None:
         array_warnings.warn([update_peer.NO_TOTAL_LIMIT.format("max_local_epsilon")], UserWarning)

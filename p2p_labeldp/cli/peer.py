@@ -63,7 +63,7 @@ Without --listen the peer needs no open port, if the learner allows that with ex
 to the learner, through HTTPS_PROXY if that is set. Give the learner as ID@https://HOST if the system's authorities know
 its certificate. Stopping such a peer never ends its round. With --once it need not stay online either: it does what can
 be done now, and says by when it must come back. The exit status is then 6 while the label is free, and 7 once it is
-spent. A round takes up to six such visits, or eight if members leave.
+spent. A round takes up to six such visits, or eight if members leave. To give up, add --leave.
 
 With --updates the peer takes part in private updates instead, and in nothing else: its features stay private too. It
 only calls the learner, so it needs no --listen and no open port. --max-epsilon then limits one report, and
@@ -161,6 +161,9 @@ def command(
         list[str] | None,
         typer.Option(metavar="COLUMN", help="Accept this column's number even if it is unusual; may be repeated."),
     ] = None,
+    leave: Annotated[
+        bool, typer.Option("--leave", help="Leave the round for good, erase its secrets, and tell the learner.")
+    ] = False,
     *,
     limits: Limits,
     serving: Serving,
@@ -185,7 +188,7 @@ def command(
     if updates:
         from p2p_labeldp.updates import peer as update_peer
 
-        update_peer.refuse_visits(once)
+        update_peer.refuse_visits(once, leave=leave)
         unused = {"listen": listen, "bind": serving.bind, "contact": contact, "label_budget": label_budget}
         open_peer = partial(
             update_peer.opened,
@@ -220,6 +223,7 @@ def command(
         label_budget=label_budget,
         given=given,
         once=once,
+        leave=leave,
     )
     on_event, as_text = None, not (serving.quiet or serving.log_json)
     if log := serving.open_log():
@@ -237,15 +241,16 @@ def command(
     with locks_are_faults(exit_status or once), opened as party, Stopping() as stopping:
         if as_text:
             typer.echo(f"this peer is {peer_id}" + (f"@{listen}" if listen else ", without an open port"), err=True)
-        warn_without_limit(policy, budget=label_budget, log_json=serving.log_json)
+        if not leave:
+            warn_without_limit(policy, budget=label_budget, log_json=serving.log_json)
         take_part([party], tell=returns, ended=outcome, stopping=stopping, operator=place, tls=tls)
         spent = party.spent
-    ended = ends[0] if ends else None
+    ended, has_left = ends[0] if ends else None, leave and returns.explained is not None
     status, line = peer_ending.of(
         ended,
         spent=spent,
-        stopped=stopping.asked,
-        interrupted=stopping.interrupted,
+        stopped=stopping.asked and not has_left,
+        interrupted=stopping.interrupted and not has_left,
         objection=objections.last,
         explained=returns.explained,
     )

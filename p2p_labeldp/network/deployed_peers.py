@@ -48,6 +48,7 @@ def opened(
     label_budget: float | None = None,
     given: GivenRow | None = None,
     once: bool = False,
+    leave: bool = False,
 ) -> Iterator[PeerSetup]:
     """Gives the setup of a peer, and keeps its state file open meanwhile.
 
@@ -95,6 +96,7 @@ def opened(
             bind=bind,
             given=given,
             once=once,
+            leave=leave,
         )
 
 

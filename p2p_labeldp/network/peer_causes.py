@@ -18,6 +18,7 @@ _CAUSES: dict[Outcome | Reason, str] = {
     Reason.NOT_ADMITTED: "the round needs another enrolment",
     Reason.NOT_CALLED: with_options("no call reached this peer's address; check {} and the firewall", "--listen"),
     Reason.NOT_IN_POOL: "this peer or its selected member is not in the pool, or a member of the pool did not answer",
+    Reason.NOT_READY: "this peer has left its round, or was not ready in time",
     Reason.POLICY: "the round does not fit this peer's limits",
     Reason.ROSTER_MISMATCH: "the roster does not fit the members that this peer knows; "
     + with_options("can they reach {}?", "--listen"),

@@ -51,6 +51,7 @@ class PeerSetup:
         enrolment: Enrolment signed for this peer; empty for open rounds.
         given: The row that its owner has given, from which it gets its features when it has the manifest.
         once: Whether a peer without a port stops as soon as it has done all that is possible for the moment.
+        leave: Whether the peer only leaves the round in its state file.
     """
 
     keys: KeyRing
@@ -70,6 +71,7 @@ class PeerSetup:
     bind: str | None = None
     given: GivenRow | None = None
     once: bool = False
+    leave: bool = False
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property
@@ -195,6 +197,17 @@ class PeerSetup:
         at, round_id = past.joined.at, past.joined.round_id
         if past.committed is None and reason is Reason.NOT_READY:
             return [SteppedOut(peer=self.name, at=at, outcome=outcome, reason=reason)]
+        return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
+
+    def leaves(self) -> list[Event]:
+        """Returns the events to persist for a peer that leaves its round for good; none if that has ended."""
+        past = self._unfinished_round() or restart.read(() if self.store is None else self.store.facts())
+        if past is None or past.ended is not None:
+            return []
+        outcome, reason = (
+            (Outcome.FAILED, Reason.NO_RECEIPT) if past.reported else (Outcome.ABSTAINED, Reason.NOT_READY)
+        )
+        at, round_id = past.joined.at, past.joined.round_id
         return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
 
     def patience(self, now: float, *, usual: float) -> float:

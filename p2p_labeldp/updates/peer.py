@@ -133,8 +133,10 @@ class UpdatePeer(PollingPeer):
         return Ended(peer=self.name, outcome=Outcome.REPORTED) if over else None
 
 
-def refuse_visits(once: bool) -> None:
-    """Raises ``ConfigurationError`` for the option ``--once``, because a run needs its peers in every round."""
+def refuse_visits(once: bool, *, leave: bool = False) -> None:
+    """Raises ``ConfigurationError`` for ``--once`` and ``--leave``, because a run needs its peers in every round."""
+    if leave:
+        raise ConfigurationError("it is for rounds of labels; to leave private updates, stop the peer", field="--leave")
     if once:
         problem = "a peer of private updates must stay online during the run; leave it out"
         raise ConfigurationError(problem, field="--once")

@@ -12,11 +12,12 @@ import pytest
 from support.network import own_clock
 
 from p2p_labeldp import open_round, take_part
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import options
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import stored_events, wire
-from p2p_labeldp.protocol.messages import GetManifest, Post
-from p2p_labeldp.protocol.stored_events import AskedFor, Closed, JoinedAs
+from p2p_labeldp.protocol.messages import GetManifest, Post, Refusal, Report
+from p2p_labeldp.protocol.stored_events import AskedFor, Closed, Departed, JoinedAs
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, posting
 
 pytestmark = pytest.mark.slow
@@ -60,7 +61,7 @@ def later(seconds):
     """Moves the wall clock of all parties that start in the block."""
     right = time.time
     with (
-        mock.patch.object(time, "time", lambda: right() + seconds),
+        mock.patch.object(time, "time", lambda: right() + seconds),  # noqa: PT008  the clock goes on
         mock.patch.dict(HttpServer.__init__.__kwdefaults__, wall_clock=lambda: time.time()),
         mock.patch.dict(HttpClient.__init__.__kwdefaults__, wall_clock=lambda: time.time()),
     ):
@@ -209,3 +210,47 @@ def test_open_round_tells_a_missing_visitor_after_its_result():
             assert (await visit(opened, 3)).outcome == "late"
 
     own_clock.run(play(), step=0.25, limit=3000.0)
+
+
+@pytest.mark.parametrize(("turns", "reason"), [(1, "not_ready"), (2, "not_ready"), (6, "no_receipt")])
+@own_clock.on_own_clock
+async def test_a_peer_leaves_with_the_same_notice_at_every_step(turns, reason, monkeypatch):
+    usual, sent = posting.post, []
+
+    async def post(*request, **more):
+        sent.append(wire.decode(request[-1]))
+        return posting.Answer(502, {}, b"") if isinstance(sent[-1], Report) else await usual(*request, **more)
+
+    monkeypatch.setattr(posting, "post", post)
+    monkeypatch.setattr("p2p_labeldp.network.visits.LONGEST_SECONDS", 2.0)
+    async with learner() as opened:
+        await visits(opened, turns)
+        assert has_secrets()
+        sent.clear()
+        left = await visit(opened, leave=True)
+        assert sent == [Refusal("left")]
+        assert (left.reason, left.spent, has_secrets()) == (reason, turns > 1, False)
+        assert left.cause.endswith("the learner was told")
+        assert await visit(opened) == left  # a forgotten scheduler does not bring it back
+
+
+@own_clock.on_own_clock
+async def test_leaving_needs_no_learner_and_its_notice_can_be_repeated():
+    gone = await interrupted()
+    assert "could not be told" in (await visit(gone, leave=True)).cause
+    assert not has_secrets()
+    with suppress(InterruptedError):
+        async with learner() as opened:
+            await visit(opened, leave=True)
+            raise InterruptedError
+    assert any(isinstance(event, Departed) for event in stored("learner"))
+
+
+@own_clock.on_own_clock
+async def test_only_a_joined_round_can_be_left():
+    await interrupted()
+    async with learner("other.key") as other:
+        for number, more, field in (0, {}, "learner"), (7, {}, "leave"), (8, {"updates": True}, "leave"):
+            with pytest.raises(ConfigurationError, match=f"^{field}: "):
+                await visit(other, number, leave=True, **more)
+    assert has_secrets()

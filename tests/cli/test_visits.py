@@ -175,6 +175,16 @@ def test_without_a_learner_the_round_may_be_over_and_after_the_limit_it_is(visit
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("status", "label"), [(3, "Label free"), (4, "Label spent")])
+def test_the_last_line_after_leaving_says_whether_the_label_is_spent(visit, status, label):
+    with learner() as address:
+        spend_labels(visit, address) if status == 4 else visit(address)
+        found, line = visit(address, how="--once --leave")
+    assert found == status
+    assert f"for good, and has erased the round's secrets; the learner was told. {label}" in line
+
+
+@pytest.mark.slow
 @needs("signals")
 def test_a_learner_saves_its_result_and_then_stays_for_its_visitors(visit, tmp_path):
     main(["keygen", "learner.key"])
