@@ -361,6 +361,8 @@ def _say(event: events.Event) -> None:
             text = f"joined cluster {event.cluster}"
         case events.Patient():
             text = f"if parties are missing, this round waits for them at most until {clock_time(event.seconds)}"
+        case events.RosterDue():
+            text = f"this peer accepts a roster only until {clock_time(event.seconds)}, so that there is time to finish"
         case events.Gathered():
             text = f"{event.records} members known"
         case events.Committed():

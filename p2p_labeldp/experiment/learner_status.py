@@ -58,6 +58,7 @@ class LearnerStatus:
         self._rosters: dict[int, Signed] = {}
         self._pooled: set[int] = set()
         self._reports = 0
+        self._said_last_roster = False
         self._line = StatusLine()
         self._host: Host | None = None
 
@@ -99,7 +100,7 @@ class LearnerStatus:
         self._say(f"{now:4.0f} s  {state}; {'joining' if joining else 'the round'} ends within {duration(left)}")
 
     def look_at_waits(self, collector: Collector, now: float) -> None:
-        """Says which clusters wait and for whom, if that has changed."""
+        """Says which clusters wait and for whom, if that has changed. With mail, it adds the last time for a roster."""
         awaited, before = collector.awaited(now), self._awaited
         self._awaited = awaited
         changed = [cluster for cluster, members in awaited.items() if members != before.get(cluster)]
@@ -111,6 +112,12 @@ class LearnerStatus:
                 f"{now:4.0f} s  {_number(len(awaited), 'cluster')} waiting, at most until"
                 f" {clock_time(collector.opened.manifest.limit - now)}; to end the round with the reports so"
                 f" far, {self._how_to_end}"
+            )
+        if (manifest := collector.opened.manifest).mail and (changed or not self._said_last_roster):
+            self._said_last_roster = True
+            (self._warn if changed else self._say)(
+                f"{now:4.0f} s  a peer must have its roster by {clock_time(manifest.last_roster - now)}; after that it"
+                " refuses the round, and keeps its label"
             )
         if awaited:
             self._meanwhile(collector, now)

@@ -75,7 +75,8 @@ class Visit:
             if isinstance(peer := host.machine, Peer):
                 manifest, at = peer.opened.manifest, host.now
                 unseen = 2 * waiting.QUIET_SECONDS  # there can have been news since its last poll
-                seconds = 0.0 if cause else max(min(manifest.mail - unseen, manifest.limit - at), 0.0)
+                last = manifest.last_roster if peer.part is None else manifest.limit
+                seconds = 0.0 if cause else max(min(manifest.mail - unseen, last - at), 0.0)
             self(Away(peer=self._name, at=at, seconds=seconds, cause=cause, over_by=over_by))
         self(Ended(peer=self._name, outcome=Outcome.WAITING))
 

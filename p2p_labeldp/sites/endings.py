@@ -29,8 +29,8 @@ class Exit(IntEnum):
     """A site or peer has refused, because of its limits, an earlier release of its labels, or a failed check. Read the
     last line and decide whether to go on, and do not restart the command automatically."""
     RETURN_FREE = 6
-    """A visit with ``--once`` has ended, and the round goes on. The label is still free. Run the same command again by
-    the time that its last line names."""
+    """A visit with ``--once`` has ended, and the peer keeps its round. The label is still free. Run the same command
+    again by the time that its last line names."""
     RETURN_SPENT = 7
     """The same, but the label is spent. If the peer does not come back, it was spent without a report."""
     STOPPED = 143

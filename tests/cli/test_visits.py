@@ -80,6 +80,7 @@ def test_the_status_and_the_last_line_of_each_visit_say_what_to_do(capsys):
         0,
         0,
     )
+    assert ["accepts a roster only until 2" in one.err for one in (printed[0], printed[-1])] == [True, False]
     assert "cannot check by gossip" in printed[-1].err
     second, last = json.loads(printed[1].out), json.loads(printed[-1].out)
     assert (second["outcome"], second["spent"], second["return_by"][-1]) == ("waiting", True, "Z")
@@ -200,6 +201,7 @@ def test_a_learner_saves_its_result_and_then_stays_for_its_visitors(visit, tmp_p
         with Command(*command, logs=tmp_path / f"logs-{number}") as running:
             if not number:
                 spend_labels(visit, address := running.says(r"the learner is (\S+);")[1])
+                running.says("a peer must have its roster by 2")
                 os.kill(running.process.pid, signal.SIGUSR1)
             until = running.says("tells those that return, at most until (.*?) UTC")[1]
             assert until > time.strftime("%Y-%m-%d %H:%M", time.gmtime(time.time() + 3600))

@@ -32,6 +32,7 @@ LOGGED: dict[str, tuple[str, ...]] = {
     "Listening": (),
     "Joined": ("cluster",),
     "Patient": ("seconds",),
+    "RosterDue": ("seconds",),
     "Away": ("seconds", "cause", "over_by"),
     "Explained": ("cause", "is_fault", "is_earlier"),
     "Gathered": ("cluster", "records"),

@@ -28,7 +28,7 @@ def under(run, adversary):
     views = round_guarantees.of_views(rosters, clusters, CONFIG, 2)
     return dataclasses.replace(
         run,
-        result=replace(run.result, clusters=clusters, views=views, rule=str(claims(run, adversary))),
+        result=replace(run.result, clusters=clusters, views=views, rule=claims(run, adversary).signed),
         facts=[replace(event, adversary=adversary) if isinstance(event, Signed) else event for event in run.facts],
         basis=dataclasses.replace(run.basis, rosters=rosters),
     )
@@ -42,7 +42,7 @@ def rule_line(path):
 def test_only_the_rule_of_the_signed_rosters_verifies(one, tmp_path, adversary):
     _, run, _ = one
     directory = write(under(run, adversary), tmp_path / "claimed")
-    assert document(directory)["statement"]["rule"] == str(claims(run, adversary))
+    assert document(directory)["statement"]["rule"] == claims(run, adversary).signed
     assert why_not(directory) == (set() if adversary == run.basis.rosters[0].adversary else {"rosters"})
 
 
@@ -60,12 +60,12 @@ def test_the_file_alone_does_not_confirm_a_stronger_rule(one, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("adversary", "text"), [(None, RULES["malicious"]), ("curious", RULES["malicious"]), ("curious", "")]
+    ("adversary", "text"), [(None, RULES["malicious"].signed), ("curious", RULES["malicious"].signed), ("curious", "")]
 )
 def test_the_signed_sentences_must_be_those_of_the_rule(one, tmp_path, adversary, text):
     directory = write(under(one[1], adversary), tmp_path / "claimed")
     statement = content.from_file((directory / content.NAME).read_bytes()).statement
-    sign(replace(statement, rule=str(text)), directory, one[1].basis.keys)
+    sign(replace(statement, rule=text), directory, one[1].basis.keys)
     assert why_not(directory / content.NAME) == {"rule"}
 
 
