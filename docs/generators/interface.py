@@ -86,6 +86,7 @@ TOPICS = {
         Entry("compare"),
         Entry("api.comparing.Comparison", returned=True),
         Entry("api.comparing.Compared", returned=True),
+        Entry("api.comparing.PairedDifference", returned=True),
     ),
     "Run a protocol of your own": (
         Entry("Node"),

@@ -56,6 +56,9 @@ def test_json_has_the_same_numbers(people, capsys):
         assert f"{row['accuracy']:.3f}" in numbers
         assert f"{row['low']:.3f} to {row['high']:.3f}" in numbers
         assert f"{row['name']}: {row['guarantee']}" in table
+        trust = [line for line in table if line.startswith(row["name"])][1]
+        assert trust.removeprefix(row["name"]).split()[0] == ("yes" if row["deployable"] else "no")
+    assert record["against_flipping"]["summary"] in out
     assert {row["local_epsilon"] for row in record["rows"] if row["trusted"] != "nobody"} == {"inf"}
 
 

@@ -1,4 +1,4 @@
-"""An interval for the mean accuracy over trials that share rows.
+"""An interval for a mean over trials that share rows.
 
 Each trial holds out different rows, but trains on most of the rows that the others train on. Trials are therefore not
 independent, and the usual interval of a mean is too narrow. Nadeau and Bengio ("Inference for the generalization
@@ -26,12 +26,17 @@ def interval(shares: Sequence[float], *, held_out: int, trained_on: int) -> tupl
     Raises:
         ConfigurationError: There is only one trial, so the variance is unknown.
     """
-    from scipy.stats import t
-
-    trials = len(shares)
-    if trials < 2:
-        raise ConfigurationError(f"{trials} given; at least 2 are needed", field="trials")
-    spread = math.sqrt((1 / trials + held_out / trained_on) * variance(shares))
-    half = float(t.ppf((1 + CONFIDENCE) / 2, trials - 1)) * spread
+    half = half_width(shares, held_out=held_out, trained_on=trained_on)
     mean = fmean(shares)
     return max(0.0, mean - half), min(1.0, mean + half)
+
+
+def half_width(values: Sequence[float], *, held_out: int, trained_on: int) -> float:
+    """Returns the distance from the mean of the trials' values to each end of its interval."""
+    from scipy.stats import t
+
+    trials = len(values)
+    if trials < 2:
+        raise ConfigurationError(f"{trials} given; at least 2 are needed", field="trials")
+    spread = math.sqrt((1 / trials + held_out / trained_on) * variance(values))
+    return float(t.ppf((1 + CONFIDENCE) / 2, trials - 1)) * spread

@@ -1,9 +1,11 @@
 """Results of a comparison, one row for each mechanism."""
 
 from dataclasses import asdict, dataclass
+from html import escape
 from typing import Any
 
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
+from p2p_labeldp.api.comparing.difference import PairedDifference
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN
@@ -37,6 +39,7 @@ class Compared:
         auc: Mean AUC on held-out rows; None unless there are two classes.
         method: The ``learner.method`` of its models; None for a row that trains on no released labels.
         converged: Whether the fits of all trials converged.
+        deployable: Whether real peers can run it. The other mechanisms run only on one computer that has all labels.
 
     Example:
         >>> from p2p_labeldp import compare
@@ -62,6 +65,7 @@ class Compared:
     auc: float | None = None
     method: str | None = None
     converged: bool = True
+    deployable: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -79,6 +83,7 @@ class Comparison(Tabular):
         seed: Seed of the first trial; None for randomness of the operating system.
         model: Name of the model that is trained on released labels.
         left_out: Mechanisms that cannot run on these data, each with the reason.
+        against_flipping: How much better resampling did than flipping alone, with an interval.
 
     Example:
         >>> from p2p_labeldp import compare
@@ -97,6 +102,7 @@ class Comparison(Tabular):
     seed: int | None
     model: str
     left_out: tuple[str, ...] = ()
+    against_flipping: PairedDifference | None = None
 
     @property
     def unconverged(self) -> str:
@@ -110,10 +116,17 @@ class Comparison(Tabular):
     def __repr__(self) -> str:
         best = max((row for row in self.rows[:-2] if row.key != OWN), key=lambda row: row.auc or row.accuracy)
         name, value = ("accuracy", best.accuracy) if best.auc is None else ("AUC", best.auc)
-        return (
+        text = (
             f"{len(self.rows)} mechanisms at epsilon {self.epsilon:g}, {self.trials} trials; see frame()\n"
             f"highest {name} with proved privacy: {value:.3f}, {best.name}, which trusts {best.trusted}"
         )
+        if deployable := [row.name for row in self.rows if row.deployable]:
+            text += f"\ncan be deployed: {', '.join(deployable)}"
+        return f"{text}\n{self.against_flipping.summary}" if self.against_flipping else text
+
+    def _repr_html_(self) -> str | None:
+        table = Tabular._repr_html_(self)
+        return f"{table}<p>{escape(self.against_flipping.summary)}</p>" if table and self.against_flipping else table
 
 
 def plain(found: Comparison) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.api.comparing import methods
 from p2p_labeldp.api.comparing.confidence_interval import interval
+from p2p_labeldp.api.comparing.difference import PairedDifference, paired
 from p2p_labeldp.api.comparing.row import Compared, Comparison
 from p2p_labeldp.config import Config, unused_keys
 from p2p_labeldp.config.uses import Use
@@ -25,7 +26,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import PreparedRun, config_checks, run_round, training
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.learning.dp_sgd import DPSGD
-from p2p_labeldp.mechanisms import kinds, no_privacy
+from p2p_labeldp.mechanisms import kinds, no_privacy, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.reports import explanations
@@ -132,6 +133,7 @@ def compare(
         trials=trials,
         seed=seed,
         model=config.learner.model,
+        against_flipping=_against_flipping(done),
     )
 
 
@@ -239,6 +241,15 @@ def _better_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
     return max(usual, on_means or usual, key=lambda scores: fmean(one.accuracy for one in scores))
 
 
+def _against_flipping(trials: Sequence[_Trial]) -> PairedDifference:
+    """Pairs the scores behind two rows of the table. Whether a trial has an AUC depends only on its held-out rows."""
+    both = [_better_scores(kind, trials) for kind in (kinds.named(kinds.RESAMPLING), uniform_rr.KIND)]
+    aucs = [[one.auc for one in scores if one.auc is not None] for scores in both]
+    accuracies = [[one.accuracy for one in scores] for scores in both]
+    metric, (resampled, flipped) = ("auc", aucs) if aucs[0] else ("accuracy", accuracies)
+    return paired(resampled, flipped, metric=metric, held_out=trials[0].held_out, trained_on=trials[0].trained_on)
+
+
 def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
     scores = _better_scores(kind, trials)
     accuracies, aucs = tuple(one.accuracy for one in scores), [one.auc for one in scores if one.auc is not None]
@@ -262,5 +273,6 @@ def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
         guarantee=f"{kind.claim}: {text}" if kind.claim else text,
         method=scores[0].method,
         converged=all(one.converged for one in scores),
+        deployable=kind.by_peers,
         **worst,
     )

@@ -6,12 +6,17 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 
-from p2p_labeldp.mechanisms.kinds import OWN, RESAMPLING
+from p2p_labeldp.mechanisms.kinds import OWN
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.answers import aligned
 
 CENTRAL = "inf: a trusted party sees the true labels"
 _BY_AUC = "compare by the AUC, because a model that finds the rows of a rare class can have a lower accuracy"
+_NAMES = (
+    "The paper's Algorithm 2 is resampling, the mechanism that `run` uses by default.\n"
+    "Flipping alone is UniformRR, which needs no exchange and no trust in other members."
+)
+_DEPLOYABLE = "deployable: real peers can run it; the others run only on one computer that has all labels"
 
 
 def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
@@ -36,11 +41,13 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         "at delta": [digits_up(row["delta"]) for row in rows],
         "local epsilon": [places_up(row["local_epsilon"]) for row in rows],
     }
-    trusts = [("mechanism", "who sees true labels", "what it releases", "method")]
-    trusts += [(row["name"], row["trusted"], row["releases"], row.get("method") or "-") for row in rows]
+    deployable = {True: "yes", False: "no", None: "-"}  # the JSON of an earlier version does not say
+    trusts = [("mechanism", "deployable", "who sees true labels", "what it releases", "method")]
+    trusts += [
+        (row["name"], deployable[row.get("deployable")], row["trusted"], row["releases"], row.get("method") or "-")
+        for row in rows
+    ]
     sentences = [f"{row['name']}: {row['guarantee']}" for row in rows]
-    if any(row["key"] == RESAMPLING for row in rows):
-        sentences.append("The paper's Algorithm 2 is resampling, the mechanism that `run` uses by default.")
     sentences += [f"left out: {reason}" for reason in record.get("left_out", ())]
     return [
         Text(about, style="bold"),
@@ -50,7 +57,11 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         _aligned([list(columns), *zip(*columns.values(), strict=True)], left=1),
         Text(f"{CENTRAL}\n{_BY_AUC}" if ranked else CENTRAL),
         Text(),
-        _aligned(trusts, left=4),
+        Text(_NAMES),
+        *([Text(record["against_flipping"]["summary"], style="bold")] if record.get("against_flipping") else []),
+        Text(),
+        _aligned(trusts, left=5),
+        Text(_DEPLOYABLE),
         Text(),
         Text("\n".join(sentences)),
     ]

@@ -40,6 +40,19 @@ def test_every_guarantee_meets_the_target(found):
             assert f"for tables that {row.neighbours}, against {row.against}" in row.guarantee
 
 
+def test_the_paired_difference_is_that_of_two_rows_and_a_notebook_shows_it(found):
+    rows, difference = by_key(found), found.against_flipping
+    assert difference.metric == ("auc" if len(found.classes) == 2 else "accuracy")
+    resampled, flipped = (getattr(rows[key], difference.metric) for key in ("resampling", "uniform_rr"))
+    assert difference.mean == pytest.approx(resampled - flipped)
+    assert difference.summary in repr(found)
+    assert difference.summary in found._repr_html_()
+
+
+def test_only_the_mechanisms_of_real_peers_are_deployable(found):
+    assert [row.key for row in found.rows if row.deployable] == ["resampling", "masked_counts"]
+
+
 def test_deltas_of_the_mechanisms_are_consistent(found):
     rows = by_key(found)
     assert rows["resampling"].delta == 1 / found.cluster_sizes[0] ** 2
@@ -99,6 +112,7 @@ def test_only_accuracies_depend_on_the_labels(tmp_path):
         record = comparing.plain(comparing.compare(chosen, seed=0, trials=2))
         measured = "accuracy", "auc", "low", "high", "accuracies"
         accuracies = [[row.pop(name) for name in measured] for row in record["rows"]]
+        del record["against_flipping"]  # a difference of two measured values
         said.append((record, accuracies))
     assert said[0][0] == said[1][0]
     assert said[0][1] != said[1][1]

@@ -1,0 +1,79 @@
+"""Whether resampling gives a better model than flipping alone, which needs no exchange and no trust in other members.
+
+Both are tested on the same held-out rows in each trial. Hard rows lower both scores, so two separate intervals can
+overlap although one mechanism wins every trial. The interval is therefore calculated from the differences.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from statistics import fmean
+
+from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE, half_width
+
+_EQUAL = 1e-12  # differences that are closer than this differ only by rounding
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PairedDifference:
+    """The score of resampling minus that of flipping alone (``uniform_rr``), on the same held-out rows.
+
+    The 95 % interval is for the mean difference on tables of this size, whose rows are drawn independently from the
+    same population. It does not bound the result of a single run. It is approximate, and tends to be too wide:
+    the allowance for rows that trials share also widens the mechanisms' noise, which they do not share.
+
+    Args:
+        metric: ``auc`` if the comparison has an AUC, otherwise ``accuracy``.
+        mean: Mean of the differences. It is positive if resampling did better.
+        low: Lower end of the interval; -1 if the trials all gave the same difference, and so do not show the noise.
+        high: Upper end; 1 in that case.
+        differences: The difference in each trial. A trial whose held-out rows lack a class has no AUC, and is left out.
+        within_noise: Whether the interval contains 0. That does not show that the two are equally good.
+        summary: The result in words.
+
+    Example:
+        >>> from p2p_labeldp import compare
+        >>> difference = compare(data="iris", epsilon=1.0, trials=2, seed=0).against_flipping
+        >>> difference.metric, difference.within_noise
+        ('accuracy', True)
+    """
+
+    metric: str
+    mean: float
+    low: float
+    high: float
+    differences: tuple[float, ...]
+    within_noise: bool
+    summary: str
+
+
+def paired(
+    resampled: Sequence[float], flipped: Sequence[float], *, metric: str, held_out: int, trained_on: int
+) -> PairedDifference:
+    """Returns the difference of two mechanisms' scores, which are given in the same order of trials."""
+    differences = tuple(one - other for one, other in zip(resampled, flipped, strict=True))
+    mean, low, high = fmean(differences), -1.0, 1.0
+    summary = f"{'AUC' if metric == 'auc' else 'Accuracy'} of resampling minus that of flipping alone: {mean:+.3f}"
+    if max(differences) - min(differences) < _EQUAL:
+        summary += ".\nNo two trials gave different values, so the noise is unknown and neither is shown to be better."
+    else:
+        half = half_width(differences, held_out=held_out, trained_on=trained_on)
+        low, high = max(low, mean - half), min(high, mean + half)
+        summary += (
+            f" ({CONFIDENCE:.0%} interval {low:+.3f} to {high:+.3f}).\n{_conclusion(low, high)}\n"
+            "The interval is a cautious approximation for the mean on tables like this one, not for a single run."
+        )
+    return PairedDifference(
+        metric=metric,
+        mean=mean,
+        low=low,
+        high=high,
+        differences=differences,
+        within_noise=low <= 0 <= high,
+        summary=summary,
+    )
+
+
+def _conclusion(low: float, high: float) -> str:
+    if low <= 0 <= high:
+        return "This is within the noise: these trials do not show which of the two is better."
+    return f"This is more than the noise: {'resampling' if low > 0 else 'flipping alone'} is better here."
