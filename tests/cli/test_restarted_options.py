@@ -112,7 +112,7 @@ class Learner:
         peer.start(1.0)
         if self.adversary is not None:
             peer.wake(601.0)
-            peer._joining.take_roster(self._roster(peer), "", 601.0)
+            peer._joining.phase.take_roster(self._roster(peer), "", 601.0)
         for effect in peer.effects():
             if isinstance(effect, Persist):
                 host._store(effect.fact)

@@ -465,7 +465,7 @@ def test_a_snapshot_includes_nested_state():
         lambda m: m.rng.random(),
         lambda m: m.set_alarm("calls", 1.0),
         lambda m: m.directory.mates._refused.add(b"x"),
-        lambda m: m._gossip._other_clusters._asked.add(b"x"),
+        lambda m: m._joining.gossip._other_clusters._asked.add(b"x"),
         lambda m: m.ledger._releases.update({"x": []}),
     ):
         two = little.committed().machine

@@ -5,6 +5,7 @@ that you can read it alone. Most parts get an ``Outbox`` for timers, messages an
 the deadlines (``timeouts``). Those that may change the peer's state also get its ``phase``, or a function that ends the
 round. Only ``resampling`` uses the label.
 
+    joining.py           connects the next five parts, which lead to a roster
     own_record.py        signs the record by which others know the peer
     join_phase.py        finds the members, and requests the roster
     roster_check.py      decides whether the peer accepts it, with ``policy`` and ``label_ledger``

@@ -39,7 +39,7 @@ def asked(*, knows=(), contacts=(), seed=1, reply=nothing, until=OVERDUE_PERIODS
     hand = Hand(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed, opened=opened))
     hand.start()
     if knows:
-        hand.machine._gossip.exchanges.absorb(tuple(record(i, opened=opened) for i in knows), None, 0.0)
+        hand.machine._joining.gossip.exchanges.absorb(tuple(record(i, opened=opened) for i in knows), None, 0.0)
     asked, now = [], 0.0
     while now <= until:
         for send in hand.sent(Digest)[len(asked) :]:

@@ -52,7 +52,7 @@ def test_each_member_but_the_root_gets_the_records_once_and_none_sends_them_more
 def test_every_member_accepts_its_first_roster_because_two_members_have_told_it_whom_they_know():
     scene = scene_of().play()
     assert sum(isinstance(row[3], RosterReply) for row in scene.traffic) == PEERS
-    assert min(len(peer._gossip.told_by) for peer in scene.peers.values()) >= 2
+    assert min(len(peer._joining.gossip.told_by) for peer in scene.peers.values()) >= 2
 
 
 def test_members_fetch_a_set_that_is_too_large_to_hand_down(monkeypatch):
@@ -79,7 +79,7 @@ def silent_root(scene, root):
 
     def tamper(machine, message, sender, reply):
         lies = machine.peer_id == scene.ids[root] and sender != scene.learner and isinstance(reply, Offer)
-        own = scene.peers[root]._gossip.own.envelope if lies else b""
+        own = scene.peers[root]._joining.gossip.own.envelope if lies else b""
         return Offer((own,) * (own in reply.records), b"", reply.contacts, cluster=reply.cluster) if lies else reply
 
     scene.tamper = tamper
