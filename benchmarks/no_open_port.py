@@ -1,8 +1,10 @@
-"""What a round costs if no peer has an open port. All rounds run on the virtual network, with one seed.
+"""What a round costs if no peer has an open port. All rounds but those of ``crowd`` run on the virtual network.
 
     python benchmarks/no_open_port.py messages [--sizes 50 500]
     python benchmarks/no_open_port.py visits [--leaving 0]
     python benchmarks/no_open_port.py scale [--peers 500 5000]
+    python benchmarks/no_open_port.py people [--seeds 20]
+    python benchmarks/no_open_port.py crowd [--peers 300 3000]
 
 ``messages`` counts what each peer of one cluster sends and receives, with and without ports. Expected: at most 30
 messages for a peer without a port.
@@ -14,26 +16,36 @@ state machine, and the learner restarts every hour. Expected: all report, in at 
 the messages that it got in the round, so that the peers' work is not counted. Expected: ten times as many peers need at
 most 12 times as much of both.
 
+``people`` plays a cluster of 30 with outages, nights and people who give up, and counts how many labels are spent and
+how many give a report. Expected: the share that ``BEHAVIOURS`` names. No rule helps if people stop with a spent label.
+
+``crowd`` measures the real learner, with real peers on loopback (``real_crowd.py``). It expects the same as ``scale``.
+
 The keys of the virtual network neither sign nor encrypt, and their sealed labels are 24 bytes longer than real ones. So
 the numbers of messages are exact, the bytes are close, and the CPU time leaves out the cryptography.
 """
 
 import argparse
 import gc
+import math
 import random
 import sys
 import time
 import tracemalloc
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
+import real_crowd
 
 from p2p_labeldp.config import Conditions
+from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import LocalRound, of_study
-from p2p_labeldp.events import Away, Ended, Event
+from p2p_labeldp.events import Away, Ended, Event, Flipped
 from p2p_labeldp.fault_search.memory_store import MemoryStore
 from p2p_labeldp.protocol import stored_events, wire
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -46,17 +58,30 @@ from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 HOUR = 3600
 MOST_MESSAGES, MOST_VISITS, MOST_GROWTH = 30, 6, 12
-CLUSTER_SIZE = 100
+CLUSTER_SIZE, PEOPLE = 100, 30
 
 
-def generator() -> random.Random:
-    return random.Random(0)  # noqa: S311  a benchmark is repeatable
+def generator(seed: int = 0) -> random.Random:
+    return random.Random(seed)  # noqa: S311  a benchmark is repeatable
 
 
 class Round:
-    """A round on the virtual network that counts each party's messages. It is also the network's watcher."""
+    """A round on the virtual network that counts each party's messages. It is also the network's watcher.
 
-    def __init__(self, peers: int, *, clusters: int = 1, without_port: float = 1.0, mail: int = 120) -> None:
+    Joining ends when all peers are there or, if ``join`` is given, after so many seconds.
+    """
+
+    def __init__(
+        self,
+        peers: int,
+        *,
+        clusters: int = 1,
+        without_port: float = 1.0,
+        mail: int = 120,
+        join: float = 0.0,
+        seed: int = 0,
+    ) -> None:
+        end = join or 60.0
         centres = np.arange(clusters, dtype=float)[:, None]
         clustering = Clustering(
             mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(clusters)
@@ -68,19 +93,19 @@ class Round:
             flip_probability=0.1,
             tolerated_loss=0.25,
             minimum_size=3,
-            deadlines=Deadlines(join=60.0, exchange=70.0, closing=80.0, report=90.0),
+            deadlines=Deadlines(join=end, exchange=end + 10, closing=end + 20, report=end + 30),
             gossip_period=1.0,
             study=True,
-            quorum=peers,
+            quorum=0 if join else peers,
             adversary="malicious",
             mail=mail,
         )
         local = LocalRound(
-            terms=terms.patient(24 * HOUR, keep_join=False),
+            terms=terms.patient(Exchange(mail=mail or None).patience_seconds(usual=24 * HOUR), keep_join=bool(join)),
             features=centres[np.arange(peers) % clusters],
             labels=np.arange(peers) % 2,
             neighbours=[[(peer + 1) % peers] for peer in range(peers)],
-            seed=0,
+            seed=seed,
             conditions=Conditions(without_port=without_port),
         )
         self.peers, self.cast = peers, virtual.cast(local)
@@ -88,6 +113,7 @@ class Round:
         self.messages, self.bytes, self.visits = Counter[bytes](), Counter[bytes](), Counter[int]()
         self.requests: list[tuple[float, bytes, bytes]] = []  # to the learner: time, sender and body
         self.ended: set[bytes] = set()
+        self.spent = 0
         self.network = VirtualNetwork(rng=generator(), watcher=self, traced=False)
         self.start_learner()
 
@@ -133,6 +159,7 @@ class Round:
             self.requests.append((self.network.now, to, wire.encode(message)))
 
     def happened(self, party: bytes, fact: Event) -> None:
+        self.spent += isinstance(fact, Flipped)
         if isinstance(fact, Ended):
             self.ended.add(party)
         elif isinstance(fact, Away):
@@ -176,6 +203,60 @@ def visits(leaving: int, peers: int = 50) -> bool:
     return bool(leaving) or (len(played.learner.reports) == peers and max(needed) <= MOST_VISITS)
 
 
+def _online(seed: int, *, leaving: float, join: float) -> Round:
+    """All stay online, but in each minute the share ``leaving`` switches its peer off."""
+    played, rng = Round(PEOPLE, mail=60, join=join, seed=seed), generator(seed)
+    for keys in played.cast.rings:
+        played.network.at(3 + 60 * rng.expovariate(-math.log(1 - leaving)), played.network.kill, keys.peer_id)
+    return played.play()
+
+
+def _hourly(
+    seed: int, *, comes: Callable[[int, int], bool] = lambda *_: True, leaving: float = 0.0, join: float = 0.0
+) -> Round:
+    """All visit on the hour, if ``comes`` allows it for peer and hour. The share ``leaving`` then gives up."""
+    played, rng = Round(PEOPLE, mail=5400, join=join, seed=seed), generator(seed)
+    for peer in range(PEOPLE):
+        for hour in filter(partial(comes, peer), range(30)):
+            played.network.at(hour * HOUR + 60 * rng.random(), played.start, peer, True)
+            if rng.random() < leaving:
+                break
+    played.network.run(30 * HOUR)
+    return played
+
+
+BEHAVIOURS: dict[str, tuple[Callable[[int], Round], float]] = {  # with the share of spent labels that must report
+    "hourly, nobody gets through at one hour": (partial(_hourly, comes=lambda _, hour: hour != 2), 1.0),
+    "hourly, a third never return during 6 hours of joining": (
+        partial(_hourly, comes=lambda peer, hour: peer >= 10 or not hour, join=6.0 * HOUR),
+        1.0,
+    ),
+    "hourly, a third join and are then away for 20 hours": (
+        partial(_hourly, comes=lambda peer, hour: peer >= 10 or not 0 < hour < 20),
+        1.0,
+    ),
+    "hourly, a third spend their labels and are then away for 20 hours": (
+        partial(_hourly, comes=lambda peer, hour: peer >= 10 or not 1 < hour < 21),
+        0.0,
+    ),
+    "hourly, 2 % give up at each visit": (partial(_hourly, leaving=0.02), 0.0),
+    "hourly, 10 % give up at each visit": (partial(_hourly, leaving=0.1), 0.0),
+    "online, 5 % leave each minute, 1 minute of joining": (partial(_online, leaving=0.05, join=60.0), 0.7),
+    "online, 5 % leave each minute, 15 minutes of joining": (partial(_online, leaving=0.05, join=900.0), 0.7),
+}
+
+
+def people(seeds: int) -> bool:
+    holds = True
+    for name, (play, least) in BEHAVIOURS.items():
+        spent, reports = np.array([(one.spent, len(one.learner.reports)) for one in map(play, range(seeds))]).T / PEOPLE
+        error = reports.std(ddof=1) / math.sqrt(seeds)
+        print(f"{name}: {spent.mean():.0%} spend their label, {reports.mean():.0%} ± {error:.0%} report", flush=True)
+        holds &= reports.sum() >= least * spent.sum()
+        gc.collect()
+    return holds
+
+
 def _repeat_learner(played: Round) -> Collector:
     """Gives a new learner the requests of a round, at the same times. It decodes them and encodes its replies."""
     learner = played.new_learner([])
@@ -189,25 +270,28 @@ def _repeat_learner(played: Round) -> Collector:
     return learner
 
 
-def scale(numbers: list[int]) -> bool:
+def _virtual_cost(peers: int) -> real_crowd.Cost:
+    played = Round(peers, clusters=peers // CLUSTER_SIZE).play()
+    seconds = []
+    for _ in range(3):
+        began = time.process_time()
+        _repeat_learner(played)
+        seconds.append(time.process_time() - began)
+    tracemalloc.start()
+    _repeat_learner(played)
+    memory = tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
+    return real_crowd.Cost(len(played.learner.reports), min(seconds), memory)
+
+
+def scale(numbers: list[int], measure: Callable[[int], real_crowd.Cost]) -> bool:
     costs, all_report = [], True
     for peers in numbers:
-        played = Round(peers, clusters=peers // CLUSTER_SIZE).play()
-        seconds = []
-        for _ in range(3):
-            began = time.process_time()
-            _repeat_learner(played)
-            seconds.append(time.process_time() - began)
-        tracemalloc.start()
-        _repeat_learner(played)
-        costs.append((min(seconds), tracemalloc.get_traced_memory()[1]))
-        tracemalloc.stop()
-        all_report &= len(played.learner.reports) == peers
-        print(
-            f"{peers} peers: {len(played.learner.reports)} reports; the learner needs {costs[-1][0]:.2f} s of CPU time"
-            f" and {costs[-1][1] / 1e6:.1f} MB",
-            flush=True,
-        )
+        reports, seconds, memory = measure(peers)
+        costs.append((seconds, memory))
+        all_report &= reports == peers
+        needs = f"the learner needs {seconds:.2f} s of CPU time and {memory / 1e6:.1f} MB"
+        print(f"{peers} peers: {reports} reports; {needs}", flush=True)
     growth = np.divide(costs[-1], costs[0])
     print(f"the last round needs {growth[0]:.1f} times the time and {growth[1]:.1f} times the memory of the first")
     return all_report and growth.max() <= MOST_GROWTH / 10 * numbers[-1] / numbers[0]
@@ -215,18 +299,23 @@ def scale(numbers: list[int]) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=("messages", "visits", "scale"))
+    parser.add_argument("what", choices=("messages", "visits", "scale", "people", "crowd"))
     parser.add_argument("--sizes", type=int, nargs="+", default=[50, 500], help="members of the cluster, for messages")
     parser.add_argument("--only-without", action="store_true", help="skip the slow comparison with ports, for messages")
     parser.add_argument("--leaving", type=int, default=0, help="members that leave with a spent label, for visits")
-    parser.add_argument("--peers", type=int, nargs="+", default=[500, 5000], help="peers of the rounds, for scale")
+    parser.add_argument("--peers", type=int, nargs="+", help="peers of the rounds, for scale and crowd")
+    parser.add_argument("--seeds", type=int, default=20, help="rounds of each behaviour, for people")
     given = parser.parse_args()
-    gc.disable()  # as the virtual engine does
-    if given.what == "messages":
-        holds = messages(given.sizes, compare=not given.only_without)
-    else:
-        holds = visits(given.leaving) if given.what == "visits" else scale(given.peers)
-    return 0 if holds else 1
+    if given.what != "crowd":
+        gc.disable()  # as the virtual engine does
+    benchmarks = {
+        "messages": lambda: messages(given.sizes, compare=not given.only_without),
+        "visits": lambda: visits(given.leaving),
+        "scale": lambda: scale(given.peers or [500, 5000], _virtual_cost),
+        "people": lambda: people(given.seeds),
+        "crowd": lambda: scale(given.peers or [300, 3000], real_crowd.play),
+    }
+    return 0 if benchmarks[given.what]() else 1
 
 
 if __name__ == "__main__":

@@ -1,0 +1,150 @@
+"""Connects the parts that lead a peer from its signed record to a roster, and keeps the members' addresses current.
+
+Which parts run depends on the peer. One with a port gossips, and in a patient round it first registers with the learner
+(``own_record``). It fetches its roster at the join deadline (``join_phase``), is sent it earlier (``early_phases``), or
+asks for one that it may have missed (``roster_watch``). A peer without a port only asks the learner
+(``joining_by_mail``). None of these parts can read the label or spend it.
+"""
+
+from collections.abc import Callable
+
+from p2p_labeldp.events import Outcome
+from p2p_labeldp.protocol.gossip import pace
+from p2p_labeldp.protocol.gossip.directory import address_of
+from p2p_labeldp.protocol.gossip.dissemination import PeerGossip
+from p2p_labeldp.protocol.peer import early_phases
+from p2p_labeldp.protocol.peer.early_phases import EarlyPhases, RosterHolder
+from p2p_labeldp.protocol.peer.join_phase import JoinPhase
+from p2p_labeldp.protocol.peer.joining_by_mail import JoiningByMail
+from p2p_labeldp.protocol.peer.own_record import OwnRecord
+from p2p_labeldp.protocol.peer.phase import EndRound, Timer
+from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.roster_watch import RosterWatch
+from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.runtime import waiting
+from p2p_labeldp.runtime.address import Address
+
+
+class Joining:
+    """Creates and starts those parts. ``Peer`` explains the arguments that are not listed.
+
+    Args:
+        phase_class: ``JoinPhase``, or a subclass that a subclass of ``Peer`` names.
+        accepted: Called with the roster and ``now`` when the peer accepts it.
+        end: Ends the round for the peer.
+        end_visit: Given if the peer only visits. It is called with ``now`` when nothing is left to do for the moment.
+    """
+
+    def __init__(
+        self,
+        peer: RosterHolder,
+        own: OwnRecord,
+        *,
+        contacts: tuple[Address, ...],
+        fan_out: int,
+        phase_class: type[JoinPhase],
+        accepted: Callable[[OpenedRoster, float], None],
+        end: EndRound,
+        end_visit: Callable[[float], None] | None,
+    ) -> None:
+        context, manifest = peer.context, peer.context.opened.manifest
+        self._peer, self._own = peer, own
+        self._contacts = tuple(contact for contact in contacts if contact.peer_id != context.keys.peer_id)
+        self.is_hidden = False  # whether the peer waits for the learner to register its record
+        self.gossip = PeerGossip(
+            machine=peer,
+            directory=peer.directory,
+            learner=context.learner.peer_id,
+            contacts=self._contacts or ((context.learner,) if fan_out else ()),  # the learner then names two members
+            enough=manifest.minimum_size,
+            period=manifest.gossip_period,
+            deadline=manifest.deadlines.join,
+            slow_until=0.0 if fan_out else pace.slow_until(manifest),
+            fan_out=max(fan_out, 1),
+            awaited=bool(fan_out and manifest.quorum),
+            rng=peer.rng,
+            on_news=self.on_news,
+        )
+        self.phase = phase_class(peer=peer, gossip=self.gossip, accepted=accepted)
+        self.early = EarlyPhases(peer=peer, gossip=self.gossip, joining=self.phase)
+        self.watch = RosterWatch(
+            peer,
+            context,
+            peer.phase,
+            take=self.early.take_roster,
+            lacks_records=lambda: self.phase.waits_for_records,
+            end=end,
+        )
+        self._by_mail = JoiningByMail(peer, self.phase, record=own.envelope, end_visit=end_visit)
+
+    def timers(self) -> dict[str, Callable[[float], None]]:
+        """Returns the handlers of the parts' timers."""
+        return {
+            Timer.GOSSIP: self.phase.on_gossip,
+            Timer.SNAPSHOT: self.phase.on_snapshot,
+            Timer.JOIN: self.phase.on_join_deadline,
+            Timer.ROSTER: self.phase.on_fetch_roster,
+            early_phases.ALARM: self.early.on_ask,
+        }
+
+    def begin(self, now: float, past: Past | None = None) -> None:
+        """Begins to look for the cluster, or does so again after a restart. A patient peer registers first."""
+        began = now
+
+        def on_reply(in_time: bool, now: float) -> None:
+            if in_time:
+                self.is_hidden = False
+                self._gather(now, past, is_behind=past is not None or now > began + waiting.PAUSE_SECONDS)
+            else:
+                self._peer.end(Outcome.LATE, None, now)
+
+        if not self._peer.context.has_port:
+            self._by_mail.begin(now)
+        elif self._peer.schedule.is_patient:
+            self.is_hidden = True
+            self._own.register(now, then=on_reply)
+        else:
+            self._gather(now, past, is_behind=past is not None)
+
+    def _gather(self, now: float, past: Past | None, *, is_behind: bool) -> None:
+        """Starts the timers of joining. A peer that ``is_behind`` may have missed its roster."""
+        peer = self._peer
+        join, period = peer.schedule.deadlines.join, peer.schedule.period
+        peer.set_alarm(Timer.GOSSIP, now + peer.rng.random() * period)
+        self._own.announce(self._contacts, now)
+        if past is None or past.gathered is None:
+            peer.set_alarm(Timer.SNAPSHOT, join - period / 2)
+        else:
+            self.phase.resume(past.gathered)
+        peer.set_alarm(Timer.JOIN, join)
+        self.watch.begin(now, restarted=is_behind)
+
+    def on_news(self, now: float) -> None:
+        """Tells the parts that new peer records have arrived."""
+        self.phase.on_news(now)
+        if self._peer.rule is not None:
+            self._peer.rule.on_news(now)
+        if not self._peer.over:
+            self.announce(now)
+
+    def announce(self, now: float) -> None:
+        """Sends all known members the peer's new address, if it has moved."""
+        self._own.announce(map(address_of, self._peer.directory.mates), now)
+
+    def look_for_moved_members(self, now: float) -> None:
+        """Fetches the members' latest records, after a restart with a roster.
+
+        The peer first gives the learner its own address. So of two members that move at once, one finds the other.
+        """
+
+        def fetch(_in_time: bool, now: float) -> None:
+            if self._peer.rule is not None:  # the members of a masked sum do not call each other
+                self.watch.fetch_records(self._peer.schedule, now, then=self._take_latest_records)
+
+        self._own.register(now, then=fetch)
+
+    def _take_latest_records(self, records: tuple[bytes, ...], now: float) -> None:
+        if not records:  # the cluster is too large for one message, or the learner has an earlier version
+            self.gossip.ask_members(early_phases.TOLD_BY, (), now)
+        elif self._peer.directory.absorb(records, now)[0]:
+            self.on_news(now)
