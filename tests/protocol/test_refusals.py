@@ -116,12 +116,12 @@ def summed(label, opened):
         return joins(label, opened=opened, ledger=Ledger([entry]))
 
 
-def with_mail(label, *, adversary="malicious", now=DEADLINES.join + 3.2):
+def with_mail(label, *, adversary="malicious", now=DEADLINES.join + 3.2, own=()):
     """A peer gets the roster of a round with mail, in which member 2 has no port."""
     hand = joins(label, opened=MAIL)
     hand.answer(hand.sent(Push)[0], Done(), 0.1)
     hand.run(DEADLINES.join + 3.2)
-    records = record(2, opened=MAIL, host=NOWHERE[0]), *(record(i, opened=MAIL) for i in MEMBERS[2:])
+    records = *own, record(2, opened=MAIL, host=NOWHERE[0]), *(record(i, opened=MAIL) for i in MEMBERS[2:])
     hand.answer(hand.sent(GetRoster)[0], RosterReply(signed(opened=MAIL, adversary=adversary), records=records), now)
     return hand
 
@@ -185,6 +185,7 @@ REFUSED = {
     "no port in a round without mail": lambda label: joins(label, address=Address(keys(1).peer_id, *NOWHERE)),
     "mail with a curious learner": lambda label: with_mail(label, adversary="curious"),
     "too little time for visits": lambda label: with_mail(label, now=60.0),
+    "a key that it has erased": lambda label: with_mail(label, own=[record(1, opened=MAIL, sealing_key=bytes(32))]),
     "too many members for letters": too_many_for_letters,
     "a record that never comes": lacks_a_record,
     "two rosters of one cluster": two_rosters,

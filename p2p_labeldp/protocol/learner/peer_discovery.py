@@ -244,7 +244,8 @@ class PeerDiscovery:
     def has_new_key(self, message: Push, member: bytes, cluster: int, now: float) -> bool:
         """Whether a rostered member has joined anew, and so has lost the key for which the others write their calls."""
         known = self._records.get(member, cluster)
-        if known is None or not message.records:
+        has_round_keys = self._manifest.mail or self._manifest.masking is not None  # otherwise a peer's key lasts
+        if not has_round_keys or known is None or not message.records:
             return False
         try:
             entry = self._open(message.records[0], now)
