@@ -59,6 +59,7 @@ class LearnerStatus:
         self._pooled: set[int] = set()
         self._reports = 0
         self._said_last_roster = False
+        self._said_of_absence = ""
         self._line = StatusLine()
         self._host: Host | None = None
 
@@ -101,6 +102,7 @@ class LearnerStatus:
 
     def look_at_waits(self, collector: Collector, now: float) -> None:
         """Says which clusters wait and for whom, if that has changed. With mail, it adds the last time for a roster."""
+        self._look_at_absence(collector, now)
         awaited, before = collector.awaited(now), self._awaited
         self._awaited = awaited
         changed = [cluster for cluster, members in awaited.items() if members != before.get(cluster)]
@@ -121,6 +123,18 @@ class LearnerStatus:
             )
         if awaited:
             self._meanwhile(collector, now)
+
+    def _look_at_absence(self, collector: Collector, now: float) -> None:
+        if collector.puts_off_rosters:
+            line = "some peers have stopped coming; the rosters wait until others show that the learner can be reached"
+        elif collector.left_out:
+            peers = _number(collector.left_out, "peer")
+            line = f"the rosters leave out {peers} that had stopped coming or found no room"
+        else:
+            return
+        if line != self._said_of_absence:
+            self._said_of_absence = line
+            self._say(f"{now:4.0f} s  {line}")
 
     def _state(self, joined: int) -> str:
         if not self._rosters:

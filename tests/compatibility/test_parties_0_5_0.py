@@ -59,16 +59,17 @@ def play(tmp_path, monkeypatch, released_code):
                 patch.setenv("PYTHONPATH", str(released_code))
             return running.enter_context(Command(*arguments, logs=next(logs), fresh=is_old))
 
-    def play(learner, peers, *options, out="out"):
+    def play(learner, peers, *options, out="out", with_mail=False):
         settings = ["--classes", CLASSES, "--epsilon=1", "--clusters=1", "--set=clusters.minimum_size=3"]
+        settings += ["--set=exchange.mail=600"] * with_mail
         at, *ports = free_ports(4)
         own = [f"--listen=127.0.0.1:{at}", "--json", "--out", out, *unhurried.SETTINGS]
         serving = start(learner, "learner", "features.csv", *settings, *own)
         common = ["--classes", CLASSES, "--learner", serving.says(ADDRESS)[1], "--json"]
         common += ["--max-epsilon=2", *options]
+        listen = [[] if with_mail else [f"--listen=127.0.0.1:{port}"] for port in ports]
         started = [
-            start(old, "peer", f"{n}.json", "--key", f"{n}.key", f"--listen=127.0.0.1:{ports[n]}", *common)
-            for n, old in enumerate(peers)
+            start(old, "peer", f"{n}.json", "--key", f"{n}.key", *listen[n], *common) for n, old in enumerate(peers)
         ]
         outcomes = [json.loads(peer.output())["outcome"] for peer in started]
         return (json.loads(serving.output()) if "reported" in outcomes else None), outcomes
@@ -101,6 +102,11 @@ def test_an_old_peer_among_new_ones_gets_the_old_flips(play):
 
 def test_new_peers_take_part_with_an_old_learner(play):
     assert_all_reported(play(OLD, [NEW] * 3), earlier_flip(), by=OLD)
+
+
+@pytest.mark.parametrize("learner", [OLD, NEW])
+def test_old_and_new_peers_without_a_port_share_a_round(play, learner):
+    assert_all_reported(play(learner, [NEW, OLD, NEW], with_mail=True), earlier_flip(), by=learner)
 
 
 def test_after_an_upgrade_spent_labels_stay_spent_and_can_be_released_again_with_their_flips(play):

@@ -6,5 +6,6 @@
     state.py            the states, and the messages that each one answers
 
 The other modules are helpers of the first two. For example, ``pool_choice`` decides who is in a pool, and
-``gossip_survey`` finds out when gossip has finished.
+``gossip_survey`` finds out when gossip has finished. With mail, ``attendance`` finds out who has stopped coming before
+the rosters, and ``mail_pool`` does so afterwards.
 """

@@ -160,6 +160,16 @@ class Collector(StateMachine):
     def records(self) -> int:
         return len(self._signer.records)
 
+    @property
+    def puts_off_rosters(self) -> bool:
+        """Whether it waits to see if silent peers have gone, or were only cut off (``attendance``)."""
+        return self._signer.is_put_off and self.state is CollectorState.GATHERING
+
+    @property
+    def left_out(self) -> int:
+        """Number of peers without a port that have joined, but are in no roster."""
+        return len(self._signer.records.left_out)
+
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member."""
         return self._signer.name_of(peer_id)

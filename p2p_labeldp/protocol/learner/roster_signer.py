@@ -96,7 +96,7 @@ class RosterSigner:
         self.rosters: dict[int, ClusterRoster] = {}
         self.records = PeerRecords(mail=bool(opened.manifest.mail))
         self.attendance = Attendance(out, mail=opened.manifest.mail)
-        self._is_put_off = False  # whether joining would be over, if it were clear who is absent
+        self.is_put_off = False  # whether joining would be over, if it were clear who is absent
         self._on_refusal = on_refusal
         self.discovery = PeerDiscovery(
             machine=out,
@@ -221,7 +221,7 @@ class RosterSigner:
             self.attendance.note_visit(peer_id, now)
         else:
             self.attendance.note_request(now)
-        if not self._is_put_off:
+        if not self.is_put_off:
             self.discovery.end_early(now)
         elif not self.attendance.is_in_doubt(now):
             self._out.clear_alarm("join")
@@ -258,10 +258,10 @@ class RosterSigner:
         manifest = self._opened.manifest
         latest = manifest.last_roster - manifest.mail  # so that every member still comes by in time
         if manifest.patience and now > self._join_due + waiting.PAUSE_SECONDS:
-            self._is_put_off = False
+            self.is_put_off = False
             self._set_timers(now, restarted=True)
         elif now < latest and self.attendance.is_in_doubt(now):
-            self._is_put_off, self._join_due = True, latest
+            self.is_put_off, self._join_due = True, latest
             self._out.set_alarm("join", latest)
         else:
             self._on_deadline(now)

@@ -6,6 +6,7 @@ from support.rounds.mail_round import HOUR, MailRound
 
 from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.events import Away, Ended, Flipped, Outcome, Pooled, Reason
+from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.learner import mail_pool
 from p2p_labeldp.protocol.learner.attendance import Attendance
@@ -98,6 +99,16 @@ def test_a_peer_that_was_left_out_is_told_so_and_keeps_its_label():
     played.start(None)
     assert len(on_the_hour(played, range(5, 10)).reports) == 7
     assert ([end.outcome for end in played.of(0, Ended)], played.of(0, Flipped)) == ([Outcome.LATE], [])
+
+
+def test_the_learner_says_once_why_the_rosters_wait_and_how_many_they_leave_out():
+    played, said = hourly_round(quorum=0).visit(*ALL), []
+    status = LearnerStatus(played.terms.deadlines, said.append, patience=played.terms.patience)
+    for hour in range(4, 9):
+        status.look_at_waits(on_the_hour(played, [hour], range(2, 8)).learner, played.network.now)
+    waits, leaves_out = (line for line in said if "stopped coming" in line)
+    assert "the rosters wait" in waits
+    assert "leave out 2 peers" in leaves_out
 
 
 def test_a_peer_counts_for_the_quorum_again_when_it_returns():
