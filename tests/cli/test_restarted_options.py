@@ -81,6 +81,7 @@ WITH_TESTS_OF_THEIR_OWN = {"--another-roster", "--trust-learner", "--updates"}
 OF_ANOTHER_PEER = {"--key", "--new-state"}  # such a start does not open the state file with the round
 FREE_TO_CHANGE = {
     "--keep",  # it only concerns how the example is read
+    "--leave",  # it ends the round, and does not continue it
     *("--bind", "--contact", "--listen", "--operator", "--tls-authority", "--tls-certificate", "--tls-key"),
     *("--exit-status", "--json", "--log-json", "--once", "--quiet"),
 }

@@ -75,6 +75,7 @@ def play(tmp_path, monkeypatch, released_code):
         return (json.loads(serving.output()) if "reported" in outcomes else None), outcomes
 
     with ExitStack() as running:
+        start(NEW, "--version").output()  # the first command starts the fork server, which must not import the old code
         yield play
 
 
