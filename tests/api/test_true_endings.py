@@ -254,3 +254,18 @@ async def test_only_a_joined_round_can_be_left():
             with pytest.raises(ConfigurationError, match=f"^{field}: "):
                 await visit(other, number, leave=True, **more)
     assert has_secrets()
+
+
+@pytest.mark.parametrize("minimum", [3, 4], ids=["all have reported", "all have refused a small cluster"])
+def test_a_learner_does_not_stay_for_visitors_that_know_their_outcome(minimum):
+    async def play():
+        settings = {"clusters.minimum_size": minimum, "exchange.mail": 60, "exchange.deadlines.join": 30}
+        given = {"classes": [0, 1], "epsilon": 1.0, "listen": "127.0.0.1:0", "clusters": 1, "settings": settings}
+        async with open_round([*ROWS, [3.0]], **given) as opened:
+            await visits(opened, 1)
+            await asyncio.sleep(40)
+            assert "waiting" not in await visits(opened, 6)
+            await opened.result()
+            assert (await visit(opened, 7)).outcome == "unreachable"
+
+    own_clock.run(play(), step=0.1, limit=300.0)

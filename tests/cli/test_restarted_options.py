@@ -77,7 +77,7 @@ AGAINST_THE_ROSTER = {
     "--colluders": [{"--colluders": "5", "--max-colluder-epsilon": "1.05"}],
     "--label-budget": [{"--label-budget": "0.5"}],
 }
-WITH_TESTS_OF_THEIR_OWN = {"--another-roster", "--trust-learner", "--updates"}
+WITH_TESTS_OF_THEIR_OWN = {"--another-roster", "--leave", "--trust-learner", "--updates"}
 OF_ANOTHER_PEER = {"--key", "--new-state"}  # such a start does not open the state file with the round
 FREE_TO_CHANGE = {
     "--keep",  # it only concerns how the example is read

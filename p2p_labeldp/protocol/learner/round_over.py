@@ -28,6 +28,7 @@ from p2p_labeldp.protocol.messages import (
     Receipt,
     Refusal,
     Report,
+    RosterReply,
 )
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import Address, has_port
@@ -138,15 +139,23 @@ class MissingVisitors:
     def __init__(self, collector: Collector) -> None:
         self._collector = collector
         self._dismissed: set[bytes] = set()
+        self._with_roster: set[bytes] = set()
 
     def __call__(self, sender: bytes, reply: Message) -> None:
-        if isinstance(reply, Refusal) and not reply.retry and sender in self._collector.addresses:
+        if sender not in self._collector.addresses:
+            return
+        if isinstance(reply, RosterReply):
+            self._with_roster.add(sender)
+        elif isinstance(reply, Refusal) and not reply.retry:
             self._dismissed.add(sender)
 
     def round_over(self, keys: KeyRing) -> RoundOver | None:
         """Returns the machine that tells them, once the round is over; None if nobody is missing."""
         collector, manifest = self._collector, self._collector.opened.manifest
         missing = {peer.peer_id for peer in collector.unfinished if not has_port(peer.host)} - self._dismissed
+        for roster in collector.rosters.values():
+            if len(roster.members) < manifest.minimum_size:  # its members end when they see it, and send no notice
+                missing -= self._with_roster.intersection(roster.members)
         if not missing:
             return None
         return RoundOver(

@@ -4,11 +4,12 @@ import asyncio
 import sys
 
 import pytest
-import truststore
 from support.network.certificates import HOST, loaded
 
 from p2p_labeldp.runtime.sockets import event_loop, tls
 from p2p_labeldp.runtime.sockets.http import posting
+
+pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the package never loads truststore on Windows")
 
 
 @pytest.fixture(autouse=True)
@@ -19,6 +20,8 @@ def _with_keychain(monkeypatch):
 
 
 def test_the_system_decides_unless_the_environment_names_authorities(monkeypatch):
+    import truststore
+
     assert type(tls.trusting_the_system()) is truststore.SSLContext
     monkeypatch.setenv("SSL_CERT_FILE", "own.pem")
     assert type(tls.trusting_the_system()) is not truststore.SSLContext

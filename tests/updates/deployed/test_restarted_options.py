@@ -32,6 +32,7 @@ CONFLICTS = {
     "--colluders": [{"--colluders": "1", "--max-colluder-epsilon": "1"}],
     "--contact": [{"--contact": f"{'ab' * 32}@127.0.0.1:1"}],
     "--label-budget": [{"--label-budget": "1"}],
+    "--leave": [{"--leave": ""}],
     "--listen": [{"--listen": "127.0.0.1:1"}],
     "--max-colluder-epsilon": [{"--max-colluder-epsilon": "1"}],
     "--mechanism": [{"--mechanism": "resampling"}],
