@@ -12,7 +12,9 @@ from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.runtime.processes import SPAWNED_BYTES, spawns
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
-PEER_BYTES = 11_600_000  # private memory and page tables (up to 11.1 MB, at the root of a cluster), and kernel data
+# Private memory and page tables take up to 11.6 MB, at the root of a cluster, and the kernel's other data 0.2 MB. The
+# rest is a reserve, because the pages that a fork must copy differ between runs, and between builds of Python.
+PEER_BYTES = 12_300_000
 SHARED_BYTES = 300_000_000  # launcher, learner and zygote with all they import: 205 MB for 80 peers
 PEER_PROCESSES = 1  # its only thread
 SHARED_PROCESSES = 16  # launcher, learner and zygote, with the threads of their libraries

@@ -46,8 +46,6 @@ def fork_batches(run: Callable[[Callable[[], bytes]], NoReturn], prepare: Callab
     signal.signal(signal.SIGTERM, signal.SIG_IGN)  # sent to the process group, but meant for the peers only
     me, children = os.getpid(), _Children(process_table.inherited())
     children.begin()
-    gc.collect()
-    gc.freeze()  # the collector would write to every shared page
     with socket.socket(fileno=batches_fd) as batches:
         while (message := next_batch(batches)) is not None:
             kind, batch_fd = message
@@ -56,6 +54,9 @@ def fork_batches(run: Callable[[Callable[[], bytes]], NoReturn], prepare: Callab
                     if prepare is not None:
                         prepare(file.read())
                 continue
+            # A child's collector would write to every shared page. Garbage is not collected first, because that leaves
+            # gaps in many pages, and each child would copy those pages when it puts its own objects into the gaps.
+            gc.freeze()
             if (pid := os.fork()) == 0:
                 run(partial(_begin_child, me, batches_fd, batch_fd))
             os.close(batch_fd)
