@@ -25,6 +25,7 @@ import math
 import warnings
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
 import numpy as np
@@ -208,14 +209,20 @@ def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_
     return binary if marked.mean() >= _MARKED else np.zeros_like(binary)
 
 
+@cache
+def _thread_pools() -> Any:
+    """Returns the thread pools of k-means' libraries. Finding them takes as long as clustering a small table."""
+    import sklearn.cluster  # noqa: F401  only libraries that are loaded are found
+    from threadpoolctl import ThreadpoolController  # scikit-learn's own dependency
+
+    return ThreadpoolController()
+
+
 def _centroids(rows: Floats, count: int, seed: int) -> Floats:
     """Returns k-means centroids of standardised rows. Large inputs are sampled and split to avoid quadratic time."""
-    import sklearn.cluster  # noqa: F401  the limit below reaches only libraries that are loaded
-    from threadpoolctl import threadpool_limits  # scikit-learn's own dependency
-
     # One thread: with several, scikit-learn adds the threads' sums in the order they finish, and a seed would not
     # give one clustering.
-    with threadpool_limits(limits=1):
+    with _thread_pools().limit(limits=1):
         if len(rows) <= _MANY_ROWS:
             return _kmeans(rows, count, seed, starts=_RESTARTS)
         if len(rows) > _SAMPLE * count:

@@ -64,11 +64,17 @@ def losses(releases: Counts, view: str) -> PrivacyLossDistribution:
 def _composed(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLossDistribution:
     distributions = []
     for release, times in releases:
-        once = release.losses(view)
+        once = _losses_of_one(release, view)
         if once.get_delta_for_epsilon(math.inf) >= 1 - LEAST_DELTA:  # dp-accounting cannot compose only infinite losses
             return privacy_profile.no_privacy()
         distributions.append(once.self_compose(times))
     return reduce(lambda first, second: first.compose(second), distributions)
+
+
+@lru_cache(maxsize=16)
+def _losses_of_one(release: Release, view: str) -> PrivacyLossDistribution:
+    """Keeps a release's distribution, because a roster's takes seconds, and each further release needs it again."""
+    return release.losses(view)
 
 
 def kinds(releases: Sequence[AnyRelease]) -> list[AnyRelease]:
