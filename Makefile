@@ -104,4 +104,4 @@ soak-kubernetes: install  ## deletes, drains and kills pods during rounds, on a 
 	PYTHONPATH=tests $(BIN)/python -m support.soak.kubernetes $(SOAK)
 
 clean:  ## remove what make made
-	rm -rf $(VENV) $(OLDEST) .venv-uv build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
+	rm -rf $(VENV) $(OLDEST) .venv-ci .venv-python .venv-uv build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache
