@@ -9,22 +9,24 @@ Each peer is told to return within ``mail`` seconds. The learner draws two concl
 * After that time the peer is *late*. It does not count for the quorum until it returns.
 * After half as long again it is *absent*, and a roster would leave it out.
 
-But peers are also silent if the learner's network is down, which the learner cannot see directly. So if nobody at all
-has come for ``mail`` seconds, it assumes an outage. It then puts off the rosters until the absent peers are back, or
-until others have got through for as long as it takes to become absent.
+But peers are also silent if the learner's network is down (``outages``). So a peer becomes absent only if others have
+got through for all that time, or between several outages. Until that is clear, the learner puts off the rosters.
 
 All this happens before any peer has flipped its label or selected a member, so it can depend on neither.
 """
 
 import math
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from collections.abc import Iterable
 
+from p2p_labeldp.protocol.learner.outages import Outages
 from p2p_labeldp.protocol.stored_events import Visited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
 ABSENT_AFTER = 1.5  # times the interval; with 90 minutes for hourly visits, a peer can miss one visit
+# If all peers come too rarely, each gap looks like an outage. A peer that has missed the ends of so many is absent.
+MISSED_RETURNS = 3
 STORED_AN_INTERVAL = 4  # most visits of one peer that are stored in an interval
 # With a shorter interval, the polls of peers that stay online would fill the disk. The learner then stores no visits,
 # and takes its own restart for an outage, which delays the rosters by less than 45 minutes.
@@ -32,22 +34,29 @@ SHORTEST_STORED_INTERVAL = 1800.0
 
 
 class Attendance:
-    """The time at which each peer without a port last reached the learner. It stores ``Visited``."""
+    """The time at which each peer without a port last reached the learner. It stores ``Visited``.
 
-    def __init__(self, out: Outbox, *, mail: float) -> None:
-        self._out, self._interval = out, waiting.late_after(mail)
+    It adds peers to the set ``absent``, and takes them out again when they return.
+    """
+
+    def __init__(self, out: Outbox, *, mail: float, absent: set[bytes]) -> None:
+        self._out, self._interval, self._absent = out, waiting.late_after(mail), absent
         # Both are sorted by time, so that a request costs the same however many peers there are.
         self._in_time: OrderedDict[bytes, float] = OrderedDict()
         self._late: OrderedDict[bytes, float] = OrderedDict()
         self._stored_at: dict[bytes, float] = {}
-        self._heard_at = -math.inf  # the last request of any peer
-        self._reachable_since = 0.0  # the end of the last outage
+        self._outages = Outages(self._interval)
+        self._outages_ended = deque([-math.inf] * MISSED_RETURNS, MISSED_RETURNS)
 
-    def note_request(self, now: float) -> None:
-        """Notes that some peer has got through."""
-        if now > self._heard_at + self._interval:
-            self._reachable_since = now
-        self._heard_at = now
+    def note_request(self, peer_id: bytes, now: float) -> None:
+        """Notes that some peer has got through, which can show that others are absent."""
+        if self._outages.ends_with(peer_id, now):
+            self._outages_ended.append(now)
+        since = now - ABSENT_AFTER * self._interval
+        if self._outages_ended[-1] >= since:
+            since = min(since, self._outages_ended[0])
+        while _earliest(self.late(now)) < since:
+            self._absent.add(self._late.popitem(last=False)[0])
 
     def note_visit(self, peer_id: bytes, now: float) -> None:
         """Notes a request of a peer without a port."""
@@ -62,13 +71,16 @@ class Attendance:
         self._keep(event.member, event.at)
 
     def expect(self, peer_ids: Iterable[bytes]) -> None:
-        """After a restart, takes those of these peers for absent of which no visit is stored."""
-        self._late.update((peer_id, -math.inf) for peer_id in peer_ids if peer_id not in self._in_time)
+        """After a restart, takes those of these peers for long overdue of which no visit is stored."""
+        for peer_id in set(peer_ids).difference(self._in_time, self._late):
+            self._late[peer_id] = -math.inf
+            self._late.move_to_end(peer_id, last=False)
 
     def _keep(self, peer_id: bytes, at: float) -> None:
-        self.note_request(at)
         self.forget(peer_id)
+        self._absent.discard(peer_id)
         self._in_time[peer_id] = at
+        self.note_request(peer_id, at)
 
     def forget(self, peer_id: bytes) -> None:
         """Stops expecting a peer, because it has said that it leaves."""
@@ -76,19 +88,15 @@ class Attendance:
         self._late.pop(peer_id, None)
 
     def late(self, now: float) -> OrderedDict[bytes, float]:
-        """Returns the peers that have not returned in time, each with its last request, the earliest first."""
-        while self._in_time and next(iter(self._in_time.values())) < now - self._interval:
+        """Returns the peers that are late but not yet absent, each with the time of its last request."""
+        while _earliest(self._in_time) < now - self._interval:
             self._late.update([self._in_time.popitem(last=False)])
         return self._late
 
     def is_in_doubt(self, now: float) -> bool:
-        """Whether a peer is absent, but an outage may be the reason."""
-        longest = ABSENT_AFTER * self._interval
-        if next(iter(self.late(now).values()), now) >= now - longest:
-            return False
-        return now > self._heard_at or now <= self._reachable_since + longest
+        """Whether a peer has been away long enough to be absent, but an outage may be the reason."""
+        return _earliest(self.late(now)) < now - ABSENT_AFTER * self._interval
 
-    def absent(self) -> set[bytes]:
-        """Returns the peers that have stayed away although others got through."""
-        since = self._heard_at - ABSENT_AFTER * self._interval
-        return {peer for peer, at in self.late(self._heard_at).items() if max(at, self._reachable_since) < since}
+
+def _earliest(times: OrderedDict[bytes, float]) -> float:
+    return next(iter(times.values()), math.inf)

@@ -168,7 +168,7 @@ class Collector(StateMachine):
     @property
     def left_out(self) -> int:
         """Number of peers without a port that have joined, but are in no roster."""
-        return len(self._signer.records.left_out)
+        return 0 if self.state is CollectorState.GATHERING else len(self._signer.records.left_out)
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member."""

@@ -14,6 +14,7 @@ got through meanwhile, and three rules make sure of that:
 
 * The learner goes on only when a member polls that has nothing to add, and never because a timer has run out.
 * A member that returns late begins the silence anew, because whatever kept it away may have kept the others away too.
+  So does one whose poll ends an outage (``outages``).
 * A pool with few reports also needs a majority of the members to have polled during the silence.
 
 The wait for the last reports is the exception, because the members that have reported do not come again to show that
@@ -25,6 +26,7 @@ A member can make the learner store at most 2 s + 1 events, for a roster of s me
 endorsement, one for each answer, and one for each step by which its reach grows.
 """
 
+import math
 from collections import Counter
 
 from msgspec.structs import replace
@@ -36,6 +38,7 @@ from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mailbox import Mailbox
+from p2p_labeldp.protocol.learner.outages import Outages
 from p2p_labeldp.protocol.learner.silence import Silence
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Post, Refusal
@@ -67,6 +70,7 @@ class MailPool(ClusterPool):
         self._pool_due = manifest.limit - VISITS_AFTER_POOL * manifest.mail
         self._endorsements_are_overdue = False
         self._late_returns: Counter[int] = Counter()  # by place
+        self._outages = Outages(math.inf)  # after a long gap, each member is late itself
         self._started = self._ticked_at = 0.0  # between these times, the learner has run without a break
         self._recalled_at = 0.0  # its last stored event before a restart; it has forgotten earlier polls without news
 
@@ -116,7 +120,7 @@ class MailPool(ClusterPool):
         # again, and it takes them before any pool. So they still count, also if the visit breaks off.
         reach = pool.bitmap(claimed | self._reaches.get(place, 0) & self._mailbox.answerers(place), self._size)
         reached, had_endorsed = self._ever_reached.get(place), member in self._endorsements
-        last_poll = self._polled_at.get(place)
+        last_poll, ends_outage = self._polled_at.get(place), self._outages.ends_with(member, now)
         reply = super().reply(replace(poll, reach=reach), member, now, pause=pause)
         if not isinstance(reply, PoolReply):
             return reply
@@ -131,19 +135,22 @@ class MailPool(ClusterPool):
             self._out.persist(event)
             self._recall_poll(event)
         elif last_poll is not None and not self.agreed:
-            self._note_poll_without_news(place, now, last_poll=last_poll, pause=pause)
+            if ends_outage or now - max(last_poll, self._recalled_at) > waiting.late_after(self._absence) + pause:
+                self._note_late_return(place, now)
+            self._note_poll_without_news(now, last_poll=last_poll, pause=pause)
             reply = replace(reply, pool=self._pool)
         if not isinstance(poll, Post):
             return reply
         has_answers = pool.everyone(self._size) if poll.endorsement else claimed  # with a pool, it takes no more
         return self._mailbox.deliver(reply, place, has_answers=has_answers)
 
-    def _note_poll_without_news(self, place: int, now: float, *, last_poll: float, pause: float) -> None:
-        """Goes on without the missing members, if this poll shows that they could have come."""
-        away = now - max(last_poll, self._recalled_at) - pause
-        if away > waiting.late_after(self._absence) and self._late_returns[place] < LATE_RETURNS:
-            self._late_returns[place] += 1
+    def _note_late_return(self, place: int, now: float) -> None:
+        self._late_returns[place] += 1
+        if self._late_returns[place] <= LATE_RETURNS:
             self._news_at = now
+
+    def _note_poll_without_news(self, now: float, *, last_poll: float, pause: float) -> None:
+        """Goes on without the missing members, if this poll shows that they could have come."""
         quiet = self._silence.measure(now, news_at=self.news_at, started=self._started) - pause
         if quiet >= self._absence and last_poll >= self.news_at:  # otherwise the reply can bring it new letters
             self._endorsements_are_overdue |= bool(self._pool)

@@ -65,7 +65,7 @@ class PeerDiscovery:
     It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early. ``rule`` is the one
     for which it plans rosters ahead. With ``ends_joining``, the missing peers of a quorum count as gone when nobody has
     joined for a long time. ``awaits_gossip`` says that the members will have each other's records before their roster.
-    ``late`` gets ``now``, and returns how many peers do not count for the quorum because they have stopped coming.
+    ``late`` gets ``now``, and returns how many peers do not count for the quorum because they are overdue.
     """
 
     def __init__(
@@ -273,7 +273,7 @@ class PeerDiscovery:
 
         Without gossip, the records of every cluster must also fit into one message.
         """
-        present = len(self._records) - len(self._records.gone) - self._late(now)
+        present = self._records.present - self._late(now)
         if self._expected or not (0 < self._manifest.quorum <= present or self._rest_is_gone(now)):
             return
         if self._awaits_gossip or all(len(self._records.members(one)) <= MAX_EARLY_MEMBERS for one in self._records):

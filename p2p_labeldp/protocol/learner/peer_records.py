@@ -31,6 +31,11 @@ class PeerRecords:
     def __len__(self) -> int:
         return sum(map(len, self._clusters.values())) + len(self._without_port or ())
 
+    @property
+    def present(self) -> int:
+        """Number of peers that have neither left nor been left out."""
+        return len(self) - len(self.left_out) - len(self.gone - self.left_out)
+
     def __iter__(self) -> Iterator[int]:
         """Iterates over the clusters for which a record has arrived, even if its signer is excluded now."""
         return iter(self._clusters)
@@ -80,7 +85,7 @@ class PeerRecords:
         """Whether a record can be added. Only a new peer without a port is turned away from a full cluster."""
         if self._without_port is None or has_port(entry.content.host) or self.has(entry.signer):
             return True
-        return sum(len(kind.of(entry.content.cluster) or ()) for kind in (self, self._without_port)) < MAX_MEMBERS
+        return len(self.listed(entry.content.cluster)) < MAX_MEMBERS
 
     def proofs(self, cluster: int) -> tuple[bytes, ...]:
         """Returns pairs of contradictory records, which prove why their signers are excluded."""

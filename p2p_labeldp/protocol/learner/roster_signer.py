@@ -95,7 +95,7 @@ class RosterSigner:
         self._deadlines, self._period = opened.manifest.deadlines, opened.manifest.gossip_period
         self.rosters: dict[int, ClusterRoster] = {}
         self.records = PeerRecords(mail=bool(opened.manifest.mail))
-        self.attendance = Attendance(out, mail=opened.manifest.mail)
+        self.attendance = Attendance(out, mail=opened.manifest.mail, absent=self.records.left_out)
         self.is_put_off = False  # whether joining would be over, if it were clear who is absent
         self._on_refusal = on_refusal
         self.discovery = PeerDiscovery(
@@ -220,7 +220,7 @@ class RosterSigner:
         if self.records.has_no_port(peer_id):
             self.attendance.note_visit(peer_id, now)
         else:
-            self.attendance.note_request(now)
+            self.attendance.note_request(peer_id, now)
         if not self.is_put_off:
             self.discovery.end_early(now)
         elif not self.attendance.is_in_doubt(now):
@@ -234,7 +234,7 @@ class RosterSigner:
 
     def _on_all_there(self, now: float) -> None:
         """Ends the join phase before its deadline, because all expected peers have joined, or lets gossip finish."""
-        if not self._is_gathering() or self.survey.began is not None:
+        if not self._is_gathering() or self.survey.began is not None or self.attendance.is_in_doubt(now):
             return
         if self._fan_out and list(self.records):  # there is no gossip if no peer has a port
             self.survey.begin(now)
@@ -260,7 +260,7 @@ class RosterSigner:
         if manifest.patience and now > self._join_due + waiting.PAUSE_SECONDS:
             self.is_put_off = False
             self._set_timers(now, restarted=True)
-        elif now < latest and self.attendance.is_in_doubt(now):
+        elif self._deadlines.join <= now < latest and self.attendance.is_in_doubt(now):
             self.is_put_off, self._join_due = True, latest
             self._out.set_alarm("join", latest)
         else:
@@ -271,7 +271,7 @@ class RosterSigner:
         self.discovery.end()
         if self._fan_out:
             self.survey.end(now)
-        self.records.left_out = self.attendance.absent() | (self.records.gone & self.records.ids_without_port())
+        self.records.left_out |= self.records.gone & self.records.ids_without_port()
         self._store_addresses(now)
         signed = []
         for cluster in sorted(self.records.clusters):
@@ -335,9 +335,8 @@ class RosterSigner:
             self.rosters[signed.cluster] = roster = ClusterRoster.of(signed, keys=self._keys)
             self.cluster_of.update(dict.fromkeys(roster.members, signed.cluster))
             self.ordinals.update(zip(roster.members, signed.ordinals, strict=True))
-            self.records.left_out |= {one.signer for one in self.records.without_port(signed.cluster)} - {
-                *roster.members
-            }
+            self.records.left_out.update(entry.signer for entry in self.records.without_port(signed.cluster))
+            self.records.left_out.difference_update(roster.members)
 
     def publish(self, at: float) -> None:
         """Publishes the events about all rosters, which were signed at ``at``. A restart can publish the same again."""

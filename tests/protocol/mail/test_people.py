@@ -8,8 +8,8 @@ from p2p_labeldp.config.sections import Exchange
 from p2p_labeldp.events import Away, Ended, Flipped, Outcome, Pooled, Reason
 from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.protocol.gossip.directory import Directory
-from p2p_labeldp.protocol.learner import mail_pool
-from p2p_labeldp.protocol.learner.attendance import Attendance
+from p2p_labeldp.protocol.learner import mail_pool, peer_records
+from p2p_labeldp.protocol.learner.outages import Outages
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.messages import Push, Refusal
 from p2p_labeldp.protocol.stored_events import Rostered, Visited
@@ -127,9 +127,46 @@ def test_a_peer_that_says_that_it_leaves_is_left_out_at_once(is_back):
 @MENDED
 def test_an_outage_at_the_join_deadline_leaves_nobody_out(is_mended, monkeypatch):
     if not is_mended:
-        monkeypatch.setattr(Attendance, "note_request", lambda self, now: setattr(self, "_heard_at", now))
+        monkeypatch.setattr(Outages, "ends_with", lambda *_: False)
     played = on_the_hour(hourly_round(quorum=0), [0, *range(5, 12)])
     assert (len(played.reports) == 8) == is_mended
+
+
+def cut_off(played, start, end):
+    played.change = lambda _sender, _to, message: None if start * HOUR <= played.network.now < end * HOUR else message
+    return played
+
+
+def test_peers_that_stay_online_show_a_short_outage_before_the_rosters():
+    played = cut_off(hourly_round(quorum=0, join=3.5 * HOUR), 1.95, 3.05).play(0, peers=[0])
+    assert listed(on_the_hour(played, [0, 1, 4], range(1, 8))) == [*ALL]
+
+
+def test_peers_that_stay_online_show_a_short_outage_before_the_pool():
+    played = cut_off(hourly_round(), 0.1, 1.5).visit(0, 1).play(0, peers=range(2, 8))
+    assert not played.wait(1.9 * HOUR).of(None, Pooled)
+
+
+def test_people_who_all_come_too_rarely_still_go_on_without_one_that_has_gone():
+    played = on_the_hour(hourly_round(quorum=0, join=4.5 * HOUR).visit(0), range(0, 27, 3), range(1, 8))
+    assert len(played.reports) == 7
+
+
+def test_a_peer_that_is_known_to_be_absent_puts_nothing_off():
+    played = on_the_hour(hourly_round(quorum=0, join=5.5 * HOUR).visit(0, 1, 2), range(1, 6), range(3, 8))
+    assert listed(played.wait(HOUR)) == [3, 4, 5, 6, 7]
+
+
+def test_a_quorum_that_is_lost_while_the_learner_is_in_doubt_gives_no_early_roster():
+    played = on_the_hour(hourly_round(quorum=7, join=20.0 * HOUR).visit(0), [5], range(1, 8))
+    played.network.reached(played.ids[None], Refusal("left"), played.ids[1])
+    assert not on_the_hour(played, range(6, 10), range(2, 8)).of(None, Rostered)
+
+
+def test_absent_peers_take_no_room_in_a_full_cluster(monkeypatch):
+    monkeypatch.setattr(peer_records, "MAX_MEMBERS", 5)
+    played = on_the_hour(hourly_round(quorum=0, join=4.5 * HOUR).visit(0, 1, 2), range(1, 4), [3, 4])
+    assert listed(on_the_hour(played, [4, 5], range(3, 8))) == [3, 4, 5, 6, 7]
 
 
 def test_the_rosters_are_put_off_only_while_members_could_still_accept_them():

@@ -142,7 +142,9 @@ def test_near_its_end_the_round_stops_waiting_for_missing_members():
 
 def with_a_pool_without_peer_0():
     played = slow_round().visit(*ALL)
-    played.visit(*[*range(1, 8)] * 3).wait(HOUR).visit(1).wait(HOUR).visit(1)
+    played.visit(*[*range(1, 8)] * 3)
+    for _ in range(3):  # after visits in quick succession, the first hour looks like an outage
+        played.wait(HOUR).visit(1)
     assert played.of(None, Pooled)
     assert not played.of(None, Certified)
     return played
@@ -154,7 +156,7 @@ def test_a_latecomer_keeps_its_label_once_the_pool_is_fixed():
 
 
 def test_a_latecomer_gets_its_roster_if_the_pool_lacks_its_endorsement():
-    played = with_a_pool_without_peer_0().visit(1, 2, 3, 4).wait(HOUR).visit(1).wait(HOUR + 60).visit(0)
+    played = with_a_pool_without_peer_0().visit(2, 3, 4).wait(HOUR).visit(1).wait(HOUR + 60).visit(0)
     assert not played.of(0, Flipped | Ended)  # the learner may only have been cut off
     assert played.visit(1, 0).of(None, Certified)
     assert played.visit(1, 2, 3, 4).reports

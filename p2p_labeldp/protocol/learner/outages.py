@@ -1,0 +1,36 @@
+"""Recognises from the times of requests that the learner could not be reached for a while.
+
+The learner cannot see whether its network works. An hour without a request is normal if all peers visit on the hour,
+but two minutes are suspicious if some peer polls twice a minute. So when a peer ends such a gap, the learner compares
+it with that peer's own pace. It assumes an outage if the peer has missed a turn, and nobody else has got through since
+that turn. It also does so if the gap is longer than any peer may stay away.
+
+An outage that was none only makes the learner wait longer. One that it misses is shorter than the peers' pace, and
+costs each of them at most one visit.
+"""
+
+import math
+
+from p2p_labeldp.runtime import waiting
+
+SAME_VISIT_SECONDS = 20.0  # requests that are closer than this show no pace
+JITTER = 0.25  # share of its pace by which a peer is usually early or late
+
+
+class Outages:
+    """Keeps the last request and the pace of each peer. A gap of more than ``longest`` seconds is always an outage."""
+
+    def __init__(self, longest: float) -> None:
+        self._longest = longest
+        self._heard_at = -math.inf  # the last request of any peer
+        self._last: dict[bytes, float] = {}
+        self._pace: dict[bytes, float] = {}
+
+    def ends_with(self, peer_id: bytes, now: float) -> bool:
+        """Notes a request, and returns whether it is the first after an outage."""
+        last, pace, gap = self._last.get(peer_id, now), self._pace.get(peer_id, math.inf), now - self._heard_at
+        missed_a_turn = self._heard_at < last + (1 + JITTER) * pace < now - JITTER * pace
+        self._heard_at = self._last[peer_id] = now
+        if now - last >= SAME_VISIT_SECONDS:
+            self._pace[peer_id] = now - last
+        return gap > self._longest or (missed_a_turn and gap > waiting.SLOW_SECONDS)
