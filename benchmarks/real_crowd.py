@@ -4,6 +4,7 @@ The learner has its state file, and trains its model. The peers are calls of ``t
 its own key and connections. They arrive one after the other, and stay online.
 """
 
+import argparse
 import asyncio
 import os
 import resource
@@ -63,3 +64,9 @@ def play(peers: int) -> Cost:
             finally:
                 learner.kill()
     return Cost(reports, used.ru_utime + used.ru_stime, used.ru_maxrss * 1024)
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("peers", type=int, help="of a single round")
+    print(play(parser.parse_args().peers))
