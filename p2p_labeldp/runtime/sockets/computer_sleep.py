@@ -10,7 +10,8 @@ import sys
 import time
 
 if sys.platform == "linux":
-    _CLOCKS: tuple[int, int] | None = time.CLOCK_BOOTTIME, time.CLOCK_MONOTONIC
+    # A Python that was built against old headers, as some of conda-forge are, lacks the name of this clock.
+    _CLOCKS: tuple[int, int] | None = getattr(time, "CLOCK_BOOTTIME", 7), time.CLOCK_MONOTONIC
 elif sys.platform == "darwin":
     _CLOCKS: tuple[int, int] | None = time.CLOCK_MONOTONIC_RAW, time.CLOCK_UPTIME_RAW
 else:
