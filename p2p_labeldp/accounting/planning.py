@@ -429,6 +429,8 @@ def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:
     """
     most = largest_flip(num_classes)
     step = smallest_integer(lambda step: holds(number(step)), step_of(1e-12) - 1, step_of(most))
+    if step == step_of(most) and number(step) < most and not holds(number(step)):  # the last step is rounded down
+        return most
     return min(most, number(step))
 
 

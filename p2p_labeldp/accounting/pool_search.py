@@ -55,7 +55,9 @@ def least_flip(roster: PooledRoster, epsilon: float, delta: float) -> float:
         lambda flip: roster.failing_pool(flip, epsilon, delta),
         _usual_pool(roster),
     )
-    return min(most, five_digits.number(step))
+    flip = min(most, five_digits.number(step))
+    is_unchecked = step == five_digits.step_of(most) and flip < most  # the last step can be rounded down
+    return most if is_unchecked and roster.failing_pool(flip, epsilon, delta) is not None else flip
 
 
 def least_epsilon(roster: PooledRoster, flip_probability: float, delta: float) -> float:
