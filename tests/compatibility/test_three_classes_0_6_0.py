@@ -1,0 +1,38 @@
+"""Runs with three classes that version 0.6.0 saved verify, and their models predict what they did.
+
+``stored-0.6.0/classes/`` was written by commit 457a1111 from invented rows. Never regenerate it.
+
+    signed/, 0.key.state      a real round of 4 peers that gave their features by name, and the state of one after it
+    run/                      a local run with the method ``means``
+    new.csv, predicted.csv    some rows, and what the model of that run predicted for them
+"""
+
+from pathlib import Path
+
+import pytest
+from support.rounds.stored_rounds import said, statuses, work_in_copy_of
+
+from p2p_labeldp.cli import main
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def _stored(tmp_path, monkeypatch):
+    work_in_copy_of(Path(__file__).with_name("stored-0.6.0") / "classes", tmp_path, monkeypatch)
+
+
+@pytest.mark.parametrize("run", ["run", "signed"])
+def test_a_run_verifies_and_gets_a_report_page(capsys, run):
+    assert "ok" in statuses(capsys, f"verify {run}").values()
+    said(capsys, f"report {run} --out page.html")
+
+
+def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
+    checks = statuses(capsys, "verify signed --receipt 0.key.state")
+    assert (checks["signature"], checks["model"], checks["own receipt"]) == ("ok", "ok", "ok")
+
+
+def test_a_model_predicts_the_same_classes_and_scores():
+    assert main(["predict", "run", "new.csv", "--out", "again.csv"]) == 0
+    assert Path("again.csv").read_text().splitlines() == Path("predicted.csv").read_text().splitlines()
