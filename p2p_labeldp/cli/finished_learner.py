@@ -62,10 +62,12 @@ def end_if_over(
     *,
     say: Callable[[str], None],
     exit_status: bool,
+    with_signed_count: Callable[[Config | PublicRound, manifests.Manifest], Config | PublicRound],
 ) -> None:
     """Ends the command if ``out`` holds the result of this learner's round, after it has told returning peers.
 
-    The status is that of the result with ``exit_status``, and otherwise 0.
+    The status is that of the result with ``exit_status``, and otherwise 0. ``with_signed_count`` gives the
+    ``chosen`` round the number of clusters in a manifest, because an earlier version can have suggested another one.
 
     Raises:
         ConfigurationError: The result has other settings, so it is not what this command asks for.
@@ -76,6 +78,9 @@ def end_if_over(
         return
     try:
         saved = json.loads(Path(out, "config.json").read_bytes())
+        if not isinstance(chosen, PublicRun):
+            signed = manifests.open_manifest(manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
+            chosen = with_signed_count(chosen, signed)
         asked, columns, differing = _asked_for(chosen, manifest, setup.keys)
     except (OSError, ValueError, ProtocolError):  # it is no result of this learner, so ``--out`` will be refused
         return

@@ -125,7 +125,7 @@ def command(
     from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
-    from p2p_labeldp.network.learner import Farewell, LearnerSetup, stored_round
+    from p2p_labeldp.network.learner import Farewell, LearnerSetup, signed_manifest, stored_round
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports import summary
     from p2p_labeldp.reports.terminal import result_table
@@ -161,8 +161,13 @@ def command(
             bind=bind_of(serving.bind),
             tls=serving.tls(),
         )
+        with_signed_count = partial(
+            round_source.with_signed_count, source=configuration, overrides=overrides, options=table
+        )
         if out is not None:
-            finished_learner.end_if_over(out, chosen, setup, stopping, say=say, exit_status=exit_status)
+            finished_learner.end_if_over(
+                out, chosen, setup, stopping, say=say, exit_status=exit_status, with_signed_count=with_signed_count
+            )
         resumed = None if store is None else stored_round(store)
         directory = None if out is None else stack.enter_context(run_directory.claimed(out, resumed_round=resumed))
         page = shown.enter_context(
@@ -177,7 +182,7 @@ def command(
                 chosen, setup, stopping, say=say, out=directory, as_json=as_json, exit_status=exit_status
             )
             return
-        chosen = round_source.with_signed_count(chosen, setup, configuration, overrides, table)
+        chosen = with_signed_count(chosen, signed_manifest(setup))
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
         missing: list[Farewell] = []
         setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say), on_missing=missing.append)

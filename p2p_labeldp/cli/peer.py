@@ -16,6 +16,7 @@ from p2p_labeldp.cli.options.exit_status import Once, locks_are_faults
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
+from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.deployment import example_file
 from p2p_labeldp.deployment.example_file import class_named
@@ -385,7 +386,7 @@ def _say(event: events.Event) -> None:
 def label_space_of(classes: str) -> LabelSpace:
     """Parses the option ``--classes``."""
     with renaming_field({"label space": "--classes"}):
-        return LabelSpace(classes=tuple(name.strip() for name in classes.split(",")))
+        return LabelSpace(classes=class_lists.names_in(classes))
 
 
 def _example_and_row(

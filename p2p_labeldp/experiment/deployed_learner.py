@@ -31,6 +31,7 @@ from p2p_labeldp.experiment.result_so_far import ResultSoFar
 from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
@@ -255,7 +256,12 @@ def signed_count(public: PublicRound, setup: LearnerSetup) -> int | None:
     """
     from p2p_labeldp.network import learner
 
-    if (signed := learner.signed_manifest(setup)) is None or signed.clustering["mean"] != public.clustering["mean"]:
+    return other_count(public, learner.signed_manifest(setup))
+
+
+def other_count(public: PublicRound, signed: Manifest | None) -> int | None:
+    """Returns the number of clusters in ``signed``, if ``public`` has another number for the same rows."""
+    if signed is None or signed.clustering["mean"] != public.clustering["mean"]:
         return None
     count = len(signed.clustering["centroids"])
     return None if count == len(public.clustering["centroids"]) else count

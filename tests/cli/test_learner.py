@@ -15,7 +15,7 @@ from support.network.free_ports import free_ports
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options import round_source
-from p2p_labeldp.experiment import deployed_learner, public_round
+from p2p_labeldp.experiment import deployed_learner, public_round, suggested_clusters
 from p2p_labeldp.network.learner import stored_round
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.runtime.sockets.host import Host
@@ -113,6 +113,19 @@ def test_result_with_other_settings_is_not_shown_as_the_new_one(monkeypatch, cap
         assert learner(*same, *other) == 2
         assert re.search(f"--out: .* differs in .*{named}", capsys.readouterr().err)
     assert learner(*same) == 0
+
+
+@pytest.mark.slow
+def test_finished_round_keeps_the_clusters_that_an_earlier_version_suggested(monkeypatch, capsys):
+    terminate_when_open(monkeypatch)
+    same = [*TABLE, "--set=clusters.minimum_size=3", "--key", "k", "--out", "out"]
+    with monkeypatch.context() as earlier:
+        earlier.setattr(suggested_clusters, "count_for", lambda *_a, **_k: 2)
+        assert learner(*same) == 0
+    assert learner(*same) == 0
+    assert "the round is over" in capsys.readouterr().err
+    assert learner(*same, "--clusters", "3") == 2
+    assert "differs in clusters.count" in capsys.readouterr().err
 
 
 def test_result_of_an_earlier_round_does_not_erase_the_unfinished_one(monkeypatch):

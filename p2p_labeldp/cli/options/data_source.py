@@ -13,6 +13,7 @@ from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.config import Config, from_mapping, load, unused_keys
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data import class_lists
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.wording import printable
 
@@ -212,7 +213,7 @@ class TableOptions:
         """Returns the given options that say how the table is read, as the section ``data`` has them."""
         values = asdict(self) | {"separator": separator_of(self.separator)}
         if self.classes is not None:
-            values["classes"] = [name.strip() for name in self.classes.split(",")]
+            values["classes"] = list(class_lists.names_in(self.classes))
         return {name: values[name] for name in _READING if values[name] not in (None, [])}
 
 

@@ -15,14 +15,15 @@ from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX, not_for_labels, refuse_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
 from p2p_labeldp.config.uses import Use
+from p2p_labeldp.data import class_lists
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.config import Config
     from p2p_labeldp.experiment.public_round import PublicRound
-    from p2p_labeldp.network.learner import LearnerSetup
     from p2p_labeldp.network.store import Store
+    from p2p_labeldp.protocol.manifest import Manifest
     from p2p_labeldp.updates.public_run import PublicRun
 
 LearnerState: TypeAlias = Annotated[
@@ -82,6 +83,7 @@ def round_or_run(
     asked = _subject(source, overrides, options)
     if asked is None or not update_source.is_asked_for(asked):
         return _of_labels(source, asked, overrides, options, say)
+    _warn_of_split_name(options, say)
     named = replace(options, label="label") if asked.own else options
     return update_source.of_learner(update_source.for_updates(asked, named, overrides or ()), say, label=options.label)
 
@@ -122,23 +124,37 @@ def _of_labels(
         given = Given.of(found.config, None, overrides or (), epsilon)
         data_source.warn_of_keys(found.config, Use("learner", source="plan"), given, say)
         return found
+    _warn_of_split_name(options, say)
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
         found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say, label=options.label)
     say(f"each peer's features, in order: {', '.join(found.reading.features)}")
     return found
 
 
+def _warn_of_split_name(options: RoundOptions, say: Callable[[str], None]) -> None:
+    """A learner has no labels, so nothing else would show that a comma has split the name of a class."""
+    if warning := class_lists.split_name_warning(options.classes or ""):
+        say(f"warning: {warning}")
+
+
 def with_signed_count(
-    found: Config | PublicRound, setup: LearnerSetup, source: str, overrides: list[str] | None, options: RoundOptions
+    planned: Config | PublicRound,
+    signed: Manifest | None,
+    *,
+    source: str,
+    overrides: list[str] | None,
+    options: RoundOptions,
 ) -> Config | PublicRound:
-    """Returns the ``chosen`` round. If its clusters were suggested, it gets as many as the learner has signed."""
+    """Returns the ``chosen`` round. If its clusters were suggested, it gets as many as the learner has ``signed``."""
     from p2p_labeldp.experiment import deployed_learner, public_round
 
-    if not isinstance(found, public_round.PublicRound) or not (count := deployed_learner.signed_count(found, setup)):
-        return found
+    if not isinstance(planned, public_round.PublicRound) or not (
+        count := deployed_learner.other_count(planned, signed)
+    ):
+        return planned
     asked = _subject(source, overrides, options)
     if asked is None or asked.fixed:
-        return found
+        return planned
     return chosen(source, overrides, replace(options, clusters=count), lambda _note: None)
 
 

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import json
 import math
+import re
 import shlex
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.column_description import allowed, listed, shown
 from p2p_labeldp.data.user_tables.own_row import BLANK
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -22,6 +24,9 @@ if TYPE_CHECKING:
     from p2p_labeldp.protocol.round_parameters import RoundParameters
     from p2p_labeldp.runtime.address import Address
 
+_SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
+"""What a POSIX shell, PowerShell or cmd does not take literally between double quotes."""
+
 
 def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled: bool, has_tls: bool) -> list[str]:
     """Returns the lines to print. ``options`` are those that fit the round, among them a limit."""
@@ -30,7 +35,8 @@ def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled:
     example = {"features": dict.fromkeys((column.name for column in reading.columns), BLANK), "label": BLANK}
     written = json.dumps(example, ensure_ascii=False)
     command = "p2p-labeldp peer my.json --key my.key" + " --enrolment my.enrolment" * is_enrolled
-    command += f" --classes {shlex.quote(','.join(reading.classes))} {options} --learner {shlex.quote(str(learner))}"
+    classes = class_lists.as_list(reading.classes)
+    command += f" --classes {_quoted(classes)} {options} --learner {_quoted(str(learner))}"
     command += " --tls-certificate my.pem --tls-key my-key.pem --tls-authority authority.pem" * has_tls
     return [
         "send the following to every owner:",
@@ -40,7 +46,28 @@ def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled:
         f"  The label, your answer for {shown(reading.label)}, is one of {listed(reading.classes)}.",
         "  Then run this command, with the names of your own files:",
         f"    {command}",
+        *_lines_for_windows(classes),
     ]
+
+
+def _quoted(argument: str) -> str:
+    """Quotes an argument so that all shells read it alike, because the owners' shells are unknown.
+
+    If that is impossible, it is quoted for a POSIX shell.
+    """
+    for_posix = shlex.quote(argument)
+    if for_posix == argument or _SPECIAL_IN_DOUBLE_QUOTES.search(argument):
+        return for_posix
+    return f'"{argument}"'
+
+
+def _lines_for_windows(classes: str) -> list[str]:
+    """Says how to write the list of classes on Windows, if ``_quoted`` has found no form for all shells."""
+    if not _quoted(classes).startswith("'"):
+        return []
+    for_powershell = re.sub("['‘’‚‛]", r"\g<0>\g<0>", classes)
+    for_cmd = classes.replace('"', '""')
+    return [f"  In PowerShell, write --classes '{for_powershell}' instead, and in cmd --classes \"{for_cmd}\"."]
 
 
 def options_for_labels(parameters: RoundParameters) -> str:

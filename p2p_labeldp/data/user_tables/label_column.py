@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.class_lists import HOW_TO_NAME_A_COMMA
 from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.data.user_tables import spellings
 from p2p_labeldp.data.user_tables.cells import Cells
@@ -152,6 +153,8 @@ class _Questions:
     def unknown(self, texts: list[str], classes: Sequence[str]) -> Finding:
         """Returns a question about labels that are not among the given classes."""
         text = f"{texts[0][:40]!r} in column {self.name!r} is not one of {', '.join(classes)}; correct it, or add it"
+        if "," in texts[0]:
+            text += remedy(f"; in --classes, {HOW_TO_NAME_A_COMMA}")
         return self.note("unknown class", text, *self.read(texts[0], ""), open=True, field=CLASSES)
 
     def one_or_two(self, text: str, other: str) -> Finding:

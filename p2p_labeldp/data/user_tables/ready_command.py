@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.choices import Choices
 from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
@@ -85,7 +86,7 @@ def ready_command(
     )
     arguments = ["p2p-labeldp", command, f"./{path}" if path.startswith("-") else path, "--label", label]
     given = [
-        ("--classes", None if choices.classes is None else ",".join(choices.classes)),
+        ("--classes", None if choices.classes is None else class_lists.as_list(choices.classes)),
         ("--sheet", choices.sheet),
         ("--encoding", choices.encoding),
         ("--separator", "tab" if choices.separator == "\t" else choices.separator),
