@@ -36,12 +36,12 @@ ROOT = Path(__file__).parents[1]
 PAGES = sorted(path.relative_to(ROOT).as_posix() for path in ROOT.glob("docs/**/*.md"))
 DOCUMENTS = ("README.md", "CONTRIBUTING.md", *PAGES)
 MINIMUM_BLOCKS = {
-    "README.md": 1,
+    "README.md": 2,
     "docs/guide/deploy.md": 3,
-    "docs/guide/measure.md": 7,
+    "docs/guide/measure.md": 6,
     "docs/guide/python.md": 5,
-    "docs/guide/simulate.md": 7,
-    "docs/guide/tutorial.md": 15,
+    "docs/guide/simulate.md": 6,
+    "docs/guide/tutorial.md": 11,
     "docs/optional/audits.md": 8,
     "docs/optional/fault-search.md": 1,
     "docs/optional/masked-sums.md": 3,
@@ -51,7 +51,7 @@ MINIMUM_BLOCKS = {
     "docs/optional/updates.md": 4,
     "docs/optional/updates-in-depth.md": 5,
     "docs/reference/files.md": 3,
-    "docs/reference/operations.md": 2,
+    "docs/reference/operations.md": 3,
     "docs/reference/proof.md": 1,
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
@@ -192,6 +192,44 @@ def test_named_files_exist(name):
     for path in re.findall(r"`(?:python )?([\w.]+/[\w./]*(?:\.py|\.toml|/))(?: [^`]*)?`", text):
         if not path.startswith("runs/") and "NAME" not in path:
             assert any((root / path).exists() for root in (ROOT, ROOT / "p2p_labeldp")), path
+
+
+RELEASED_LINKS = {
+    "docs/guide/deploy.md": (
+        "a-learner-without-labels",
+        "choose-the-adversary",
+        "if-parties-are-slow",
+        "if-peers-leave",
+        "limits-of-a-peer",
+        "step-2-enrol-the-peers",
+        "what-a-round-with-mail-cannot-do",
+    ),
+    "docs/guide/guarantees.md": ("how-far-you-must-trust-the-learner", "what-is-not-protected"),
+    "docs/guide/python.md": ("texts-and-images",),
+    "docs/guide/simulate.md": ("how-many-processes-fit", "the-clock-of-a-local-run"),
+    "docs/guide/tables.md": ("answer-questions", "choose-how-the-model-is-trained", "held-out-rows"),
+}
+"""Headings of the guide that the messages and docstrings of a release name. Installed copies keep pointing to them."""
+
+
+@pytest.mark.parametrize("name", RELEASED_LINKS)
+def test_links_of_released_versions_have_a_target(name):
+    assert set(RELEASED_LINKS[name]) <= _anchors((ROOT / name).read_text(encoding="utf-8"))
+
+
+def test_links_in_the_package_have_a_target():
+    sources = [path.read_text(encoding="utf-8") for path in ROOT.glob("p2p_labeldp/**/*.py")]
+    links = set(re.findall(r"(docs/[\w/-]+\.md)(?:#([\w-]+))?", "\n".join(sources)))
+    assert links
+    for name, heading in links:
+        anchors = _anchors((ROOT / name).read_text(encoding="utf-8"))
+        assert not heading or heading in anchors, f"{name}#{heading}"
+
+
+@pytest.mark.parametrize(("pattern", "limit"), [("README.md", 1_250), ("docs/guide/*.md", 13_500)])
+def test_the_readme_and_the_guide_can_be_read_in_an_hour(pattern, limit):
+    words = sum(len(path.read_text(encoding="utf-8").split()) for path in ROOT.glob(pattern))
+    assert 0 < words <= limit, "move what is only looked up to the reference, and delete what stands elsewhere"
 
 
 def test_dead_links_are_found(tmp_path, monkeypatch):

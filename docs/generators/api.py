@@ -17,6 +17,10 @@ INTRODUCTION = """\
 
 This page lists the public functions and classes, which keep working in later releases. [Python](../guide/python.md)
 shows how to use them.
+
+All functions take NumPy's numbers and arrays wherever they take numbers and lists, and paths wherever they take file
+names, also in `settings`. One value can stand for a list of sizes, colluders or contacts, but give `classes` as a list.
+An argument that has no effect gets a `UserWarning` with its name, and so does a column that the model does not use.
 """
 DOCSTRINGS = """\
 Each has a docstring with all arguments and a tested example, which you can read with Python's `help` or in the site

@@ -61,6 +61,24 @@ class Accountant:
 
     An accountant is shared, never copied: ``sklearn.base.clone`` and ``copy`` return the same object. Another process
     can only get a copy. The original would miss what that copy records, so recording there raises ``PrivacyError``.
+    To go on with an account later, save it with ``to_json`` and load it with ``from_json``.
+
+    The total is never too small, but for some combinations of releases it is only an upper bound:
+
+    - One round with two classes is exact, except in very large clusters. So are several rounds that share their flipped
+      labels, because they count as one round with more reports.
+    - Rounds with new flips or with more than two classes, DP-SGD and the models of private updates are combined
+      numerically by their privacy loss distributions, which gives an upper bound. For private updates, the central
+      epsilon is that of a changed row.
+    - Repeated releases with delta = 0, such as the reports of private updates, are each replaced by randomized response
+      with the same epsilon. That reveals at least as much, and so gives an upper bound too.
+    - For releases about different people, the total is the largest of their costs. It is exact if each of them is.
+
+    If there is no method for a total, the accountant raises ``UnsupportedComposition``. One such case is a round that
+    reuses the flipped labels of an earlier round, but has different clusters.
+
+    ``compose`` and ``to_event`` exchange releases with the library dp-accounting, as objects of its class ``DpEvent``.
+    That library has no event for a round of labels, so export an account with such a round by ``to_pld``.
 
     Args:
         budget: Largest epsilon against the learner, and its delta. A release beyond it raises ``BudgetExhausted``.

@@ -91,6 +91,17 @@ async def take_part(
     the round ended, so a round that fails or is refused raises no exception. A label is released only once: the state
     file next to ``key`` records the release, and a second round with the same key is refused.
 
+    The usual outcome is ``reported``. It is ``refused`` if the peer did not accept the round, and ``abstained`` if it
+    took part but sent no report. The others are ``unreachable``, ``late``, ``invalid``, ``failed`` and ``waiting``.
+
+    Encoded numbers in a list must have the learner's order. In a row of a frame they are matched by the names of the
+    features, such as ``COLUMN=VALUE`` for a category, and the peer refuses the round if these differ.
+
+    Like ``open_round``, the function prints nothing except warnings and installs no signal handlers, so its event loop
+    need not be in the main thread. If ``on_event`` is a coroutine function, its calls are awaited one after the other
+    in the background, so that a slow call does not hold up the round. Cancelling a peer without a port never ends its
+    round.
+
     Args:
         features: The values, which are public without ``updates``. A dictionary or a row of a frame has them by name,
             as they would stand in the learner's table; None means unknown. A list or an array has the encoded
