@@ -12,6 +12,21 @@ MOST_SILENT_SECONDS = 15.0
 
 # A byte order mark as Python sees it: decoded, undecodable in an argument, read as Latin-1, or replaced.
 _MARKS = "\ufeff|\udcff\udcfe|\udcfe\udcff|\udcef\udcbb\udcbf|\xff\xfe|\xfe\xff|\xef\xbb\xbf|\ufffd{2,3}"
+_STRAIGHT = str.maketrans({
+    **dict.fromkeys("\u2018\u2019\u201a\u201b\u2039\u203a\u2032\u02bc\u00b4`", "'"),
+    **dict.fromkeys("\u201c\u201d\u201e\u201f\u00ab\u00bb\u2033\uff02", '"'),
+    **dict.fromkeys("\u2010\u2011\u2012\u2013\u2014\u2015\u2212", "-"),
+    **dict.fromkeys("\u00a0\u2009\u202f\u3000", " "),
+    "\u2026": "...",
+})  # fmt: skip
+
+
+def straightened(text: str) -> str:
+    """Undoes what an editor does to typed text: curly quotes and apostrophes, long dashes, special spaces and an
+    ellipsis become the characters of a keyboard. The result is for comparisons only.
+    """
+    # Editors turn two hyphens between words into one dash.
+    return re.sub(r"(\w ?)--(?= ?\w)", r"\1-", text.translate(_STRAIGHT))
 
 
 def as_typed(text: str) -> str:

@@ -7,24 +7,40 @@ no column of a line either, because that can show the label's length.
 import json
 import re
 import sys
+import unicodedata
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import suppress
 from decimal import Decimal, InvalidOperation
 from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.wording import straightened
 
 _FORM = '{"features": {"name": value, ...}, "label": "class"}'
 _KEYS = ("features", "label")
 _SLIPS = {
     r",\s*[\]}]": "remove the comma before a closing bracket",
-    r"[{,]\s*(['“”„]|[A-Za-z_]\w*\s*:)": 'put keys and texts in straight double quotes (")',
+    r"[{,]\s*('|[A-Za-z_]\w*\s*:)": 'put keys and texts in straight double quotes (")',
     r"[\[,:]\s*(True|False|None)\b": "write true, false and null in place of Python's words",
+    r":\s*-?\d{1,3}([,.' ]\d{3})+([.,]\d+)?(?<!\d\.\d{3})\s*[,}]|:\s*-?\d{1,3}(\.\d{3}){2,}": (
+        "write a number without a separator of thousands and with a decimal point, or put it in quotes"
+    ),
     r":\s*-?\d+,\d+\s*[,}]": "write decimals with a point, or put the number in quotes",
-    r'"\s*:\s*(?!(true|false|null|NaN)\b)([^\W\d]|[“”„\']|-?[\d.]+ *[^\W\deE])': 'put texts in double quotes (")',
+    r'"\s*:\s*(?!(true|false|null|NaN)\b)([^\W\d]|\'|-?[\d.]+ *[^\W\deE])': 'put texts in double quotes (")',
 }
 """Usual mistakes in JSON, with their remedies."""
+_DOCUMENTS = {
+    rb"(\xef\xbb\xbf)?\s*\{\\rtf": "rich text (RTF); save it as plain text, in TextEdit after Format > Make Plain Text",
+    rb"PK\x03\x04|\xd0\xcf\x11\xe0|%PDF": "a document, such as one of Word or Pages; save it as plain text",
+    rb"(\xef\xbb\xbf)?\s*<[!?A-Za-z]": "a web page or other formatted text; save it as plain text",
+}
+"""The first bytes of what editors save in place of plain text, with its name and the remedy."""
+_CURLY_QUOTES = re.compile("[\u201c\u201d\u201e\u201f\u00ab\u00bb\u2033\uff02]")
+_TEXT_OR_SYNTAX = re.compile(r'(?P<text>"(?:[^"\\]|\\.)*")|[^"]+')
+_SYNTAX = str.maketrans("\uff0c\uff1a\uff5b\uff5d\u2028\u2029", ",:{}\n\n", "\u200b\u200e\u200f\u2060\ufeff")
+"""Replaces the wide punctuation of East Asian keyboards and other line breaks, and removes invisible characters."""
 _KINDS = {
     str: "a text; write it as a number, without quotes, or give the features by name",
     bool: "true or false; write 1 or 0",
@@ -44,6 +60,16 @@ class _Object(dict[str, Any]):
         self.repeated = [key for key, count in Counter(key for key, _ in pairs).items() if count > 1]
 
 
+class _Written(float):
+    """A number that remembers its digits, because the person who wrote 45.000 may have meant 45000."""
+
+    def __init__(self, digits: str) -> None:
+        self._digits = digits
+
+    def __str__(self) -> str:
+        return self._digits if re.fullmatch(r"-?\d+\.\d{3}", self._digits) else repr(self)
+
+
 def read(file: str, *, field: str) -> tuple[list[float] | dict[str, Any], str]:
     """Returns the features, as a list or by name, and the label. A label that is no text is returned as its text."""
     with refusing_path(file, "read", field=field):
@@ -56,12 +82,20 @@ def read(file: str, *, field: str) -> tuple[list[float] | dict[str, Any], str]:
 
 
 def class_named(label: str, classes: Sequence[str]) -> str | None:
-    """Returns the class that a label names, or None. Numbers are compared by value, so 1.0 and true name ``1``."""
+    """Returns the class that a label names, or None. Numbers are compared by value, so 1.0 and true name ``1``.
+
+    The forms of quotes, dashes and accents count only where they tell two classes apart.
+    """
     if label in classes:
         return label
     value = _value(label)
     same = [one for one in classes if value is not None and _value(one) == value]
+    same = same or [one for one in classes if _without_typography(one) == _without_typography(label)]
     return same[0] if len(same) == 1 else None
+
+
+def _without_typography(text: str) -> str:
+    return unicodedata.normalize("NFC", straightened(text))
 
 
 def _value(text: str) -> Decimal | None:
@@ -73,18 +107,16 @@ def _value(text: str) -> Decimal | None:
 
 
 def _parsed(data: bytes) -> dict[str, Any]:
+    for start, kind in _DOCUMENTS.items():
+        if re.match(start, data):
+            raise _Invalid(f"it is {kind}")
     try:  # Windows editors and PowerShell write a byte order mark, or UTF-16
         text = data.decode(json.detect_encoding(data))
     except UnicodeError:
         raise _Invalid("it is no text in UTF-8; save it in that encoding") from None
     if not text.strip():
         raise _Invalid(f"it is empty; it must be {_FORM}")
-    try:
-        content = json.loads(text, object_pairs_hook=_Object)
-    except (ValueError, RecursionError) as exc:
-        where = f" in line {exc.lineno}" if isinstance(exc, json.JSONDecodeError) else ""
-        remedy = next((words for slip, words in _SLIPS.items() if re.search(slip, text)), f"it must be {_FORM}")
-        raise _Invalid(f"its JSON is invalid{where}; {remedy}") from None
+    content = _json_in(text)
     if not isinstance(content, dict):
         raise _Invalid(f"it is no single JSON object; it must be {_FORM}")
     for key in _KEYS:
@@ -93,6 +125,37 @@ def _parsed(data: bytes) -> dict[str, Any]:
     if further := [key for key in content if key not in _KEYS]:
         raise _Invalid(f'it has the further key {further[0][:40]!r}; remove all keys except "features" and "label"')
     return content
+
+
+def _json_in(text: str) -> Any:
+    """Parses JSON. If it is invalid, the characters that an editor has put in place of JSON's own are replaced."""
+    # Curly quotes are replaced last, because a text can have them on purpose.
+    for attempt in (text, _with_plain_syntax(text)):
+        with suppress(ValueError, RecursionError):
+            return _loaded(attempt)
+    repaired = _with_plain_syntax(_CURLY_QUOTES.sub('"', text))
+    try:
+        return _loaded(repaired)
+    except (ValueError, RecursionError) as exc:
+        where = f" in line {exc.lineno}" if isinstance(exc, json.JSONDecodeError) else ""
+    remedies = [words for slip, words in _SLIPS.items() if re.search(slip, repaired)]
+    if _CURLY_QUOTES.search(text) or re.search("[\u2018\u2019]\\s*[,:}]", text):
+        remedies.append('put keys and texts in straight double quotes ("), not in curly ones')
+    remedies.append(f"it must be {_FORM}")
+    raise _Invalid(f"its JSON is invalid{where}; {remedies[0]}")
+
+
+def _loaded(text: str) -> Any:
+    return json.loads(text, object_pairs_hook=_Object, parse_float=_Written)
+
+
+def _with_plain_syntax(text: str) -> str:
+    """Replaces special spaces, dashes and punctuation, except within quotes."""
+    return _TEXT_OR_SYNTAX.sub(lambda part: part["text"] or _plain_syntax(part[0]), text)
+
+
+def _plain_syntax(syntax: str) -> str:
+    return syntax if _CURLY_QUOTES.search(syntax) else straightened(syntax).translate(_SYNTAX)
 
 
 def _features(given: Any) -> list[float] | dict[str, Any]:
@@ -110,7 +173,7 @@ def _number(value: Any, position: int) -> float:
         raise _Invalid(
             f"feature {position} is missing (null or NaN); a list needs all numbers, so give the features by name"
         )
-    if type(value) not in (int, float):
+    if type(value) not in (int, float, _Written):
         raise _Invalid(f"feature {position} is {_KINDS.get(type(value), 'a list or an object; one number is needed')}")
     if not abs(value) <= sys.float_info.max:
         raise _Invalid(f"feature {position} is infinite or too large; a finite number is needed")

@@ -8,6 +8,7 @@ import pytest
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.peer import read_example
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.deployment import example_file
 from p2p_labeldp.errors import ConfigurationError
 
 
@@ -54,6 +55,15 @@ def test_a_number_is_the_label_if_it_names_a_class(label, classes):
         ('{"features": [None], "label": "secret"}', "in place of Python's words"),
         ('[{"features": [61], "label": "secret"}]', "no single JSON object"),
         ("", "it is empty"),
+        ('{"features": {"pay": 61,000}, "label": "secret"}', "without a separator of thousands"),
+        ('{"features": {"pay": 1.610.000}, "label": "secret"}', "without a separator of thousands"),
+        ('{"features": {"pay": 61 000}, "label": "secret"}', "without a separator of thousands"),
+        ('{"features": {"dose": 1.610, "age": 61 years}, "label": "secret"}', "put texts in double quotes"),
+        ('{"features": [61], "label": "secret\u2019}', "not in curly ones"),
+        ("{\u2018features\u2019: [61], \u2018label\u2019: \u2018secret\u2019}", "straight double quotes"),
+        ('{\\rtf1\\ansi \\{"features": [61], "label": "secret"\\}}', "rich text (RTF); save it as plain text"),
+        ("PK\x03\x04", "such as one of Word"),
+        ("<!DOCTYPE html>", "a web page"),
     ],
 )
 def test_the_error_names_the_fault_and_no_value(text, words):
@@ -61,6 +71,30 @@ def test_the_error_names_the_fault_and_no_value(text, words):
         read(text)
     assert words in str(caught.value)
     assert not any(value in str(caught.value) for value in ("secret", "61"))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        '{"features": [-61], "label": "don\'t know\u201d}',
+        "{\u201efeatures\u201c: [-61], \u201clabel\u201d: \u201cdon\u2019t know\u201d}",
+        '{"features":\u00a0[\u201361]\uff0c\u200b"label"\uff1a"don\u2019t\u00a0know"}',
+    ],
+)
+def test_the_characters_that_an_editor_has_chosen_are_taken_as_the_typed_ones(text):
+    example = read(text, ("yes", "don't know"))
+    assert (example.features, example.label) == ((-61.0,), 1)
+
+
+def test_curly_quotes_within_a_text_stay_and_tell_classes_apart():
+    assert read('{"features":\u00a0[61], "label": "\u201ca\u201d"}', ('"a"', "\u201ca\u201d")).label == 1
+
+
+def test_a_number_keeps_the_zeros_that_can_stand_for_thousands():
+    Path("own.json").write_text('{"features": {"pay": 45.000, "weight": 72.50}, "label": 1.000}')
+    features, label = example_file.read("own.json", field="EXAMPLE")
+    assert (features, label) == ({"pay": 45, "weight": 72.5}, "1.0")
+    assert list(map(str, features.values())) == ["45.000", "72.5"]
 
 
 def test_a_number_that_names_no_class_is_not_taken_as_an_index():

@@ -10,6 +10,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.spellings import folded
+from p2p_labeldp.wording import straightened
 
 _MOST_PLACES = 10  # lines that one message names
 
@@ -41,6 +42,7 @@ class Rows:
     unnamed_columns: int = 0
     _exact: dict[str, int] = field(init=False, repr=False, compare=False, default_factory=dict)
     _loose: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
+    _alike: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
 
     def __post_init__(self) -> None:
         """Converts columns that were given as lists of texts to ``Cells``, and indexes the names."""
@@ -49,6 +51,8 @@ class Rows:
         for place, name in enumerate(self.names):
             self._exact.setdefault(name, place)
             self._loose[folded(name)] = None if folded(name) in self._loose else name
+            plain = folded(straightened(name))
+            self._alike[plain] = None if plain in self._alike else name
 
     def place(self, row: int) -> str:
         """Returns the location of a row for a message, such as "line 7". ``row`` counts from 0."""
@@ -61,8 +65,13 @@ class Rows:
         return ", ".join(map(self.place, rows[:_MOST_PLACES].tolist())) + more
 
     def find(self, name: str) -> str | None:
-        """Returns a column's name as the table spells it, or None. Case and spaces count only where they must."""
-        return name if name in self._exact else self._loose.get(folded(name))
+        """Returns a column's name as the table spells it, or None.
+
+        Case, spaces and the forms of quotes and dashes count only where they must.
+        """
+        if name in self._exact:
+            return name
+        return self._loose.get(folded(name), self._alike.get(folded(straightened(name))))
 
     def column(self, name: str) -> Cells:
         """Returns the cells of the column with this name, which must exist."""
