@@ -18,10 +18,10 @@ from typing import Any, TypeAlias, cast
 import numpy as np
 
 from p2p_labeldp import config as configs
-from p2p_labeldp.api import array_warnings
+from p2p_labeldp.api import array_warnings, public_table
 from p2p_labeldp.api.arguments import check_keys, overrides_of
 from p2p_labeldp.api.federated_model import FederatedModel
-from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, numbers, place_of, running, secret_in
+from p2p_labeldp.api.parties import label_space_of, listening, naming_arguments, place_of, running, secret_in
 from p2p_labeldp.api.simulation import Simulated, account_of
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import asks_for_updates, given_updates
@@ -119,11 +119,13 @@ async def open_round(
     the local epsilon. The function warns of this, unless ``settings`` has another party's ``policy.enrolment_key``.
 
     If ``settings`` has a key of ``updates``, the learner runs private updates. ``features`` then give the centres and
-    scales, which every peer sees, so they must not be protected rows. ``epsilon`` is then the central epsilon, and
+    scales too, which every peer sees, so they must not be protected rows. ``epsilon`` is then the central epsilon, and
     ``peers`` is needed.
 
     Args:
-        features: Public numbers to fit the clusters to, shape (n, d): the peers' rows, or similar ones. No labels.
+        features: The public table to fit the clusters to: the peers' rows, or similar ones, without labels. A data
+            frame with words or gaps is read like the file of the command ``learner``. A table of numbers keeps
+            every column, in its order. The peers get the median and the range of each column.
         classes: The classes, in the order that the peers expect.
         epsilon: Target against the learner alone.
         listen: ``HOST:PORT`` at which peers reach the learner. Port 0 takes a free port.
@@ -164,11 +166,7 @@ async def open_round(
 
     suggest = clusters is None and "clusters.count" not in (settings or {})
 
-    def public_side(count: int | None) -> PublicRound | PublicRun:
-        rows, names = numbers(features, dimensions=2), getattr(features, "columns", None)
-        reading = public_round.numbers(
-            rows.shape[1] if names is None else list(map(str, names)), label_space_of(classes)
-        )
+    def public_side(table: public_table.PublicTable, count: int | None) -> PublicRound | PublicRun:
         given: dict[str, Any] = {"clusters.count": count, "exchange.adversary": adversary}
         updates = asks_for_updates(configs.from_mapping(_DATA), overrides_of(settings))
         if updates:
@@ -182,8 +180,8 @@ async def open_round(
         use = Use("learner", "updates" if updates else "labels", source="features")
         check_keys(config, use, Given.of(config, None, overrides_of(settings), earlier=arguments))
         if not updates:
-            return public_round.of_features(config, rows, reading, suggest=suggest and count is None)
-        public = PublicRows.of(reading, rows, (), "public rows")
+            return public_round.of_features(config, table.rows, table.reading, suggest=suggest and count is None)
+        public = PublicRows.of(table.reading, table.rows, (), "public rows")
         return public_run.of_public_rows(config, public, given=given_updates(overrides))
 
     if resumable and key is None:
@@ -194,7 +192,10 @@ async def open_round(
     async with listening(on_event) as tell, AsyncExitStack() as files:
         with naming_arguments():
             (host, port), tls = place_of(listen), options.tls_of(tls_certificate, tls_key, tls_authority)
-            public = await asyncio.to_thread(public_side, clusters)
+            table = await asyncio.to_thread(public_table.read, features, label_space_of(classes))
+            array_warnings.warn(table.privacy_warnings)
+            array_warnings.warn(table.warnings, UserWarning)
+            public = await asyncio.to_thread(public_side, table, clusters)
             prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
             keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
             kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
@@ -217,7 +218,7 @@ async def open_round(
                 lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)
             else:
                 if suggest and (count := deployed_learner.signed_count(public, setup)):
-                    public = cast("PublicRound", await asyncio.to_thread(public_side, count))
+                    public = cast("PublicRound", await asyncio.to_thread(public_side, table, count))
                     prepared = await asyncio.to_thread(public.prepared)
                 assert prepared is not None
                 is_given = gives_tolerated_loss(None, overrides_of(settings))

@@ -166,16 +166,32 @@ def features_in(
             f"the table has the column {column_name!r}, but a learner must not have the labels; remove that column"
         )
         raise ConfigurationError(problem, field="data.label")
+    rows, reading = features_seen(seen, choices, classes=classes, label=label or "label")
+    for finding in seen.findings:
+        say(f"note: {finding.text}")
+    for warning in label_warnings(reading):
+        say(f"warning: {warning}")
+    return rows, reading
+
+
+def features_seen(
+    seen: user_tables.Look, choices: user_tables.Choices, *, classes: tuple[str, ...], label: str = "label"
+) -> tuple[npt.NDArray[np.float64], TableReading]:
+    """Returns the features of an examined table without labels, and its reading. Raises ``UnsettledTable``."""
     if seen.questions:
         raise user_tables.UnsettledTable(seen.findings)
     found = feature_columns.features(seen.rows, label="", choices=choices)
-    for finding in seen.findings:
-        say(f"note: {finding.text}")
-    known = {name.casefold() for name in classes}
-    for column in found.readings:
-        if isinstance(column, CategoryColumn) and known <= {name.casefold() for name in column.categories}:
-            say(f"warning: column {column.name!r} holds the classes; if it is the label, a learner must not have it")
-    return found.matrix(), TableReading(label=label or "label", classes=classes, columns=tuple(found.readings))
+    return found.matrix(), TableReading(label=label, classes=classes, columns=tuple(found.readings))
+
+
+def label_warnings(reading: TableReading) -> list[str]:
+    """Returns a warning for each column of a learner's table that may be the label, because it holds the classes."""
+    classes = {name.casefold() for name in reading.classes}
+    return [
+        f"column {column.name!r} holds the classes; if it is the label, a learner must not have it"
+        for column in reading.columns
+        if isinstance(column, CategoryColumn) and classes <= {name.casefold() for name in column.categories}
+    ]
 
 
 def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableReading, *, suggest: bool) -> PublicRound:

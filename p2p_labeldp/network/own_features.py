@@ -49,6 +49,7 @@ _GOES_ON = (
     ". The peer goes on and treats the value as unknown, because stopping, also by hand, could tell the learner"
     " something about it. For the same reason, keep this warning to yourself"
 )
+_IS_PRIVATE = ". Keep this warning to yourself, and do not stop the peer, because either could show a private value"
 _KEEPS = "this peer keeps the features with which it joined the round, although its example now has other values"
 
 
@@ -183,12 +184,16 @@ async def _secretly(given: GivenRow, columns: Columns) -> tuple[float, ...]:
 
 
 def _warn_of_doubts(given: GivenRow, found: Converted, *, with_values: bool) -> None:
+    caution = "" if with_values else _IS_PRIVATE
     for note in found.notes:
         given.warn(note)
     if found.doubts:
         named = [one.sentence(with_value=with_values) for one in found.doubts[:_MOST_NAMED]]
         more = [f"{len(found.doubts) - len(named)} more are unlikely"] * (len(found.doubts) > len(named))
-        given.warn(joined("; ", [*named, *more]) + ". The peer uses its numbers as they are")
+        given.warn(joined("; ", [*named, *more]) + ". The peer uses its numbers as they are" + caution)
+    for guess in found.guesses:
+        advice = ". Next time, write it without a separator of thousands, or with a fourth decimal"
+        given.warn(guess.sentence(with_value=with_values) + advice + caution)
 
 
 def _as_joined(given: GivenRow, past: Described) -> tuple[float, ...]:

@@ -56,7 +56,7 @@ def learner(*settings):
                 line = process.stderr.readline()
                 assert line, said
                 said.append(line.strip())
-            assert "'pain' is one of 'none', 'other', 'typical'." in said
+            assert "'pain' is one of 'none', 'other', 'typical', or null if unknown or none of these." in said
             yield next(line for line in said if line.startswith("{")), shlex.split(said[-1])[1:]
             out, err = process.communicate()
             assert process.returncode == 0, err

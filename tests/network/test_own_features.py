@@ -86,14 +86,28 @@ async def test_a_learner_sees_the_same_requests_and_time_for_all_secret_values(i
 
     monkeypatch.setattr(own_row, "converted", slow_for_mistakes)
     seen, told = set(), []
-    for values in (45, "a"), (1963, "a"), ("77 kg", "rare"), ("1,234", None):
+    for values in (45, "a"), (1963, "a"), ("77 kg", "rare"), ("1,234", "c"), (None, None):
         learner, clock.now = Learner(AGE, WARD), 0.0
         features, warnings = await settle(OwnRow.of(values, ["age", "ward"], is_raw=is_raw), learner, secret=True)
         seen.add((tuple(learner.requests), round(clock.now, 9), len(features)))
         told.append(warnings)
     assert len(seen) == 1
-    assert list(map(len, told)) == [0, 1, 2, 2]
+    assert list(map(len, told)) == [0, 1, 2, 2, 0]
     assert not any(value in str(told) for value in ("1963", "77 kg", "rare", "1,234"))
+
+
+async def test_a_guessed_separator_is_told_with_its_value_only_if_that_is_public(clock):
+    income = NumberColumn(name="income", median=50_000, range=(0, 120_000))
+    features, [warning] = await settle(named(income="45,000"), Learner(income))
+    assert features == (45_000,)
+    assert "'45,000' is read as 45000" in warning
+    features, [warning] = await settle(named(income="45,000"), Learner(income), secret=True)
+    assert features == (45_000,)
+    assert "45" not in warning
+    assert "Keep this warning to yourself" in warning
+    seconds, clock.now = clock.now, 0.0
+    await settle(named(income=7), Learner(income), secret=True)
+    assert clock.now == seconds
 
 
 @pytest.mark.usefixtures("clock")

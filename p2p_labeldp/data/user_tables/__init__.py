@@ -10,7 +10,8 @@ The file is read as text, a conversion is chosen for each column, and the column
   "missing", such as 999
 - ``column_readings`` and ``table_reading``: these decisions as a record that can be saved and applied to new rows;
   ``dates`` recognises a known date in another format
-- ``column_description`` and ``own_row``: that record as a learner sends it, and one person's values converted by it
+- ``column_description`` and ``own_row``: that record as a learner sends it, and one person's values converted by it;
+  ``own_separators`` decides what that person means by 45.000
 - ``disclosure_warnings``: what the table may reveal; ``revealing_columns`` finds columns that give some labels away
 - ``table``: combines these steps
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined

@@ -15,6 +15,9 @@ from p2p_labeldp.errors import MalformedMessage
 Columns = tuple[ColumnReading, ...]
 
 _LONGEST_TEXT = 1000
+_MOST_NAME_CHARACTERS = 6_000_000
+"""Of all features together. Each category repeats the name of its column, so a short description could stand for
+hundreds of megabytes. A table's column has at most 21 categories, and 21 times the longest description is less."""
 _SHOWN_CHARACTERS = 60
 _SHOWN_TEXTS = 25  # more than the categories of any column that we read from a table
 
@@ -42,7 +45,16 @@ def decoded(description: bytes) -> Columns:
             raise MalformedMessage(f"it has a text of more than {_LONGEST_TEXT:,} characters")
         if not _is_usable(column):
             raise MalformedMessage(f"it has impossible rules for {shown(column.name)}")
+    if sum(map(_name_characters, columns)) > _MOST_NAME_CHARACTERS:
+        raise MalformedMessage(f"the names of its features have more than {_MOST_NAME_CHARACTERS:,} characters")
     return columns
+
+
+def _name_characters(column: ColumnReading) -> int:
+    """Returns about the total length of the names of a column's features, without building those of categories."""
+    if isinstance(column, NumberColumn):
+        return sum(map(len, column.features))
+    return sum(len(column.name) + 1 + len(category) for category in column.categories)
 
 
 def texts_of(column: ColumnReading) -> Iterator[str]:
@@ -58,7 +70,7 @@ def texts_of(column: ColumnReading) -> Iterator[str]:
 def _is_usable(column: ColumnReading) -> bool:
     if isinstance(column, CategoryColumn):
         return 0 < len(column.categories) == len(set(column.categories))
-    low, high = column.range or (0.0, 0.0)
+    low, high = column.extremes or (0.0, 0.0)
     numbers = (column.median, low, high, *(value or 0.0 for value in column.texts.values()))
     return column.decimal in ("", ".", ",") and low <= high and all(abs(value) < MAX_NUMBER for value in numbers)
 
@@ -83,7 +95,13 @@ def allowed(column: ColumnReading) -> str:
     """Says which values a person can give for a column."""
     if isinstance(column, CategoryColumn):
         known = column.categories[:-1] if column.gaps else column.categories
-        return f"one of {listed(known)}" + (", or null if unknown" if column.gaps else "")
+        return f"one of {listed(known)}, or null if unknown or none of these"
     unit = f" in {shown(column.unit)}" if column.unit else " without a unit"
-    usual = f", usually from {column.range[0]:.12g} to {column.range[1]:.12g}" if column.range else ""
-    return f"a number{unit}{usual}, or null if unknown"
+    usual = f", usually from {column.extremes[0]:.12g} to {column.extremes[1]:.12g}" if column.extremes else ""
+    unknown = ", or null if unknown" if has_median(column) else ", because the learner names none for an unknown value"
+    return f"a number{unit}{usual}{unknown}"
+
+
+def has_median(column: NumberColumn) -> bool:
+    """Returns whether a learner has described more than the column's name. If not, its median is 0 only by default."""
+    return bool(column.median or column.marked or column.extremes)

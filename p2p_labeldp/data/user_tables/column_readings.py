@@ -14,6 +14,7 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER, number, unit_of
 from p2p_labeldp.data.user_tables.spellings import normalised
+from p2p_labeldp.wording import straightened
 
 MISSING = frozenset({
     *("", "na", "n/a", "nan", "null", "?", ".", "-", "--"),
@@ -61,6 +62,8 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         unit: Unit of the values; empty if they have none. A cell in another unit is not converted. None if it is not
             known, as in models of version 0.1.0. These read a workbook's 25% as 0.25.
         range: Smallest and largest known value; None if they are not known.
+        usual: The same for a column without a ``range``, whose numbers are used as they are. A person's value far
+            outside it only causes a warning. It is a key of its own, because peers of 0.6.0 enforce a ``range``.
     """
 
     name: str
@@ -70,11 +73,17 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
     marked: bool = False
     unit: str | None = None
     range: tuple[float, float] | None = None
+    usual: tuple[float, float] | msgspec.UnsetType = msgspec.UNSET
 
     @property
     def features(self) -> tuple[str, ...]:
         """Names of the features that come from this column."""
         return (self.name, f"{self.name} missing") if self.marked else (self.name,)
+
+    @property
+    def extremes(self) -> tuple[float, float] | None:
+        """Smallest and largest known value, from ``range`` or ``usual``."""
+        return self.range or self.usual or None
 
     def values(self, cells: Cells, decimal: str | None = None) -> Floats:
         """Returns one number for each of ``cells.texts``: NaN if missing, ``UNKNOWN`` if it cannot be converted.
@@ -95,9 +104,11 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
 
     def outside(self, values: Floats) -> npt.NDArray[np.bool_]:
         """Returns a mask of the values far outside ``range``: by half its width, or below a tenth of its minimum."""
-        low, high = self.range or (-np.inf, np.inf)
-        least = max(low - (high - low) / 2, low / 10 if low > 0 else -np.inf)
-        return np.isfinite(values) & ((values < least) | (values > high + (high - low) / 2))
+        return _far_outside(self.range, values)
+
+    def unusual(self, values: Floats) -> npt.NDArray[np.bool_]:
+        """Like ``outside``, but also for a column that only has ``usual`` values."""
+        return _far_outside(self.extremes, values)
 
     def _value(self, text: str, typed: bool, decimal: str) -> float:
         decimal = "." if typed else decimal
@@ -128,6 +139,12 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         gaps = np.isnan(values)
         filled = np.where(gaps, self.median, values)[cells.codes]
         return [filled, gaps.astype(np.float64)[cells.codes]] if self.marked else [filled]
+
+
+def _far_outside(extremes: tuple[float, float] | None, values: Floats) -> npt.NDArray[np.bool_]:
+    low, high = extremes or (-np.inf, np.inf)
+    least = max(low - (high - low) / 2, low / 10 if low > 0 else -np.inf)
+    return np.isfinite(values) & ((values < least) | (values > high + (high - low) / 2))
 
 
 def _plain_values(texts: list[str], decimal: str) -> Floats | None:
@@ -172,7 +189,19 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
             loose = {}
         meant = [self.texts.get(text, text) for text in cells.texts]
         found = [place.get(text, missing if is_missing(text) else loose.get(normalised(text), -1)) for text in meant]
+        alike = self._look_alikes()
+        found = [
+            alike.get(normalised(straightened(text)), -1) if i < 0 else i for text, i in zip(meant, found, strict=True)
+        ]
         return np.array(found, dtype=np.int64)
+
+    def _look_alikes(self) -> dict[str, int]:
+        """Maps each category without its typography to its index, or to -1 if another one looks the same."""
+        places: dict[str, int] = {}
+        for place, category in enumerate(self.categories):
+            key = normalised(straightened(category))
+            places[key] = -1 if key in places else place
+        return places
 
     def columns(self, cells: Cells, *, others: bool = False) -> list[Floats]:
         """One-hot encodes the column, with one array per feature. Cells of an unseen category become ``UNKNOWN``.

@@ -22,9 +22,10 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned
-from p2p_labeldp.data.user_tables.column_description import Columns, allowed, features_of, listed, shown
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.column_description import Columns, allowed, features_of, has_median, listed, shown
+from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, Floats, NumberColumn, is_missing
 from p2p_labeldp.data.user_tables.number_formats import number
+from p2p_labeldp.data.user_tables.own_separators import Habits, chosen_sign
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table import cell_text
 from p2p_labeldp.data.user_tables.table_reading import TableReading
@@ -33,6 +34,8 @@ from p2p_labeldp.remedies import remedy
 
 BLANK = "FILL IN"
 """Stands for each value in the example that a learner prints."""
+_TRUTH_VALUES = {"true": "1", "false": "0"}
+_ONE_MEANING = "a number with one meaning: write 45000 without a separator of thousands, and 1.25 or 1.2500 for 1.250"
 
 
 class OtherNames(ConfigurationError):
@@ -118,19 +121,35 @@ class Misfit:
         return f"{shown(self.name)} {f'is {self.value}' if with_value else 'does not fit'}, but must be " + self.allowed
 
 
+@dataclass(frozen=True, slots=True)
+class Guess:
+    """A number with two meanings: the column's ``name``, the ``value`` in words, and the ``number`` that was used."""
+
+    name: str
+    value: str
+    number: float
+
+    def sentence(self, *, with_value: bool) -> str:
+        """Says how the value was read."""
+        reading = f"{self.value} is read as {self.number:.15g}" if with_value else "the likelier meaning is used"
+        return f"{shown(self.name)} can have a decimal sign or a separator of thousands; {reading}"
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Converted:
     """The features of a row.
 
     Args:
         mistakes: Values that were replaced, because they could not be used.
-        doubts: Values of an encoded row that are unlikely or impossible. They were used as they are.
+        doubts: Values that are unlikely, or impossible in an encoded row. They were used as they are.
+        guesses: Numbers such as 45.000 that have two meanings, of which the likelier one was used.
         notes: Remarks that depend on no value.
     """
 
     features: tuple[float, ...]
     mistakes: tuple[Misfit, ...] = ()
     doubts: tuple[Misfit, ...] = ()
+    guesses: tuple[Guess, ...] = ()
     notes: tuple[str, ...] = ()
 
 
@@ -155,11 +174,21 @@ def converted(row: OwnRow, columns: Columns) -> Converted:
         if is_same and (row.is_numeric or not could_be_raw):
             given = dict(zip(row.names, row.values, strict=True))
             return _encoded(row, row.values if row.names == features else [given[one] for one in features], columns)
-    values, kept = _by_column(row, columns), _kept(row, columns)
-    found = [_raw(value, one, is_kept=one.name in kept) for value, one in zip(values, columns, strict=True)]
+    pairs = list(zip(_by_column(row, columns), columns, strict=True))
+    written = [value.text for value, column in pairs if isinstance(column, NumberColumn) and not value.is_typed]
+    habits = Habits.of(columns, written)
+    kept = _kept(row, columns)
+    parts = [
+        _number(value, column, habits, is_kept=column.name in kept)
+        if isinstance(column, NumberColumn)
+        else _category(value, column)
+        for value, column in pairs
+    ]
     return Converted(
-        features=tuple(feature for some, _ in found for feature in some),
-        mistakes=tuple(misfit for _, misfit in found if misfit is not None),
+        features=tuple(feature for part in parts for feature in part.features),
+        mistakes=tuple(mistake for part in parts for mistake in part.mistakes),
+        doubts=tuple(doubt for part in parts for doubt in part.doubts),
+        guesses=tuple(guess for part in parts for guess in part.guesses),
         notes=_unused(row, columns),
     )
 
@@ -201,34 +230,68 @@ def _by_column(row: OwnRow, columns: Columns) -> list[Value]:
     raise OtherNames(f"{', and '.join(faults) or 'the names are ambiguous'}; give exactly {listed(needed)}{first}")
 
 
-def _raw(value: Value, column: ColumnReading, *, is_kept: bool) -> tuple[list[float], Misfit | None]:
-    """Returns the features of one value. If it does not fit, they are those of an unknown value."""
-    features, advice = _applied(value, column), ""
-    if features is not None and isinstance(column, NumberColumn):
-        form = None if value.text in column.texts else number(value.text, "")
-        if form is not None and form.unit and not column.unit:  # `predict` reads 21 kPa as 21, with a note
-            features = None
-        elif column.outside(np.array(features[:1]))[0] and not is_kept:
-            name = column.name if column.name.isidentifier() and len(column.name) < 60 else "COLUMN"
-            features = None
-            advice = remedy(f"; if the value is right, add --keep {name}", python="; if it is right, name it in keep=")
-    if features is not None:
-        return features, None
+def _category(value: Value, column: CategoryColumn) -> Converted:
+    """Converts one value. A gap is always allowed, because the learner's table can lack a person's category."""
+    if (features := _applied(value, column)) is not None:
+        return Converted(features=features)
+    if is_missing(column.texts.get(value.text, value.text)):
+        return Converted(features=_unknown(column))
+    return _mistake(value, column, allowed(column))
+
+
+def _number(value: Value, column: NumberColumn, habits: Habits, *, is_kept: bool) -> Converted:
+    """Converts one value, with the decimal sign that its owner has probably meant."""
+    choice = chosen_sign(value.text, column, habits, is_typed=value.is_typed)
+    if choice is not None and not choice.sign:
+        return _mistake(value, column, _ONE_MEANING)
+    features = _applied(value, column, decimal=None if choice is None else choice.sign)
+    form = None if value.text in column.texts else number(value.text, "")
+    has_other_unit = form is not None and form.unit and not column.unit  # `predict` reads 21 kPa as 21, with a note
+    lacks_median = not has_median(column) and np.isnan(column.values(Cells.of([value.text]))[0])
+    if features is None or has_other_unit or lacks_median:
+        return _mistake(value, column, allowed(column))
+    is_unusual = column.unusual(np.array(features[:1]))[0] and not is_kept
+    if is_unusual and column.range is not None:
+        name = column.name if column.name.isidentifier() and len(column.name) < 60 else "COLUMN"
+        advice = remedy(f"; if the value is right, add --keep {name}", python="; if it is right, name it in keep=")
+        return _mistake(value, column, allowed(column) + advice)
+    is_guess = choice is not None and choice.is_guess
+    return Converted(
+        features=features,
+        doubts=(Misfit(column.name, _in_words(value), _encodings(column)),) if is_unusual else (),
+        guesses=(Guess(column.name, _in_words(value), features[0]),) if is_guess else (),
+    )
+
+
+def _mistake(value: Value, column: ColumnReading, needed: str) -> Converted:
+    return Converted(features=_unknown(column), mistakes=(Misfit(column.name, _in_words(value), needed),))
+
+
+def _unknown(column: ColumnReading) -> tuple[float, ...]:
+    """Returns the features of an unknown value."""
     if isinstance(column, NumberColumn):
-        unknown = [column.median, 1.0][: len(column.features)]
-    else:
-        unknown = [float(one[0]) for one in column.columns(Cells.of([""]), others=True)]
-    return unknown, Misfit(column.name, _in_words(value), allowed(column) + advice)
+        return (column.median, 1.0) if column.marked else (column.median,)
+    return tuple(float(feature[0]) for feature in column.columns(Cells.of([""]), others=True))
 
 
-def _applied(value: Value, column: ColumnReading) -> list[float] | None:
-    cells = Cells([value.text], np.zeros(1, dtype=np.int32), np.ones(1, dtype=np.bool_) if value.is_typed else None)
-    rows = Rows(names=[column.name], columns=[cells], separator=",", notes=[])
+def _applied(value: Value, column: ColumnReading, *, decimal: str | None = None) -> tuple[float, ...] | None:
+    """Converts a value as ``predict`` does, or returns None. A truth value that the column lacks counts as 1 or 0.
+
+    A given ``decimal`` sign also holds for a number without quotes.
+    """
+    features = _converted_text(value.text, column, decimal="." if value.is_typed and decimal is None else decimal)
+    if features is None and (digit := _TRUTH_VALUES.get(value.text.lower())):
+        return _converted_text(digit, column, decimal=".")
+    return features
+
+
+def _converted_text(text: str, column: ColumnReading, *, decimal: str | None) -> tuple[float, ...] | None:
+    rows = Rows(names=[column.name], columns=[Cells([text], np.zeros(1, dtype=np.int32))], separator=",", notes=[])
     try:
-        found = TableReading(label="", classes=(), columns=(column,)).apply(rows).features
-    except Exception:  # usually an ambiguous number; but no rules of a learner may end a peer for only some values
+        found = TableReading(label="", classes=(), columns=(column,)).apply(rows, decimal=decimal).features
+    except Exception:  # no rules of a learner may end a peer for only some values
         return None
-    return found[0].tolist() if len(found) and np.isfinite(found).all() else None
+    return tuple(found[0].tolist()) if len(found) and np.isfinite(found).all() else None
 
 
 def _in_words(value: Value) -> str:
@@ -255,7 +318,8 @@ def unlikely_rows(columns: Columns, features: Floats) -> npt.NDArray[np.bool_]:
     """Returns a mask of the encoded rows, shape (n, d), that have an impossible value or one far outside its range."""
     found = np.zeros(len(features), dtype=np.bool_)
     for column, part in _parts(columns, features):
-        found |= _is_unlikely(column, part)
+        is_unknown = (part == _unknown(column)).all(axis=1)
+        found |= _is_unlikely(column, part) & ~is_unknown
     return found
 
 
@@ -272,7 +336,7 @@ def _is_unlikely(column: ColumnReading, part: Floats) -> npt.NDArray[np.bool_]:
     marks = part[:, 1:] if is_number else part
     found: npt.NDArray[np.bool_] = np.asarray(((marks != 0) & (marks != 1)).any(axis=1))
     if isinstance(column, NumberColumn):
-        return found | column.outside(part[:, 0])
+        return found | column.unusual(part[:, 0])
     return found if len(column.categories) == 2 else found | ((marks == 1).sum(axis=1) != 1)
 
 
@@ -282,5 +346,5 @@ def _encodings(column: ColumnReading) -> str:
         if len(column.categories) == 2:
             return f"0 for {shown(column.categories[0])} or 1 for {shown(column.categories[1])}"
         return f"1 for one of {listed(column.categories)}, and 0 for the others"
-    usual = f"from about {column.range[0]:.12g} to {column.range[1]:.12g}" if column.range else "a number"
+    usual = f"from about {column.extremes[0]:.12g} to {column.extremes[1]:.12g}" if column.extremes else "a number"
     return f"{usual} and then 0, or {column.median:.12g}, 1 if unknown" if column.marked else usual

@@ -3,7 +3,9 @@
 import csv
 import json
 import math
+from decimal import Decimal
 
+import numpy as np
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
@@ -11,8 +13,9 @@ from hypothesis import strategies as st
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import TableReading, column_description, feature_columns
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
-from p2p_labeldp.data.user_tables.own_row import BLANK, OtherNames, OwnRow, converted
+from p2p_labeldp.data.user_tables.own_row import BLANK, OtherNames, OwnRow, converted, unlikely_rows
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage
+from p2p_labeldp.protocol.messages import MAX_READING_BYTES
 
 COLUMNS = (
     NumberColumn(name="age", median=54, unit="", range=(28, 77)),
@@ -44,7 +47,7 @@ def test_names_in_any_order_and_case_become_the_features():
         ({"pressure": "19.3 kPa"}, "'pressure' is '19.3 kPa', but must be a number in 'mmHg'"),
         ({"pressure": 19.3}, "--keep pressure"),
         ({"cp": "tipical"}, "'cp' is 'tipical', but must be one of 'atypical', 'none', 'typical'"),
-        ({"sex": None}, "'sex' is unknown, but must be one of 'female', 'male'"),
+        ({"sex": "other"}, "'sex' is 'other', but must be one of 'female', 'male', or null if unknown or none of"),
         ({"sex": 1}, "'sex' is 1"),
     ],
 )
@@ -52,6 +55,99 @@ def test_a_mistake_is_named_with_its_value_and_what_is_allowed(change, words):
     [mistake] = raw(RIGHT | change).mistakes
     assert words in mistake.sentence(with_value=True)
     assert " is " not in mistake.sentence(with_value=False).partition(",")[0]
+
+
+@pytest.mark.parametrize("gap", [None, math.nan, "null", "N/A"])
+def test_every_category_can_be_unknown_and_the_learner_does_not_doubt_such_a_report(gap):
+    found = raw(RIGHT | {"sex": gap, "cp": gap})
+    assert (found.features, found.mistakes) == ((63, 0.5, 0, 0, 0, 130, 1), ())
+    reports = np.array([found.features, (63, 0.4, 0, 0, 0, 130, 1), (63, 1, 1, 1, 0, 130, 1)])
+    assert unlikely_rows(COLUMNS, reports).tolist() == [False, True, True]
+
+
+@pytest.mark.parametrize(("given", "meant"), [(True, 1), (np.False_, 0), ("TRUE", 1), ("false", 0)])
+def test_a_truth_value_counts_as_1_or_0(given, meant):
+    columns = (NumberColumn(name="a", range=(0, 1)), CategoryColumn(name="b", categories=("0", "1")))
+    found = raw({"a": given, "b": given}, columns)
+    assert (found.features, found.mistakes) == ((meant, meant), ())
+
+
+def test_an_unknown_number_never_becomes_0_because_the_learner_has_named_no_median():
+    [mistake] = raw({"age": None}, (NumberColumn(name="age"),)).mistakes
+    assert "the learner names none for an unknown value" in mistake.allowed
+    assert raw({"age": None}, (NumberColumn(name="age", usual=(-1, 1)),)).mistakes == ()
+
+
+def test_a_number_far_from_the_usual_ones_is_used_and_doubted_unless_it_is_kept():
+    columns = (NumberColumn(name="age", median=54, usual=(28, 77)),)
+    for found in raw({"age": 1961}, columns), converted(OwnRow.of([1961]), columns):
+        assert (found.features, found.mistakes, [one.name for one in found.doubts]) == ((1961,), (), ["age"])
+    assert raw({"age": 1961}, columns, keep=["age"]).doubts == ()
+
+
+def weight_and_income(decimal, median):
+    weight = NumberColumn(name="weight", decimal=decimal, median=75, unit="", range=(50.5, 110.2))
+    return weight, NumberColumn(name="income", median=median, unit="", range=(0, 120_000))
+
+
+@pytest.mark.parametrize(
+    ("table", "median", "weight", "income", "meant"),
+    [
+        (",", 50_000, "72,5", "45.000", 45_000),
+        (",", 50_000, 72, "45.000 €", None),  # the table has no unit
+        (",", 0, 72, "45.500", 45_500),
+        (",", 50_000, "72.5", "45,000", 45_000),
+        (",", 50_000, 72.5, Decimal("45.000"), 45_000),
+        (",", 3, "72,5", "1,250", 1.25),
+        (".", 50_000, 72, "45,000", 45_000),
+        (".", 50_000, "72,5", "45.000", 45_000),
+        (".", 3, 72, "1.250", 1.25),
+        (".", 50_000, 72, "1.250", 1.25),
+        (".", 3, 72, "1,250", None),
+        (",", 0, 72, Decimal("1.250"), 1.25),
+    ],
+)
+def test_a_number_with_two_meanings_is_read_by_the_hints_and_never_in_silence(table, median, weight, income, meant):
+    found = raw({"weight": weight, "income": income}, weight_and_income(table, median))
+    if meant is None:
+        assert [one.name for one in found.mistakes] == ["income"]
+    else:
+        assert (found.features[1], found.mistakes) == (meant, ())
+        [guess] = found.guesses
+        assert f"is read as {meant}" in guess.sentence(with_value=True)
+        assert not any(map(str.isdecimal, guess.sentence(with_value=False)))
+
+
+@pytest.mark.parametrize(("weight", "income"), [("72,500", "45 000"), ("72.500", "45.000,0"), (72.5, 45_000)])
+def test_a_number_that_the_range_or_its_form_settles_needs_no_warning(weight, income):
+    found = raw({"weight": weight, "income": income}, weight_and_income(",", 50_000))
+    assert (found.features, found.mistakes, found.guesses) == ((72.5, 45_000), (), ())
+
+
+def test_a_float_of_a_program_keeps_its_decimal_point():
+    found = raw({"weight": "72,5", "income": 45.125}, weight_and_income(",", 50_000))
+    assert (found.features, found.guesses) == ((72.5, 45.125), ())
+
+
+@pytest.mark.parametrize(
+    ("straight", "curly"),
+    [("Master's", "Master\u2019s"), ("18 - 24", "18 \u2013 24"), ('a "b"', "a \u201cb\u201d"), ("a--b", "a\u2014b")],
+)
+def test_the_typography_of_an_editor_counts_only_where_it_tells_categories_apart(straight, curly):
+    for known, typed in (straight, curly), (curly, straight):
+        found = raw({typed: typed}, (CategoryColumn(name=known, categories=("other", known)),))
+        assert (found.features, found.mistakes) == ((1,), ())
+    both = (CategoryColumn(name="a", categories=(straight, curly)),)
+    assert [raw({"a": typed}, both).features for typed in (straight, curly, curly.upper())] == [(0,), (1,), (1,)]
+
+
+def test_the_names_of_the_features_are_bounded_but_any_table_that_fits_a_message_passes():
+    wide = CategoryColumn(name="x" * 1000, categories=tuple(map(str, range(7000))))
+    with pytest.raises(MalformedMessage, match="names of its features"):
+        column_description.decoded(column_description.encoded((wide,)))
+    table = tuple(CategoryColumn(name=f"{i:01000}", categories=tuple("abcdefghijklmnopqrstu")) for i in range(262))
+    assert len(column_description.encoded(table)) > MAX_READING_BYTES
+    assert column_description.decoded(column_description.encoded(table)) == table
 
 
 def test_keep_accepts_an_unusual_number_and_nothing_else():
@@ -99,11 +195,12 @@ def test_encoded_numbers_stay_as_they_are_and_are_only_doubted(numbers, doubted)
         b'[{"kind": "number", "name": "a", "median": 1e200}]',
         b'[{"kind": "number", "name": "a", "texts": {"63": 1e999}}]',
         b'[{"kind": "number", "name": "a", "decimal": "x"}]',
+        b'[{"kind": "number", "name": "a", "usual": [-1e308, 1e308]}]',
         b'[{"kind": "category", "name": "a", "categories": [], "gaps": true}]',
         b'[{"kind": "number", "name": "a"}, {"kind": "number", "name": "a"}]',
         json.dumps([{"kind": "category", "name": "a", "categories": ["b" * 1001]}]).encode(),
     ],
-    ids=range(9),
+    ids=range(10),
 )
 def test_an_impossible_description_is_refused(description):
     with pytest.raises(MalformedMessage):
@@ -120,6 +217,7 @@ def test_the_texts_of_a_learner_are_shown_short_and_as_text():
 
 ODD = st.sampled_from(["1,234", "1.234", "03/04/2025", "5%", "<3", "1e308", "21 kPa", "", "a", "\ud800", "2025-03-04"])
 VALUES = st.none() | st.booleans() | st.floats() | st.integers() | st.text(max_size=6) | ODD
+VALUES |= st.sampled_from(["45.000", "-1,000", Decimal("1.250")])
 TEXTS, NUMBERS = ODD.filter(str.isascii), st.floats(-1e149, 1e149)
 ANY_COLUMN = st.builds(
     NumberColumn,

@@ -1,0 +1,109 @@
+"""Reads the table of public features that ``open_round`` is given, and describes its columns for the peers.
+
+A frame with words or gaps is read like the file of the command ``learner``. A table of numbers is used as it is,
+because its peers can give lists, which rely on the number and the order of its columns.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from msgspec.structs import replace
+
+from p2p_labeldp.api import array_warnings
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables import Choices, TableReading
+from p2p_labeldp.data.user_tables.choices import READ
+from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
+from p2p_labeldp.data.user_tables.findings import FIELD, left_out_warnings
+from p2p_labeldp.data.user_tables.own_row import real_names
+from p2p_labeldp.data.user_tables.table import category_options, look_at, rows_of
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.experiment import public_round
+from p2p_labeldp.network import own_features
+
+_FIELD = "features"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class PublicTable:
+    """A table as the learner uses it.
+
+    Args:
+        rows: The features, shape (n, d).
+        reading: The classes, and how a peer's values become features.
+        warnings: Sentences about columns that are left out.
+        privacy_warnings: Sentences about columns that can reveal labels.
+    """
+
+    rows: Floats
+    reading: TableReading
+    warnings: Sequence[str] = ()
+    privacy_warnings: Sequence[str] = ()
+
+
+def read(features: Any, label_space: LabelSpace) -> PublicTable:
+    """Reads a frame, an array or a list of rows. Raises ``ConfigurationError``."""
+    is_frame = hasattr(features, "columns")
+    try:
+        rows = np.asarray(features, dtype=np.float64)
+    except (TypeError, ValueError) as exc:
+        if is_frame:
+            return _of_frame(features, label_space)
+        problem = f"not all features are numbers: {exc}; give a data frame if some columns have text"
+        raise ConfigurationError(problem, field=_FIELD) from exc
+    if rows.ndim != 2 or not rows.size:
+        raise ConfigurationError(f"shape {rows.shape} given; (n, d) is needed", field=_FIELD)
+    if np.isinf(rows).any():
+        raise ConfigurationError("a value is infinite; give a finite number, or NaN if it is unknown", field=_FIELD)
+    if is_frame and real_names(features.columns) and np.isnan(rows).any():
+        return _of_frame(features, label_space)
+    return _of_numbers(features, rows, label_space)
+
+
+def _of_frame(frame: Any, label_space: LabelSpace) -> PublicTable:
+    if not len(frame):
+        raise ConfigurationError("the table has no rows; give the peers' rows, or similar ones", field=_FIELD)
+    choices = Choices(decimal=".", read=category_options(frame))
+    with renaming_field({FIELD: _FIELD, READ: _FIELD}):
+        seen = look_at(rows_of(frame), label=None, choices=choices)
+        rows, reading = public_round.features_seen(seen, choices, classes=label_space.classes)
+    return PublicTable(
+        rows=rows,
+        reading=reading,
+        warnings=left_out_warnings(seen.findings),
+        privacy_warnings=public_round.label_warnings(reading),
+    )
+
+
+def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace) -> PublicTable:
+    """Keeps every column in its place. So a gap in an array gets the median, but no feature that marks it."""
+    names = [str(name) for name in getattr(features, "columns", ())]
+    plain = public_round.numbers(names or rows.shape[1], label_space)
+    types = [str(kind).lower() for kind in features.dtypes] if names and hasattr(features, "dtypes") else []
+    truth_columns = {place for place, kind in enumerate(types) if kind.startswith("bool")}
+    columns = tuple(
+        _number_column(name, rows[:, place], has_truth_values=place in truth_columns)
+        for place, name in enumerate(plain.features)
+    )
+    fits_a_message = bool(own_features.description_of(columns))  # otherwise the names alone may still fit
+    return PublicTable(
+        rows=np.where(np.isnan(rows), [column.median for column in columns], rows),
+        reading=replace(plain, columns=columns) if fits_a_message else plain,
+        privacy_warnings=array_warnings.about_index(names),
+    )
+
+
+def _number_column(name: str, values: Floats, *, has_truth_values: bool) -> NumberColumn:
+    known = values[~np.isnan(values)] + 0.0  # turns -0 into 0, so that the order of the rows does not show
+    if not len(known):
+        raise ConfigurationError(f"column {name!r} has no value; fill it in, or remove it", field=_FIELD)
+    return NumberColumn(
+        name=name,
+        texts={"False": 0.0, "True": 1.0} if has_truth_values else {},
+        median=float(np.median(known)),
+        usual=(float(known.min()), float(known.max())),
+    )
