@@ -6,7 +6,7 @@ from p2p_labeldp import config
 from p2p_labeldp.wording import counted
 
 HELP = """\
-`run` and `federate` accept these names.
+`run`, `measure`, `deploy` and `federate` accept these names.
 
 Example:
 

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.options import data_source, measuring
+from p2p_labeldp.cli.options import data_source, measuring, size_sweep
 from p2p_labeldp.cli.options.data_source import Mechanism, Overrides
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.output import answers
+from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.defaults import AUDIT_CONFIDENCE
@@ -24,6 +24,12 @@ if TYPE_CHECKING:
     from p2p_labeldp.api.measuring import MeasureSettings, Row
 
 HELP = """\
+\b
+    p2p-labeldp measure cluster-sizes --out sizes
+
+This draws how epsilon and accuracy fall as clusters grow, in less than a minute. The configuration cluster-sizes fixes
+the flip probability. Most others fix epsilon, and then show how the flip probability falls.
+
 The command runs many plain rounds, and attacks their reports to measure how much they reveal. A measured epsilon is a
 check on the exact one, and is not itself a guarantee.
 
@@ -58,18 +64,14 @@ interruption, start the same command again: it skips the sizes that measure.json
 Examples:
 
 \b
-    p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes
-    p2p-labeldp measure patients.csv --label diagnosis --sizes 10,20,40,80 --out runs/patients
+    p2p-labeldp measure cluster-sizes --sizes 8,64,512,4096 --out runs/sizes
+    p2p-labeldp measure patients.csv --label diagnosis --set mechanism.flip_probability=0.1 --sizes 10,20,40 --out mine
     p2p-labeldp measure digits --sizes 8,16,32,64 --jobs 2 --out measured
     p2p-labeldp measure --engine processes --sizes 8,16 --peers 128 --out real
-    p2p-labeldp measure --mechanism mine.py:Resampling --sizes 8,16 --trials 100000 --out mine
+    p2p-labeldp measure --mechanism mine.py:Resampling --sizes 8,16 --trials 100000 --out own
 """
 
-SIZES = "8,16,32,64,128,256,512,1024"
-_TARGET = """\
-each size has the flips that epsilon {:g} needs; to see epsilon fall with the size, fix the flip probability{}:
-    p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes"""
-_TARGET_OF_TABLE = _TARGET.partition("\n")[0] + "\n    --set mechanism.flip_probability=0.1"
+SIZES = size_sweep.USUAL.sizes
 # Those of `run` without --clusters, because the sizes decide the number of clusters.
 _TABLE_OPTIONS = "csv label classes leave_out keep separator decimal encoding read sheet epsilon"
 
@@ -81,12 +83,18 @@ def command(
     ] = "breast-cancer",
     overrides: Overrides = None,
     out: Annotated[str, typer.Option(metavar="DIR", help="Directory for rows, table and figure.")] = ...,  # type: ignore[assignment]  # typer: required
-    sizes: Annotated[str, typer.Option(metavar="S,S,...", help="Cluster sizes.")] = SIZES,
+    sizes: Annotated[
+        str | None,
+        typer.Option(
+            metavar="S,S,...", help=f"Cluster sizes. Default: {SIZES}; for cluster-sizes, {size_sweep.QUICK.sizes}."
+        ),
+    ] = None,
     trials: Annotated[
         int | None,
         typer.Option(
             metavar="N",
-            help="Rounds of a cluster for each lower bound. Default: 1,000,000; with peers, those of one round.",
+            help="Rounds of a cluster for each lower bound. Default: 1,000,000; for cluster-sizes,"
+            f" {size_sweep.QUICK.trials:,}; with peers, those of one round.",
         ),
     ] = None,
     engine: measuring.Engine = "population",
@@ -100,13 +108,22 @@ def command(
     dask: answers.Dask = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the rows as one JSON object.")] = False,
     quiet: answers.Quiet = False,
-    steps: measuring.Steps = 300_000,
+    steps: Annotated[
+        int | None,
+        typer.Option(
+            metavar="N",
+            help=f"{measuring.STEPS_HELP} Default: {size_sweep.USUAL.steps:,}; for cluster-sizes,"
+            f" {size_sweep.QUICK.steps:,}.",
+        ),
+    ] = None,
     *,
     source: data_source.TableOptions,
 ) -> None:
     named = None if source.csv is not None and configuration == data_source.DEFAULT else configuration
     subject = source.subject(named, seed=seed, overrides=overrides)  # before slow imports: errors appear at once
-    chosen, wanted = subject.config, _parsed(sizes)
+    chosen = subject.config
+    defaults = size_sweep.defaults_for(named)
+    wanted = _parsed(defaults.sizes if sizes is None else sizes)
 
     from p2p_labeldp.api.measuring import MeasureSettings, check, printed_tables, result_files, saved_rows, sweep
     from p2p_labeldp.api.measuring.row import plain
@@ -116,6 +133,8 @@ def command(
 
     with answers.refusing("steps", **subject.options):
         table.check_peers(engine, peers)
+        if trials is None and engine == "population":  # real peers have a default of their own
+            trials = defaults.trials
         if chosen.data.csv is not None:
             table_notes.read_aloud(chosen, say=not quiet)
         settings = MeasureSettings(
@@ -126,7 +145,7 @@ def command(
             engine=engine,
             peers=PEERS if peers is None else peers,
             mechanism=mechanism,
-            steps=steps,
+            steps=defaults.steps if steps is None else steps,
         )
         if mechanism is not None:  # the kind decides which other keys have an effect
             kind = {"mechanism.kind": ("--mechanism", settings.config.mechanism.kind)}
@@ -151,6 +170,8 @@ def command(
 
         again = f", {', '.join(map(str, known))} measured already" if known else ""
         say(f"sizes: {count}, {_trials_text(settings, wanted)}{again}")
+        if chosen.mechanism.flip_probability is None and settings.kind is None and settings.code is None:
+            say(_fixed_epsilon_note(subject))
 
         found = sweep(
             settings,
@@ -169,9 +190,18 @@ def command(
         runs = mechanism or (f"{engine} engine" if settings.kind is None else settings.kind.key)
         about = f"{subject.title}, {runs}, {_trials_text(settings, wanted)}, confidence {confidence:g}, seed {seed}"
         typer.echo(f"{about}\n\n{printed_tables.text(found, resamples=settings.resamples)}")
-        if chosen.mechanism.flip_probability is None and not found[0].mechanism:
-            instead = " in place of the epsilon" * ("mechanism.target_epsilon" in subject.given.typed)
-            typer.echo((_TARGET_OF_TABLE if subject.own else _TARGET).format(chosen.mechanism.target_epsilon, instead))
+
+
+def _fixed_epsilon_note(subject: data_source.Subject) -> str:
+    """Returns lines that say what a measurement with a target epsilon shows, and how to see epsilon fall instead."""
+    has_typed_epsilon = "mechanism.target_epsilon" in subject.given.typed
+    place = " in place of the epsilon" if has_typed_epsilon else ""
+    return (
+        f"epsilon is fixed at {subject.config.mechanism.target_epsilon:g}, so the figure will show a flat epsilon, and"
+        " the flip probability that each size needs\n"
+        f"to see epsilon fall with the size, add --set {size_sweep.FIXED_FLIP}{place}, or run this, which is quick:\n"
+        f"    {next_commands.quick_measurement()}"
+    )
 
 
 def _trials_text(settings: MeasureSettings, sizes: Sequence[int]) -> str:

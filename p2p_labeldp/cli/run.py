@@ -193,5 +193,6 @@ def _next(source: data_source.Subject, *, peers: int, bundled: bool) -> str:
     resamples = (config.mechanism.kind, config.exchange.kind) == ("resampling", "resample")
     if bundled and config.data.csv is None and resamples:
         settings = [one for one in source.changes if not one.strip().startswith("conditions.")]  # for this engine
-        return next_commands.for_configuration(source.title, settings, peers=peers)
+        has_fixed_flip = config.mechanism.flip_probability is not None
+        return next_commands.for_configuration(source.title, settings, peers=peers, has_fixed_flip=has_fixed_flip)
     return "nothing was saved; to keep the reports and the guarantee of a run, add --out DIR"

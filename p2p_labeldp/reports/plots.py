@@ -28,7 +28,9 @@ _STYLE: Any = {
 }
 _WITHOUT_DATE: dict[str, dict[str, Any]] = {"png": {}, "svg": {"Date": None}, "pdf": {"CreationDate": None}}
 BAND, SHUFFLE, LOCAL, MODEL = "tab:blue", "tab:orange", "0.35", "tab:green"
-_NOTE: Any = {"rotation": 90, "ha": "right", "va": "center", "color": LOCAL, "fontsize": 8}
+_PAPER = "tab:red"
+_NOTE: Any = {"loc": "right", "color": LOCAL, "fontsize": 8, "pad": 3}
+_RING: Any = {"marker": "o", "linestyle": "none", "color": "black", "markersize": 10, "markerfacecolor": "none"}
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
 
 
@@ -49,6 +51,9 @@ class Band:
         accuracy_estimate: Lower end, estimate and upper end of the accuracy, if there is an interval.
         auc_estimate: The same for the AUC, which only two classes have.
         auc_non_private: AUC of models trained on true labels.
+        paper: The order of magnitude of epsilon that arXiv 2110.02159 gives; infinite or None where it gives none.
+        accuracy_cluster_size: Median size of the merged clusters behind the accuracy. Default: ``cluster_size``.
+        has_single_cluster_runs: Whether merging left only one cluster in a run behind the accuracy.
     """
 
     cluster_size: int
@@ -63,25 +68,29 @@ class Band:
     accuracy_estimate: tuple[float, float, float] | None = None
     auc_estimate: tuple[float, float, float] | None = None
     auc_non_private: float | None = None
+    paper: float | None = None
+    accuracy_cluster_size: float | None = None
+    has_single_cluster_runs: bool = False
 
 
 def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resampling, exact") -> Any:
     """Returns a Matplotlib figure of epsilon by cluster size, with accuracy and AUC next to it if there are any.
 
     Exact epsilons are lines, measured ones points with error bars, and lower bounds triangles. A strip below enlarges
-    the error bars. If the flip probability depends on the size, it gets a panel too.
+    the error bars. If the flip probability depends on the size, it gets a panel too. Accuracy and AUC are drawn at the
+    size that the clusters really had.
 
     ``bands`` are ordered by size; infinite epsilons are left out. ``stated`` names the line of exact epsilons.
     """
     import matplotlib
     from matplotlib.figure import Figure
 
-    modelled = [band for band in bands if band.accuracy is not None]
+    modelled = sorted((band for band in bands if band.accuracy is not None), key=_real_size)
     finite = [band for band in bands if math.isfinite(band.exact)]
     estimated = [band for band in finite if band.estimate and band.exact > 0]
     shown = {"epsilon": True, "flip": len({band.flip_probability for band in bands}) > 1, "accuracy": bool(modelled)}
     panels = [name for name, wanted in shown.items() if wanted]
-    ranked = [band for band in bands if band.auc_estimate]
+    ranked = [band for band in modelled if band.auc_estimate]
     lower = ["auc" if name == "accuracy" and ranked else name for name in panels]
     mosaic: Any = [panels, lower, ["ratio" if estimated else "epsilon", *lower[1:]]]
     with matplotlib.rc_context(_STYLE):
@@ -102,7 +111,10 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
         if ranked:
             _draw_auc(axes["auc"], ranked)
         for name in mosaic[-1]:
-            axes[name].set(xscale="log", xlabel="cluster size $s$")
+            is_merged = name in ("accuracy", "auc") and any(band.accuracy_cluster_size for band in modelled)
+            axes[name].set(
+                xscale="log", xlabel="median cluster size after merging" if is_merged else "cluster size $s$"
+            )
             _sizes_as_ticks(axes[name], [band.cluster_size for band in bands])
         figure.suptitle(title, fontsize=9)
         # below the axes, because curves can be anywhere inside
@@ -168,6 +180,11 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
         axis.plot(sizes, [band.local for band in bands], "--", color=LOCAL, label=r"local, $\ln((1-f)/f)$")
         axis.plot(sizes, [band.shuffle for band in bands], "-.", color=SHUFFLE, label="trusted shuffler, exact")
     axis.plot(sizes, exact, "-" if len(sizes) > 1 else "_", color=BAND, markersize=14, label=stated)
+    with_rate = [band for band in bands if band.paper is not None and math.isfinite(band.paper)]
+    rates = [band.paper or 0.0 for band in with_rate]
+    if rates:
+        label = "paper, $(fs)^{-1/2}$ without its constants"
+        axis.plot([band.cluster_size for band in with_rate], rates, ".:", color=_PAPER, label=label)
     lower = [band.measured or math.nan for band in bands]
     axis.plot(
         sizes, lower, "^", color=BAND, markersize=4.5, markerfacecolor="white", label="at least, from plain rounds"
@@ -179,7 +196,8 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
         axis.set_ylim(0, None)
     elif min(exact) > 0:
         axis.set_yscale("log", subs=(2, 5))
-        axis.set_ylim(min(exact) / 2, None)  # smaller lower bounds would flatten everything else
+        lowest = min([min(exact) / 2, *(0.85 * rate for rate in rates)])
+        axis.set_ylim(lowest, None)  # smaller lower bounds would flatten everything else
         axis.yaxis.set_major_formatter("{x:g}")
         axis.yaxis.set_minor_formatter("{x:g}")
 
@@ -189,32 +207,49 @@ def _draw_estimates(axis: Any, bands: Sequence[Band], units: Sequence[float]) ->
     return axis.errorbar([band.cluster_size for band in bands], middle, (middle - low, high - middle), **_POINTS)
 
 
+def _real_size(band: Band) -> float:
+    """Returns the size of the clusters in which the models were trained."""
+    return band.accuracy_cluster_size or band.cluster_size
+
+
 def _draw_accuracy(axis: Any, bands: Sequence[Band], largest: int) -> None:
-    sizes = [band.cluster_size for band in bands]
-    private, non_private = [band.accuracy for band in bands], [band.accuracy_non_private for band in bands]
+    sizes = [_real_size(band) for band in bands]
+    private = [band.accuracy for band in bands]
+    non_private = [band.accuracy_non_private for band in bands]
     axis.plot(sizes, non_private, ":", color=MODEL, label="trained on true labels")
     bars = [band for band in bands if band.accuracy_estimate]
-    label = "trained on reports" + ", 95 % interval" * bool(bars)
+    label = "trained on reports, 95 % interval" if bars else "trained on reports"
     axis.plot(sizes, private, "o-", color=MODEL, markersize=4.5, label=label)
     if bars:
         _draw_intervals(axis, bars, [band.accuracy_estimate for band in bars])
     axis.set(ylabel="held-out accuracy")
-    if largest > sizes[-1]:
-        axis.text(0.97, 0.5, "too few rows for larger clusters", transform=axis.transAxes, **_NOTE)
+    _ring_single_clusters(axis, bands, private, label="runs with a single cluster")
+    if largest > max(band.cluster_size for band in bands):
+        axis.set_title("too few rows for larger clusters", **_NOTE)
+
+
+def _ring_single_clusters(axis: Any, bands: Sequence[Band], values: Sequence[Any], label: str | None = None) -> None:
+    """Marks the points that include runs with one cluster, because these pull the mean down to guessing."""
+    points = [(_real_size(band), y) for band, y in zip(bands, values, strict=True) if band.has_single_cluster_runs]
+    if points:
+        axis.plot(*zip(*points, strict=True), label=label, **_RING)
 
 
 def _draw_auc(axis: Any, bands: Sequence[Band]) -> None:
-    sizes, estimates = [band.cluster_size for band in bands], [band.auc_estimate for band in bands]
+    sizes = [_real_size(band) for band in bands]
+    estimates = [band.auc_estimate for band in bands]
+    aucs = list(np.array(estimates)[:, 1])
     axis.plot(sizes, [band.auc_non_private for band in bands], ":", color=MODEL)
-    axis.plot(sizes, np.array(estimates)[:, 1], "o-", color=MODEL, markersize=4.5)
+    axis.plot(sizes, aucs, "o-", color=MODEL, markersize=4.5)
     _draw_intervals(axis, bands, estimates)
+    _ring_single_clusters(axis, bands, aucs)
     axis.set(ylabel="held-out AUC")
 
 
 def _draw_intervals(axis: Any, bands: Sequence[Band], estimates: Sequence[Any]) -> None:
     low, middle, high = np.array(estimates).T
     errors = np.maximum((middle - low, high - middle), 0)  # rounding can put the mean of equal values beyond an end
-    axis.errorbar([band.cluster_size for band in bands], middle, errors, fmt="none", color=MODEL, capsize=3)
+    axis.errorbar([_real_size(band) for band in bands], middle, errors, fmt="none", color=MODEL, capsize=3)
 
 
 def _sizes_as_ticks(axis: Any, sizes: Sequence[int]) -> None:

@@ -174,9 +174,9 @@ def test_version_is_that_of_the_package(capsys):
 def test_configs_lists_each_configuration_with_a_description(capsys):
     assert main(["configs"]) == 0
     lines = capsys.readouterr().out.splitlines()
-    named = ["breast-cancer", "by-hand", "digits", "digits-10", "iris", "masked-updates", "updates", "wine"]
-    assert [line.split()[0] for line in lines] == named
-    assert "for `federate`: 20 rounds of masked updates, central epsilon 2 at delta = 1e-09" in lines[5]
+    named = "breast-cancer by-hand cluster-sizes digits digits-10 iris masked-updates updates wine"
+    assert [line.split()[0] for line in lines] == named.split()
+    assert "for `federate`: 20 rounds of masked updates, central epsilon 2 at delta = 1e-09" in lines[6]
     assert "15 clusters, merged until each has 20 members; epsilon 1 at delta = 1/size^2" in lines[0]
 
 

@@ -36,7 +36,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     with (tmp_path / "new" / "one" / "measure.csv").open(newline="") as file:
         rows = list(csv.DictReader(file))
     kept = [json.loads(line) for line in (tmp_path / "new" / "one" / "measure.jsonl").read_text().splitlines()]
-    assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept[::-1]] == rows
+    assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept] == rows
 
 
 @pytest.mark.slow
@@ -82,9 +82,48 @@ def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_figure_files")
-def test_with_a_target_the_output_says_how_to_see_epsilon_fall(capsys, tmp_path):
-    assert main(["measure", "--sizes", "500", "--trials", "100", "--steps", "0", "--out", str(tmp_path)]) == 0
-    assert "p2p-labeldp measure --set mechanism.flip_probability=0.1" in capsys.readouterr().out.splitlines()[-1]
+def test_with_a_target_the_output_says_first_how_to_see_epsilon_fall(capsys, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert main(["measure", "--sizes", "500", "--trials", "100", "--steps", "0", "--out", "flat"]) == 0
+    lines = capsys.readouterr().err.splitlines()
+    assert lines[1].startswith("epsilon is fixed at 1, so the figure will show a flat epsilon")
+    assert "add --set mechanism.flip_probability=0.1" in lines[2]
+    assert lines[3].endswith(" measure cluster-sizes --out sizes")
+    assert lines[-1].startswith("1 of 1 sizes done")
+
+
+class SweepBeganError(Exception):
+    """Carries the settings and sizes of a sweep, which is not run."""
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        (["cluster-sizes"], (0.1, [8, 32, 128, 512], 20_000, 60_000)),
+        (["cluster-sizes", "--sizes", "9", "--trials", "50", "--steps", "0"], (0.1, [9], 50, 0)),
+        (["cluster-sizes", "--engine", "virtual", "--sizes", "8"], (0.1, [8], None, 60_000)),
+        ([], (None, [8, 16, 32, 64, 128, 256, 512, 1024], None, 300_000)),
+    ],
+)
+def test_only_the_quick_configuration_has_other_defaults(tmp_path, monkeypatch, arguments, expected):
+    def sweep(settings, *, sizes, **_others):
+        raise SweepBeganError(settings.config.mechanism.flip_probability, sizes, settings.trials, settings.steps)
+
+    monkeypatch.setattr("p2p_labeldp.api.measuring.sweep", sweep)
+    with pytest.raises(SweepBeganError) as began:
+        main(["measure", *arguments, "--out", str(tmp_path)])
+    assert began.value.args == expected
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_figure_files")
+def test_runs_with_a_single_cluster_are_counted_and_named(capsys, tmp_path):
+    lines = told(capsys, tmp_path, "--sizes", "8,60").out.splitlines()  # 100 peers fill only one cluster of 60
+    with (tmp_path / "measure.csv").open(newline="") as file:
+        assert [row["single_cluster_runs"] for row in csv.DictReader(file)] == ["0", "5"]
+    assert [line.partition(",")[0] for line in lines if "single cluster" in line] == [
+        "size 60: 5 of the 5 runs had a single cluster"
+    ]
 
 
 @pytest.mark.parametrize(

@@ -84,7 +84,8 @@ def test_flip_probability_and_target_epsilon_replace_each_other(capsys):
     assert all(0.49 < c["epsilon"] <= 0.5 for c in result(capsys, *ONE_CLUSTER, *flip, *target)["clusters"])
 
 
-def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_last(capsys):
+def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_last(capsys, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     assert main(["run", "--engine", "population"]) == 0
     out, err = capsys.readouterr()
     lines = out.splitlines()
@@ -92,6 +93,7 @@ def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_l
     assert max(map(len, lines)) <= 120
     assert lines[0].startswith("The model is useful")
     assert [line.split("p2p-labeldp ")[1].split()[0] for line in lines[-2:]] == ["measure", "deploy"]
+    assert lines[-2].endswith(" measure cluster-sizes --out sizes")
 
 
 @pytest.mark.slow
@@ -123,7 +125,8 @@ def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved)
     for line in lines:
         words = shlex.split(line.partition(": ")[2])
         assert words[0] == "p2p-labeldp"
-        assert ("mechanism.target_epsilon=2.0" in words) == (not saved)
+        assert ("mechanism.target_epsilon=2.0" in words) == (words[1] == "deploy")
+        assert ("mechanism.flip_probability=0.1" in words) == (words[1] == "measure")
         assert main([*words[1:], *(["--trials", "100", "--steps", "0"] if words[1] == "measure" else [])]) == 0
 
 

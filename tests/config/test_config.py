@@ -53,6 +53,7 @@ def test_every_bundled_configuration_loads():
     assert config.known() == [
         "breast-cancer",
         "by-hand",
+        "cluster-sizes",
         "digits",
         "digits-10",
         "iris",

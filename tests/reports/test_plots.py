@@ -46,6 +46,37 @@ def test_accuracy_has_its_own_axis_if_there_is_any():
     assert [list(line.get_xdata()) for line in figure.axes[1].lines] == [[8, 64], [8, 64]]
 
 
+def test_accuracy_is_drawn_at_the_real_size_and_single_clusters_are_marked():
+    merged = [
+        replace(BANDS[0], accuracy_cluster_size=13.0),
+        replace(BANDS[1], accuracy_cluster_size=455.0, has_single_cluster_runs=True),
+    ]
+    accuracy = bands_against_size(merged, title="t").axes[1]
+    sizes = {line.get_label(): list(line.get_xdata()) for line in accuracy.lines}
+    assert sizes["trained on reports"] == [13, 455]
+    assert sizes["runs with a single cluster"] == [455]
+
+
+def test_the_rate_of_the_paper_is_visible_where_the_paper_gives_one():
+    bands = [replace(BANDS[0], paper=math.inf), replace(BANDS[2], paper=0.14)]
+    axis = bands_against_size(bands, title="t").axes[0]
+    (line,) = [line for line in axis.lines if line.get_label().startswith("paper")]
+    assert line.get_xydata().tolist() == [[512, 0.14]]
+    assert axis.get_ylim()[0] < 0.14
+
+
+@pytest.mark.slow
+def test_the_note_about_too_few_rows_fits_its_panel():
+    with_auc = replace(BANDS[0], auc_estimate=(0.8, 0.9, 0.95), auc_non_private=0.97)
+    figure = bands_against_size([with_auc, BANDS[2]], title="t")
+    figure.draw_without_rendering()
+    (note,) = figure.findobj(lambda artist: "too few rows" in getattr(artist, "get_text", str)())
+    box = note.get_window_extent()
+    panel = figure.axes[1].get_window_extent()
+    assert panel.x0 <= box.x0 < box.x1 <= panel.x1 + 1
+    assert box.height < panel.height / 4
+
+
 def test_the_figure_without_flips_is_empty_and_raises_no_error():
     endless = Band(cluster_size=8, measured=3.0, exact=math.inf, shuffle=math.inf, local=math.inf)
     figure = bands_against_size([endless], title="t")

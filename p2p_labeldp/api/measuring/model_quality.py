@@ -44,7 +44,9 @@ def measured(
         release: Returns a user's mechanism for a seed, or None if the engine runs the round.
         leaving: Share of each cluster's members that are not in its pool.
     """
-    trials, sizes = [], []
+    trials = []
+    sizes = []
+    single_cluster_runs = 0
     with convergence.watched() as fits:
         for offset in range(ACCURACY_ROUNDS):
             own_seed = (seed + offset) % 2**64
@@ -54,8 +56,11 @@ def measured(
                 return {"no_accuracy": "in one of the runs, no peer reported"}
             trials.append((_scores(prepared, model), _scores(prepared, training.non_private_model(prepared))))
             sizes += prepared.sizes.tolist()
+            if len(prepared.sizes) == 1:
+                single_cluster_runs += 1
     fields: dict[str, Any] = {"learner_method": training.method_of(model), "converged": fits.converged}
     fields["accuracy_cluster_size"] = float(np.median(sizes))
+    fields["single_cluster_runs"] = single_cluster_runs
     for name in ("accuracy", "auc"):
         pairs = [(private[name], true[name]) for private, true in trials if name in private]
         fields |= _summary(name, pairs, prepared) if len(pairs) > 1 else {}

@@ -78,13 +78,20 @@ def _notes(rows: Sequence[Row]) -> Iterator[str]:
     if rows[0].claim:
         yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
     if rows[0].flip_probability is not None:
-        paper = "; 'paper' is the order of magnitude that the paper gives" * (rows[0].classes == 2)
-        yield f"epsilon is that of one label against the learner{paper}"
+        yield "epsilon is that of one label against the learner"
+        if rows[0].classes == 2:
+            yield "'paper' is the paper's rate, (flip x size)^(-1/2); without its constants it can be below 'exact'"
         yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
     if any(row.pool for row in rows):
         yield f"pool: the members that stay; {measurements.POOL}"
     if any(row.accuracy_low is not None for row in rows):
         yield f"accuracy: mean of {ACCURACY_ROUNDS} runs; their clusters have at least this size, and can be larger"
+    for row in rows:
+        if row.single_cluster_runs:
+            yield (
+                f"size {row.cluster_size}: {row.single_cluster_runs} of the {ACCURACY_ROUNDS} runs had a single"
+                " cluster, whose reported labels are independent of the features"
+            )
     for method in dict.fromkeys(row.learner_method for row in rows if row.learner_method):
         yield f"the models were trained with the method {method}"
     if warning := unconverged(rows):

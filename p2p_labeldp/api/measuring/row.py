@@ -117,6 +117,9 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Whether the fits of all these models converged, those on true labels included."""
     no_accuracy: str | None = None
     """The reason, if an accuracy was wanted but could not be measured."""
+    single_cluster_runs: int | None = None
+    """Number of the runs behind ``accuracy`` in which merging left one cluster. Their reported labels are independent
+    of the features, so their models can only guess."""
 
 
 def plain(row: Row) -> dict[str, Any]:

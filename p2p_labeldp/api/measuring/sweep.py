@@ -1,4 +1,4 @@
-"""Measures many cluster sizes, the largest first, in local processes or on a Dask cluster."""
+"""Measures many cluster sizes, in local processes or on a Dask cluster."""
 
 from collections.abc import Callable, Sequence
 from contextlib import closing
@@ -59,8 +59,10 @@ def sweep(
     """
     wanted = check(question, sizes=sizes, jobs=jobs, dask=dask)
     known = kept.answers(question)
-    missing = [size for size in reversed(wanted) if size not in known]  # the longest first: no straggler at the end
+    missing = [size for size in wanted if size not in known]  # the smallest is quickest, so a first row comes early
     here = dask is None and min(jobs, len(missing)) <= 1  # the callbacks cannot go to another process
+    if not here:
+        missing.reverse()  # the longest first, so that no worker is left alone with it at the end
     work = (lambda size: measure(question, size, playing, progress)) if here else partial(measure, question)
     with closing(tasks.results(work, missing, jobs=jobs, dask=dask, ordered=False)) as rows:
         for row in rows:

@@ -13,10 +13,8 @@ Engine = Annotated[
 ]
 Peers = Annotated[int | None, typer.Option(metavar="N", help="Peers per round, not for population. Default: 256.")]
 Seed = Annotated[int, typer.Option(metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")]
-Steps = Annotated[
-    int,
-    typer.Option(metavar="N", help="Steps of umbrella sampling; 4 times as many halve the interval. 0 turns it off."),
-]
+STEPS_HELP = "Steps of umbrella sampling; 4 times as many halve the interval. 0 turns it off."
+Steps = Annotated[int, typer.Option(metavar="N", help=STEPS_HELP)]
 SECONDS_BETWEEN_LINES = 5.0
 
 

@@ -8,6 +8,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from p2p_labeldp.cli.options import size_sweep
+
 _PROGRAM = "p2p-labeldp"
 _SHARD_PEERS = 100  # in one suggested container; few containers fit the memory of a laptop
 _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
@@ -28,26 +30,45 @@ def for_saved_run(directory: str, *, claimed: bool = False, table: str | None = 
     return formatted({**check, "write a page about it": ["report", path], **use})
 
 
-def for_configuration(configuration: str, settings: Sequence[str], *, peers: int) -> str:
-    """Returns lines that say how to measure and deploy resampling. ``settings`` are values for ``--set``."""
-    from p2p_labeldp.config.reading import parsed
+def quick_measurement() -> str:
+    """Returns the command that draws epsilon falling with the cluster size."""
+    return _line(_quick_measurement_words())
+
+
+def _quick_measurement_words() -> list[str]:
+    return ["measure", size_sweep.QUICK_CONFIGURATION, "--out", _unused("sizes")]
+
+
+def for_configuration(configuration: str, settings: Sequence[str], *, peers: int, has_fixed_flip: bool = False) -> str:
+    """Returns lines that say how to measure and deploy resampling. ``settings`` are values for ``--set``.
+
+    The measurement always has a fixed flip probability, because epsilon falls with the cluster size only then. It is
+    that of the user's configuration if they wrote or changed one, and otherwise the quick one.
+    """
+    from p2p_labeldp.config.reading import known, parsed
     from p2p_labeldp.config.scopes import SCOPES
     from p2p_labeldp.config.uses import Use
 
-    def chosen(use: Use) -> list[str]:
+    def chosen(use: Use, settings: Sequence[str]) -> list[str]:
         """Returns the configuration, with those settings that the next command does not ignore."""
         scopes = {setting: SCOPES.get(parsed(setting)[0]) for setting in settings}
         used = [setting for setting, scope in scopes.items() if scope is None or use in scope.uses]
         return [_argument(configuration), *(word for setting in used for word in ("--set", setting))]
 
-    measure = ["measure", *chosen(Use("measure", engine="population"))]
-    commands = {"measure the privacy": [*measure, "--sizes", "8,32,128", "--out", _unused("measured")]}
+    without_target = [setting for setting in settings if parsed(setting)[0] != "mechanism.target_epsilon"]
+    measured = chosen(Use("measure", engine="population"), without_target)
+    if measured == [configuration] and configuration in known():
+        measure = _quick_measurement_words()
+    else:
+        flip = [] if has_fixed_flip else ["--set", size_sweep.FIXED_FLIP]
+        measure = ["measure", *measured, *flip, "--sizes", "8,32,128", "--out", _unused("measured")]
+    commands = {"measure the privacy": measure}
     if peers <= _MOST_PEERS:
         sizes = ["--peers", str(peers), "--shards", str(-(-peers // _SHARD_PEERS))]
         commands["deploy in containers"] = [
             "deploy",
             "compose",
-            *chosen(Use("deploy")),
+            *chosen(Use("deploy"), settings),
             *sizes,
             "--out",
             _unused("round"),

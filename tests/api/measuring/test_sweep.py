@@ -36,11 +36,24 @@ def swept(path, question=QUESTION, sizes=SIZES, **rest):
         return sweep(question, sizes=sizes, kept=kept, **rest)
 
 
-def test_rows_come_by_size_and_the_largest_is_measured_first(tmp_path, measured):
+def test_rows_come_by_size_and_the_smallest_is_measured_first(tmp_path, measured):
     rows = swept(tmp_path)
     assert [row.cluster_size for row in rows] == [3, 5, 8]
-    assert measured == [8, 5, 3]
-    assert [from_line(line) for line in (tmp_path / NAME).read_bytes().splitlines()] == rows[::-1]
+    assert measured == [3, 5, 8]
+    assert [from_line(line) for line in (tmp_path / NAME).read_bytes().splitlines()] == rows
+
+
+def test_several_workers_get_the_largest_size_first(tmp_path, monkeypatch):
+    given = []
+
+    def results(_work, sizes, **_options):
+        given.extend(sizes)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("p2p_labeldp.engines.tasks.results", results)
+    with pytest.raises(KeyboardInterrupt):
+        swept(tmp_path, jobs=2)
+    assert given == [8, 5, 3]
 
 
 def test_saved_rows_are_not_measured_again(tmp_path, measured):
@@ -48,7 +61,7 @@ def test_saved_rows_are_not_measured_again(tmp_path, measured):
     announced = []
     again = swept(tmp_path, sizes=[3, 5, 8, 8], on_row=lambda row: announced.append(row.cluster_size))
     assert again[:2] == first
-    assert measured == [5, 3, 8]
+    assert measured == [3, 5, 8]
     assert announced == [8]
 
 
@@ -88,7 +101,7 @@ def test_an_interrupted_sweep_keeps_what_it_has(tmp_path, measured):
     with pytest.raises(KeyboardInterrupt):
         swept(tmp_path, on_row=interrupt)
     swept(tmp_path)
-    assert measured == [8, 5, 3]
+    assert measured == [3, 5, 8]
 
 
 def test_a_line_cut_off_by_a_crash_is_dropped_and_measured_again(tmp_path, measured):
@@ -96,7 +109,7 @@ def test_a_line_cut_off_by_a_crash_is_dropped_and_measured_again(tmp_path, measu
     content = (tmp_path / NAME).read_bytes()
     (tmp_path / NAME).write_bytes(content[:-20])
     assert swept(tmp_path, sizes=[3, 5]) == rows
-    assert measured == [5, 3, 3]
+    assert measured == [3, 5, 5]
     assert (tmp_path / NAME).read_bytes() == content
 
 
