@@ -18,6 +18,7 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from p2p_labeldp._version import __version__
+from p2p_labeldp.cli.help_layout import CommandWithHeadings, help_text
 from p2p_labeldp.cli.options import paths
 from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
@@ -42,7 +43,10 @@ _UsageError: type[Exception] = typer.BadParameter.__mro__[1]
 HELP = (
     "Label differential privacy without a trusted server. Peers flip their own label and report the flipped label"
     " of a random member of their cluster; a learner trains on the reports."
-    "\n\nExample:\n\n    p2p-labeldp run breast-cancer"
+    "\n\nExamples:\n\n\b"
+    "\n    p2p-labeldp run breast-cancer"
+    "\n    p2p-labeldp measure cluster-sizes --out sizes"
+    "\n    p2p-labeldp deploy compose breast-cancer --out round"
 )
 _GROUPS = {
     "Simulate": {
@@ -91,6 +95,8 @@ A command is a module with the rest of its help in ``HELP``, and with a function
 _SUMMARIES = {name: summary for summaries in _GROUPS.values() for name, summary in summaries.items()}
 _RENAMED = {"simulate": "faults"}
 """Former name of a command: its name now. The former name works, and ``--help`` does not list it."""
+_NOT_A_ROUND = f"note: `simulate` is the former name of `faults`; to simulate a round, use `{NAME} run`"
+_HELP_OPTIONS = ["-h", "--help"]
 COMMANDS = (*_SUMMARIES, *_RENAMED)
 """Names of all commands."""
 _BEYOND_A_PEER = {
@@ -145,17 +151,18 @@ def _application(usable: Container[str]) -> typer.Typer:
         cls=_Grouped,
         callback=_options,
         add_completion=False,
+        context_settings={"help_option_names": _HELP_OPTIONS},
         rich_markup_mode=None,  # plain help: it imports nothing and reads the same everywhere
         pretty_exceptions_enable=False,
     )
     for name in (name for name in COMMANDS if name in usable):
         current = _RENAMED.get(name, name)
         module = import_module(f"p2p_labeldp.cli.{current}")
-        text = f"{_SUMMARIES[current]}\n\n{module.HELP}"
+        text = help_text(current, _SUMMARIES[current], module.HELP)
         if hasattr(module, "app"):
             program.add_typer(module.app, name=name, help=text)
         else:
-            command_class = Watchable if name in ("run", "learner") else None
+            command_class = Watchable if name in ("run", "learner") else CommandWithHeadings
             program.command(name, help=text, cls=command_class, hidden=name in _RENAMED)(module.command)
     return program
 
@@ -191,6 +198,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if isinstance(arguments, str):
         return _print_error(f"arguments: {reprlib.repr(arguments)} given; a list of words is needed", BAD_INPUT)
     words = sys.argv[1:] if arguments is None else [str(word) for word in plain(list(arguments))]
+    if words[:1] == ["simulate"]:  # the guide and Python use this word for a round
+        print(_NOT_A_ROUND, file=sys.stderr)
     try:
         _check_installed(words)
         with printing_warnings(cache(_print_warning)):  # each once, although a command can read a file twice
@@ -214,7 +223,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def _check_installed(words: Sequence[str]) -> None:
     """Refuses to start a round in a small installation. It would miss a package only after labels are spent."""
-    if words[:1] in (["learner"], ["join"], ["run"]) and "--help" not in words:
+    if words[:1] in (["learner"], ["join"], ["run"]) and set(words).isdisjoint(_HELP_OPTIONS):
         for module in ("sklearn", "scipy", "rich"):
             if module not in sys.modules and find_spec(module) is None:
                 raise ConfigurationError(_not_installed(module))

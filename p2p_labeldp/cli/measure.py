@@ -24,9 +24,6 @@ if TYPE_CHECKING:
     from p2p_labeldp.api.measuring import MeasureSettings, Row
 
 HELP = """\
-\b
-    p2p-labeldp measure cluster-sizes --out sizes
-
 This draws how epsilon and accuracy fall as clusters grow, in less than a minute. The configuration cluster-sizes fixes
 the flip probability. Most others fix epsilon, and then show how the flip probability falls.
 

@@ -65,6 +65,20 @@ def test_every_bundled_configuration_loads():
         assert isinstance(load(name), Config)
 
 
+@pytest.mark.parametrize(
+    ("guess", "meant"),
+    [
+        ("network.loss", "conditions.message_loss"),
+        ("network.latency", "conditions.delay"),
+        ("network.churn", "conditions.leaving"),
+        ("network.outages", "conditions.outage_share"),
+        ("network.clok", "network.clock"),
+    ],
+)
+def test_a_guessed_fault_of_the_network_leads_to_the_conditions(guess, meant):
+    assert complaint(BASE, [f"{guess}=0.2"]) == f"{guess}: no such key; did you mean {meant}?"
+
+
 def test_unknown_name_lists_the_known_ones():
     with pytest.raises(ConfigurationError, match=r"^configuration: 'breast' given; .*breast-cancer, by-hand, digits"):
         load("breast")

@@ -1,0 +1,61 @@
+"""The terminal helps a newcomer's guesses: ``-h``, ``simulate``, and long help texts with an example and headings."""
+
+import re
+
+import pytest
+import typer
+
+from p2p_labeldp.cli import help_layout
+from p2p_labeldp.cli.app import app, main
+
+
+def help_of(capsys, *words):
+    assert main(list(words)) == 0
+    return capsys.readouterr().out
+
+
+def options_of(name):
+    command = typer.main.get_command(app).commands[name]
+    return [
+        parameter.opts[0]
+        for parameter in command.params
+        if parameter.param_type_name == "option" and not parameter.hidden
+    ]
+
+
+def listed_options(text):
+    return re.findall(r"^  (--[a-z-]+)", text.partition("\nArguments:\n")[2], flags=re.MULTILINE)
+
+
+@pytest.mark.parametrize("words", ["", "run", "peer", "measure", "deploy", "deploy compose", "account dp-sgd"])
+def test_h_prints_the_help(capsys, words):
+    assert help_of(capsys, *words.split(), "-h") == help_of(capsys, *words.split(), "--help")
+
+
+@pytest.mark.parametrize("name", ["run", "learner", "peer", "measure"])
+def test_an_example_follows_the_first_line(capsys, name):
+    paragraphs = help_of(capsys, name, "--help").split("\n\n")
+    assert paragraphs[2].strip().startswith(f"p2p-labeldp {name} ")
+    assert set(re.findall(r"--[a-z-]+", paragraphs[2])) <= set(options_of(name))
+
+
+@pytest.mark.parametrize("name", ["run", "learner", "peer"])
+def test_every_option_is_listed_once_and_the_headings_name_no_other(capsys, name):
+    text = help_of(capsys, name, "--help")
+    assert sorted(listed_options(text)) == sorted(options_of(name))
+    for heading, options in help_layout.HEADINGS[name].items():
+        assert f"\n{heading}:\n  {options.split()[0]}" in text
+        assert set(options.split()) <= set(options_of(name))
+
+
+def test_an_option_without_a_heading_is_still_shown(capsys, monkeypatch):
+    monkeypatch.setitem(help_layout.HEADINGS, "run", {"Output": "--out"})
+    others = help_of(capsys, "run", "--help").partition("\nOther options:\n")[2]
+    assert "\n  --engine" in others
+
+
+def test_simulate_points_to_run_also_before_a_usage_error(capsys):
+    assert main(["simulate", "--peeers", "60"]) == 2
+    note, error = capsys.readouterr().err.splitlines()
+    assert "to simulate a round, use `p2p-labeldp run`" in note
+    assert "--peeers" in error
