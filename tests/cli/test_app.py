@@ -61,7 +61,7 @@ def nothing_starts(monkeypatch):
         (["run", "--seed", str(2**64)], "--seed: 18446744073709551616 given"),
         (["run", "--engine", "docker"], "--engine: 'docker' given; it must be one of processes, virtual, population"),
         (["run", "a", "b"], "Got unexpected extra argument"),
-        (["run", "nosuch"], "configuration: 'nosuch' given; the known names are breast-cancer, by-hand, digits"),
+        (["run", "nosuch"], "configuration: 'nosuch' given; the known names are breast-cancer, by-hand, cluster-sizes"),
         (["run", "no/such.toml"], "configuration: 'no/such.toml' can't be read: No such file or directory"),
         (["run", "line\nbreak"], "configuration: 'line\\nbreak' given"),
         (["run", "--set", "clusters"], "--set: 'clusters' given; use section.key=value"),

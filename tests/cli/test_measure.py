@@ -32,7 +32,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     assert "follows the protocol" in out
     assert lines[-1] == "size 8, 16: no interval: umbrella sampling is turned off by 0 steps"
     assert err.splitlines()[0] == "sizes: 2, 400 trials each"
-    assert len(err.splitlines()) == 3
+    assert err.count(" sizes done") == 2
     with (tmp_path / "new" / "one" / "measure.csv").open(newline="") as file:
         rows = list(csv.DictReader(file))
     kept = [json.loads(line) for line in (tmp_path / "new" / "one" / "measure.jsonl").read_text().splitlines()]
@@ -46,7 +46,7 @@ def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     before = (tmp_path / "measure.jsonl").read_text()
     _, err = told(capsys, tmp_path, "--sizes", "8,16,4")
     assert err.splitlines()[0] == "sizes: 3, 400 trials each, 8, 16 measured already"
-    assert len(err.splitlines()) == 2
+    assert err.count(" sizes done") == 1
     after = (tmp_path / "measure.jsonl").read_text()
     assert after.startswith(before)
     assert after.count("\n") == 3

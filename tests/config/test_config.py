@@ -80,7 +80,9 @@ def test_a_guessed_fault_of_the_network_leads_to_the_conditions(guess, meant):
 
 
 def test_unknown_name_lists_the_known_ones():
-    with pytest.raises(ConfigurationError, match=r"^configuration: 'breast' given; .*breast-cancer, by-hand, digits"):
+    with pytest.raises(
+        ConfigurationError, match=r"^configuration: 'breast' given; .*breast-cancer, by-hand, cluster-sizes"
+    ):
         load("breast")
 
 

@@ -247,6 +247,8 @@ def test_built_in_configurations_get_no_warning(name, tmp_path):
     chosen, copy = config.load(name), tmp_path / "round.toml"  # as `deploy` writes it for its learner
     copy.write_bytes(config.locate(name).read_bytes())
     for use in uses.ALL:
+        if chosen.mechanism.flip_probability is not None and use in SCOPES["mechanism.flip_probability"].refused:
+            continue  # `compare`, for example, needs a target epsilon, and says so
         assert [unused_keys.check(chosen, use, Given.of(chosen, source)) for source in (name, copy)] == [[], []]
     if "updates" not in name:
         assert unused_keys.check(chosen, Use("run", engine="population")) == []
