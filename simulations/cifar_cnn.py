@@ -50,7 +50,7 @@ from pathlib import Path
 import numpy as np
 import numpy.typing as npt
 
-from lib.frame import Simulation
+from lib.frame import Simulation, exit_status_of
 from lib.network_curves import FOLDERS, QUICK, run
 from lib.network_rounds import Data, Plan
 from lib.network_table import Claims
@@ -107,4 +107,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(exit_status_of(main))

@@ -77,7 +77,7 @@ from lib import figure1_data as data
 from lib.figure1_curves import BOXES, CURVES, Cell, FlipCell, NoiseCell
 from lib.figure1_shape import Shape, draw
 from lib.finished import Finished, Value, finish
-from lib.frame import Simulation, arguments, read_table
+from lib.frame import Simulation, arguments, exit_status_of, read_table
 
 CLUSTERS = 100
 LAST_PANEL = 0.5
@@ -375,4 +375,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(exit_status_of(main))

@@ -25,6 +25,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from lib.frame import exit_status_of
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.datasets import split
 from p2p_labeldp.errors import ConfigurationError
@@ -88,4 +89,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(exit_status_of(main))

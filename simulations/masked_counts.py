@@ -29,7 +29,7 @@ import numpy as np
 import numpy.typing as npt
 
 from lib import figure1_data as images
-from lib.frame import RESULTS, Simulation, read_table
+from lib.frame import RESULTS, Simulation, exit_status_of, read_table
 from p2p_labeldp.data import clustering, datasets
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.experiment import central_release
@@ -185,4 +185,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    raise SystemExit(main())
+    sys.exit(exit_status_of(main))

@@ -19,11 +19,11 @@ shows its accuracy.
 
 Settings: there are 10,000 clients with five training images each, in the published order. Each client takes part in
 each of 100 rounds with probability q = 0.003. The seed is 0. Gradients are clipped to norm 1, and ScalarDP has
-eps2 = 10. The paper does not state its eps1, so we use 50, 100, 250 and 500. The radius rho, to which the learner clips
-reports, is large enough to leave every report unchanged. The sigma for the target is only used at eps1 = 500, where it
-is smallest. Accuracy is measured on the first 2,000 test images every ten rounds. Curves and learning rates are those
-of ``network_rounds.py``. Sums of reports are drawn by their moments, except for one curve of ten rounds that draws
-every report.
+eps2 = 10. The values of eps1 are 50, 100, 250 and 500. The radius rho, to which the learner clips reports, is large
+enough to leave every report unchanged. The sigma for the target is only used at eps1 = 500, where it is smallest.
+Accuracy is measured on the first 2,000 test images every ten rounds. Curves and learning rates are those of
+``network_rounds.py``. Sums of reports are drawn by their moments, except for one curve of ten rounds that draws every
+report.
 
 Expected accuracy after 100 rounds: 0.87 without privacy; 0.787, 0.7965, 0.808, 0.8425 with the reduced sigma at
 eps1 = 50, 100, 250, 500; 0.1325 with the sigma for the target, and at most 0.141 in any round; 0.119 at the start.
@@ -50,7 +50,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from lib.frame import Simulation
+from lib.frame import Simulation, exit_status_of
 from lib.network_curves import FOLDERS, QUICK, run
 from lib.network_rounds import Data, Plan
 from lib.network_table import Claims
@@ -95,4 +95,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(exit_status_of(main))

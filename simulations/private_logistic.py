@@ -18,8 +18,8 @@ Claim:
 These claims have two limits. N = 1e5 is not many people for a small epsilon. The private iterates are so scattered that
 the loss is not a parabola there. The squared error is 1.3 times the formula at d/8 and 1.75 times at d/16; with sixteen
 times as many people, both are 1.2. And d/8 is not a property of the mechanism. It is where the error exceeds |theta*|,
-which is between d/16 and d/8 for |theta*| = 10. The published settings state neither |theta*| nor the distribution of
-x. The header of the table has the values for weaker and stronger signals.
+which is between d/16 and d/8 for |theta*| = 10. That norm and the distribution of x are our own choices. The header of
+the table has the values for weaker and stronger signals.
 
 Settings: d is 500 and N is 1e5. x is uniform on the unit sphere, and P(y = 1 | x) = 1/(1 + e^-<theta*, x>), where
 theta* has norm 10 and a uniform direction. Each gradient is privatised by ``Separated``: PrivUnit2 with eps1 and

@@ -77,7 +77,7 @@ from dataclasses import asdict, replace
 from typing import Literal
 
 from lib.finished import once
-from lib.frame import Simulation
+from lib.frame import Simulation, exit_status_of
 from lib.last_layer import LastLayer
 from lib.network_curves import FOLDERS
 from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Plan, one_thread, run_curve
@@ -272,4 +272,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(exit_status_of(main))

@@ -13,12 +13,15 @@ from __future__ import annotations
 
 import argparse
 import csv
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, TypeVar
+
+from p2p_labeldp.errors import LabelDPError
 
 RESULTS = Path(__file__).parents[1] / "results"
 
@@ -121,6 +124,15 @@ class Simulation:
         failed = list(failures)
         print("\n".join(f"FAILS: {line}" for line in failed) if failed else held)
         return 1 if failed else 0
+
+
+def exit_status_of(main: Callable[[], int]) -> int:
+    """Runs a script that needs data or an extra. If they are missing, it prints one line and returns status 2."""
+    try:
+        return main()
+    except LabelDPError as exc:
+        print(f"{Path(sys.argv[0]).name}: {exc}", file=sys.stderr)
+        return 2
 
 
 def legend_below(figure: Any, *, columns: int) -> None:

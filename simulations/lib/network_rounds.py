@@ -42,7 +42,7 @@ from p2p_labeldp.updates.models.regression import Labels, Vector
 
 SEED = 0
 EPSILONS = (50.0, 100.0, 250.0, 500.0)
-"""Values of eps1. The paper does not state its own."""
+"""Values of eps1."""
 MAGNITUDE_EPSILON = 10.0
 NOT_PRIVATE, REDUCED, HONEST = "not private", "reduced", "honest"
 MODES = (

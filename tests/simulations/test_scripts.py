@@ -53,6 +53,23 @@ def test_script_imports_and_prints_its_help(script, monkeypatch, capsys):
     assert capsys.readouterr().out.startswith("usage:")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    ["mnist_cnn.py --quick", "cifar_cnn.py --quick", "figure1.py --jobs 1", "heterogeneity.py --data mnist"],
+)
+def test_a_script_without_its_data_says_so_in_one_line(command, tmp_path, monkeypatch, capsys):
+    name, *options = command.split()
+    (script,) = [path for path in SCRIPTS if path.name == name]
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("P2P_LABELDP_DATA", str(tmp_path))
+    monkeypatch.setattr(sys, "argv", [name, *options])
+    with pytest.raises(SystemExit) as ended:
+        runpy.run_path(str(script), run_name="__main__")
+    assert ended.value.code == 2
+    assert capsys.readouterr().err.splitlines()[-1].startswith(f"{name}: ")
+
+
 def test_scripts_use_only_names_that_the_package_has():
     missing = {path.name: missing_names(path.read_text(encoding="utf-8")) for path in SCRIPTS + SHARED}
     assert {name: names for name, names in missing.items() if names} == {}

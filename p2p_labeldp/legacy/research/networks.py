@@ -13,8 +13,8 @@ parameter vector holds the layers in order, weights before biases, in the shapes
     ``MNIST``  28 x 28 x 1  32, 64    1024, 10        3,274,634
     ``CIFAR``  24 x 24 x 3  64, 64    384, 192, 10    1,068,298   normalised
 
-The numbers of parameters are those of Bhowmick et al., arXiv 1812.00984, section 5. The paper does not list the layers;
-the layers here give the same numbers.
+The numbers of parameters are those of Bhowmick et al., arXiv 1812.00984, section 5. The layers here are our own choice,
+and give the same numbers.
 
 JAX comes with the extra ``jax`` and is imported when it is first needed. Without it, gradients and predictions raise
 ``ConfigurationError``. Gradients are float32; calculate norms in float64.
