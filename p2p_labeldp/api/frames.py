@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from html import escape
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -27,7 +28,10 @@ def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
 
 
 class Tabular:
-    """A result that a notebook shows as a table. Each subclass defines ``_rows``."""
+    """A result that a notebook shows as a summary and a table. Each subclass defines ``_rows``.
+
+    The summary comes first, because it has what no column says, such as a verdict or the warning about a seed.
+    """
 
     __slots__ = ()
 
@@ -38,12 +42,17 @@ class Tabular:
     def _rows(self) -> Iterable[Mapping[str, Any]]:
         raise NotImplementedError  # abstract; each subclass has its own columns
 
+    def _summary(self) -> str:
+        """Returns the text that a notebook shows above the table."""
+        return repr(self)
+
     def _repr_html_(self) -> str | None:
+        summary = f'<pre style="white-space: pre-wrap">{escape(self._summary())}</pre>'
         try:
-            html: str = self.frame().to_html(index=False, max_rows=20)
-        except ConfigurationError:
-            return None  # without pandas the text is shown
-        return html
+            table: str = self.frame().to_html(index=False, max_rows=20)
+        except ConfigurationError:  # pandas is not installed
+            return summary
+        return summary + table
 
 
 def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float64]:

@@ -194,6 +194,15 @@ class Simulated(Tabular):
             text += "\nNo privacy: the random values come from a known seed."
         return "\n".join([text, *losses.lines(self.result), *summary.unconverged(self.result)])
 
+    def _summary(self) -> str:
+        from p2p_labeldp.reports.terminal import result_table  # it imports rich
+
+        verdict = [summary.usefulness(self.result, for_python)]
+        if self.result.seed is not None:
+            verdict.append(f"{result_table.SEEDED} (anyone who knows seed {self.result.seed} can compute every flip)")
+        blocks = (verdict, result_table.accuracy_lines(self.result), [repr(self)])
+        return "\n\n".join("\n".join(lines) for lines in blocks if lines)
+
     def _view(self, name: str) -> ViewResult:
         for view in self.result.views:
             if view.view == name:

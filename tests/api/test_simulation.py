@@ -1,5 +1,8 @@
 """Labels of any type, frames by column name, and errors that name the function's own arguments."""
 
+import sys
+from html import escape
+
 import numpy as np
 import pytest
 
@@ -73,6 +76,21 @@ def test_results_are_shown_in_four_lines_and_as_a_table():
     for result in shown:
         assert repr(result).count("\n") < 4
         assert "<table" in result._repr_html_()
+        assert escape(repr(result)) in result._repr_html_()
+
+
+@pytest.mark.parametrize("has_pandas", [True, False])
+def test_a_notebook_shows_the_verdict_the_held_out_rows_and_the_seed(monkeypatch, has_pandas):
+    features, positive = rows()
+    done = simulate(X=features, y=np.where(positive, "<b>ill", "well"), seed=3)
+    if not has_pandas:
+        monkeypatch.setitem(sys.modules, "pandas", None)
+    summary, _, table = done._repr_html_().partition("</pre>")
+    assert escape(str(done.result.verdict)) in summary
+    assert "anyone who knows seed 3 can compute every flip" in summary
+    assert "held-out rows" in summary
+    assert "\n&lt;b&gt;ill " in summary
+    assert ("<table" in table) == has_pandas
 
 
 @pytest.mark.parametrize(

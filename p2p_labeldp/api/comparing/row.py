@@ -1,7 +1,6 @@
 """Results of a comparison, one row for each mechanism."""
 
 from dataclasses import asdict, dataclass
-from html import escape
 from typing import Any
 
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
@@ -123,10 +122,6 @@ class Comparison(Tabular):
         if deployable := [row.name for row in self.rows if row.deployable]:
             text += f"\ncan be deployed: {', '.join(deployable)}"
         return f"{text}\n{self.against_flipping.summary}" if self.against_flipping else text
-
-    def _repr_html_(self) -> str | None:
-        table = Tabular._repr_html_(self)
-        return f"{table}<p>{escape(self.against_flipping.summary)}</p>" if table and self.against_flipping else table
 
 
 def plain(found: Comparison) -> dict[str, Any]:

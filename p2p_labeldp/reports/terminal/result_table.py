@@ -31,7 +31,7 @@ def show(result: Result, *, title: str, file: IO[str]) -> None:
 def render(result: Result, *, title: str) -> RenderableType:
     """Formats a run's result for the terminal: the verdict, accuracy, guarantees, clusters, and the round's size."""
     risks = aligned(summary.risk_lines(result), "<<")
-    model = [*_accuracy(result), *summary.training(result)]
+    model = [*accuracy_lines(result), *summary.training(result)]
     blocks = (risks, model, _guarantees(result), [*_clusters(result.clusters), *_round(result, title)])
     return Group(*_verdict(result), *(Text("\n".join(["", *lines])) for lines in blocks if lines))
 
@@ -51,7 +51,8 @@ def _verdict(result: Result) -> list[Text]:
     ]
 
 
-def _accuracy(result: Result) -> list[str]:
+def accuracy_lines(result: Result) -> list[str]:
+    """Returns the correct predictions among the held-out rows, the accuracy, and any advice."""
     accuracy, verdict = result.accuracy, result.verdict
     if accuracy.private is None:
         return []
