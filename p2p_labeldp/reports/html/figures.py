@@ -27,13 +27,14 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
         for phase in phases
     ]
     total = phases[-1].end
-    clock = " Its clock was simulated." if simulated else ""
+    unit = "simulated seconds" if simulated else "seconds"
+    clock = " A simulated clock stands still while the participants compute, so real times differ." if simulated else ""
     return markup.figure(
-        svg_charts.rows(lines, most=total, label="seconds since the round opened"),
+        svg_charts.rows(lines, most=total, label=f"{unit} since the round opened"),
         key=f"{key}-timeline",
         title="Phases of the round",
         said="; ".join(f"{phase.name} from {phase.begin:.1f} to {phase.end:.1f} s" for phase in phases),
-        caption=f"The phases of the round, which took {total:.1f} seconds.{clock}",
+        caption=f"The phases of the round, which took {total:.1f} {unit}.{clock}",
     )
 
 

@@ -81,6 +81,19 @@ def test_the_page_is_complete_and_loads_no_other_files():
         Page(text.replace("</figure>", "", 1))
 
 
+def test_the_timeline_names_its_clock_and_no_table_contradicts_it():
+    text = rendered(kept(changed(clock="simulated", bytes=900, seconds={"join": 6.6, "total": 9.5})))
+    assert "simulated seconds since the round opened" in text
+    assert re.findall(r"econds: (\w+)</th><td>([\d.]+)", text) == [("total", "9.5")]
+    assert "simulated seconds" not in rendered(kept(changed(clock="real", bytes=900)))
+
+
+def test_the_cells_that_a_narrow_screen_stacks_name_their_columns():
+    table = rendered(kept()).partition('class="table stacked"')[2].partition("</table>")[0]
+    assert "Who can learn what" in table
+    assert set(re.findall(r'<td(?: data-head="([^"]*)")?', table)) == {"What it sees and can learn", "ε at most", "δ"}
+
+
 def test_a_measured_epsilon_is_shown_with_its_interval():
     bands = [Band(cluster_size=8, measured=0.1, exact=0.3, shuffle=0.4, local=1.4, estimate=(0.27, 0.3, 0.33))]
     text = page.render([kept()], [bands])
