@@ -31,20 +31,31 @@ from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import (
     Abandoned,
-    AskedFor,
+    Abstained,
+    AcceptedFrom,
+    Admitted,
+    AnsweredWith,
     Checkpoint,
     Closed,
     ContributedAs,
+    Departed,
     Described,
     EndedIn,
+    Heard,
+    HeldBox,
+    Introduced,
     JoinedAs,
     LeftRound,
     OpenedWith,
+    Posted,
+    Recorded,
+    Replied,
     RunClosed,
     RunOpened,
+    SealedFor,
     Summed,
-    TookPool,
-    Voted,
+    Visited,
+    Waited,
 )
 from p2p_labeldp.runtime.sockets import open_files
 
@@ -77,21 +88,31 @@ A change of the tables needs a new version, and a script in ``legacy.state_files
 Entry = TypeVar("Entry", bound=Event)
 _LEDGERS: dict[type[Event], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
 """Table of each kind of ledger entry. Its columns are the fields of the event."""
-_CHECKPOINTED = (
-    Flipped,
-    AskedFor,
-    TookPool,
-    Summed,
-    EndedIn,
-    Abandoned,
-    Closed,
-    Voted,
-    LeftRound,
-    ContributedAs,
-    RunClosed,
+_NOT_CHECKPOINTED = (
+    # What a learner hears of a single peer. A learner that forgets it can lose a peer or a report, but reveals nothing.
+    Heard,
+    Introduced,
+    Recorded,
+    Departed,
+    Visited,
+    Posted,
+    Waited,
+    Replied,
+    AcceptedFrom,
+    Abstained,
+    Admitted,
+    # The calls of the rule of 0.2.0. Their flipped label and their selection are in the file before them.
+    AnsweredWith,
+    SealedFor,
+    HeldBox,
 )
-"""Events after which the write-ahead log is moved into the state file. Users who move the file could leave the log
-behind, and a peer would then choose again. The log also still contains erased data."""
+"""Events that may stay in the write-ahead log until the next other event, because a party stores so many of them.
+
+After every other event, that log is moved into the state file. Users who move or copy the file after a crash can leave
+the log behind. The party would then decide again: a peer could confirm a second list, and a learner could release a
+second model for one round. The log also still contains erased data. This list names the exceptions, so that a new
+kind of event is safe unless somebody decides otherwise.
+"""
 _SYSTEM_ERRORS = ("SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR", "SQLITE_NOMEM", "SQLITE_PERM", "SQLITE_READONLY")
 """Errors that say nothing about the content of the file."""
 
@@ -223,7 +244,7 @@ class Store:
                     self._contribute(event)
                 else:
                     self._append(event)
-            if isinstance(event, _CHECKPOINTED):
+            if not isinstance(event, _NOT_CHECKPOINTED):
                 self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
 
     @contextmanager
