@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import time
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -16,7 +15,7 @@ from p2p_labeldp import errors
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn_without_limit
+from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.peer import label_space_of
@@ -163,6 +162,8 @@ def check(
     *,
     limits: Limits,
 ) -> int:
+    from p2p_labeldp.protocol.peer.colluder_warning import colluder_warning
+
     policy = limits.policy(enrolment_key)
     expected = peer_id(learner, field="--learner")
     policy = replace(policy, learner=expected, classes=None if classes is None else label_space_of(classes).classes)
@@ -177,6 +178,8 @@ def check(
         if opened.manifest.masking is None:
             typer.echo(f"note: {_other_rules(opened, policy, size or [], takes_part=not reasons)}", err=True)
         warn_without_limit(policy)
+        if not reasons and (warning := colluder_warning(opened, policy)):
+            warn(warning, log_json=False)
     if as_json:
         typer.echo(json.dumps({"takes_part": not reasons, "reasons": reasons}))
     else:
@@ -219,14 +222,18 @@ def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int], adversary
 
 def _smallest_size(opened: OpenedManifest) -> int:
     """Returns the smallest size of a roster. A masked sum needs more members than it tolerates malicious ones."""
-    from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP
-    from p2p_labeldp.protocol.summing.counts import mechanism_of
+    from p2p_labeldp.mechanisms.masked_counts import groups_for_peers
 
-    least, masking = opened.manifest.minimum_size, opened.manifest.masking
-    for size in range(least, MAX_GROUP + 1) if masking is not None and masking.colluders else ():
-        with suppress(ConfigurationError):
-            return mechanism_of(opened).group(size).for_peers().size
-    return least
+    manifest = opened.manifest
+    if manifest.masking is None or not manifest.masking.colluders:
+        return manifest.minimum_size
+    groups = groups_for_peers(
+        least_size=manifest.minimum_size,
+        tolerated_loss=manifest.tolerated_loss,
+        colluding_share=manifest.masking.colluding_share,
+        colluders=manifest.masking.colluders,
+    )
+    return groups[0].size if groups else manifest.minimum_size
 
 
 def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, adversary: Adversary | None) -> str | None:

@@ -20,6 +20,7 @@ from __future__ import annotations
 import math
 import random
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any, ClassVar
@@ -105,6 +106,10 @@ class Group:
                 "clusters with one group each, or the population engine",
                 field="one_group",
             )
+        # Members send their vectors before they compare any list, so the learner can give one member a list of dealers
+        # of its own. If that list could avoid all members of a quorum, the quorum would reveal the mask keys of all the
+        # others on it, and so uncover this member's vector. With quorum <= minimum, each list has an honest member of
+        # each quorum. See step 4 in docs/reference/proof.md#masked-counts.
         if self.quorum > self.minimum:
             raise ConfigurationError(
                 f"{self.tolerated_loss:g} given: {self.minimum} of {self.size} members would be enough for a sum, but"
@@ -298,6 +303,18 @@ class MaskedCounts:
             colluding_share=self.colluding_share,
             **({"colluders": self.colluders} if self.colluders else {}),
         )
+
+
+def groups_for_peers(*, least_size: int, tolerated_loss: float, colluding_share: float, colluders: int) -> list[Group]:
+    """Returns all groups that peers accept in a round with these settings, the smallest first.
+
+    The thresholds are rounded, so a size can be missing between two others.
+    """
+    groups = []
+    for size in range(least_size, MAX_GROUP + 1):
+        with suppress(ConfigurationError):
+            groups.append(Group(size, tolerated_loss, colluding_share, colluders).for_peers())
+    return groups
 
 
 def colluders_among(members: int, share: float) -> int:
