@@ -5,7 +5,7 @@ from p2p_labeldp.remedies import with_options
 
 _POLICY = "policy: "  # begins the text of a refusal for which the round does not fit the peer
 _CAUSES: dict[Outcome | Reason, str] = {
-    Outcome.LATE: "joining had ended, or the cluster had gone on without this peer or could no longer report",
+    Outcome.LATE: "joining had ended, or the cluster was full, had gone on without this peer or could no longer report",
     Outcome.UNREACHABLE: with_options("the learner did not answer; check {}", "--learner"),
     Reason.CLOCK_SKEW: "this clock differs too much from the learner's; set it if it is wrong"
     " (Linux: timedatectl set-ntp true)",

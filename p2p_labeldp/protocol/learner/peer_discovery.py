@@ -21,6 +21,7 @@ from msgspec import structs
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError, cause
+from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
@@ -52,6 +53,7 @@ MAX_EARLY_MEMBERS = 800  # largest cluster whose peer records fit into one messa
 MAX_STORED_RECORDS = 32  # of one peer, which could otherwise fill the disk
 SLOWEST_PULL = 4  # longest pause between requests to a cluster without new records, in gossip periods
 _FULL = "the cluster has no room for another member without a port"
+_GROUP_IS_FULL = f"a peer is turned away, because a masked sum has at most {MAX_GROUP} members"
 
 
 def records_of(members: list[PeerEntry]) -> tuple[bytes, ...]:
@@ -239,7 +241,13 @@ class PeerDiscovery:
         self.end_early(now)
         if refused == [_FULL]:
             return Refusal("cluster_full")
+        if refused == [_GROUP_IS_FULL]:  # after any other reply, a peer with a port would show its record to members
+            return Refusal("too_late")
         return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
+
+    def is_group_full(self, cluster: int) -> bool:
+        """Whether this is a masked sum whose members would all refuse their roster if it had one more."""
+        return self._manifest.masking is not None and len(self._records.of(cluster) or ()) >= MAX_GROUP
 
     def has_new_key(self, message: Push, member: bytes, cluster: int, now: float) -> bool:
         """Whether a rostered member has joined anew, and so has lost the key for which the others write their calls."""
@@ -298,6 +306,9 @@ class PeerDiscovery:
                     raise MalformedMessage(f"the record is for cluster {entry.content.cluster}, which does not exist")
                 if not self._records.has_room_for(entry):
                     raise MalformedMessage(_FULL)
+                if self.is_group_full(entry.content.cluster) and not self._records.has(entry.signer):
+                    self._stop_expecting(entry.signer)
+                    raise MalformedMessage(_GROUP_IS_FULL)
                 try:
                     news += self._add(entry)
                 finally:  # a contradictory record is needed too, as the proof of why its signer is left out
@@ -327,9 +338,12 @@ class PeerDiscovery:
 
     def _add(self, entry: PeerEntry) -> bool:
         added = self._records.add(entry)
-        self._contacts.remove(entry.signer)
-        self._expected.discard(entry.signer)
+        self._stop_expecting(entry.signer)
         return added
+
+    def _stop_expecting(self, peer_id: bytes) -> None:
+        self._contacts.remove(peer_id)
+        self._expected.discard(peer_id)
 
     def _save_addresses(self, now: float) -> None:
         if self._unsaved:

@@ -1,0 +1,65 @@
+"""The learner turns a peer away from a full group, so that the members of that group still get their sum."""
+
+import pytest
+from support.rounds.deployed_rounds import SUM, Round
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.events import Ended
+from p2p_labeldp.mechanisms import masked_counts
+from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
+from p2p_labeldp.protocol.learner import peer_discovery
+from p2p_labeldp.protocol.messages import Done, Push, Refusal, Topic
+from p2p_labeldp.protocol.peer.policy import Policy
+
+DAY = 86_400
+
+
+def push_of(keys, opened):
+    record = PeerRecord(
+        round_id=opened.round_id,
+        cluster=0,
+        host="peer",
+        port=1,
+        sealing_key=keys.sealing_public,
+        sequence=0,
+        expires=opened.manifest.deadlines.report,
+        ordinal=0,
+        enrolment=b"",
+    )
+    return Push(opened.round_id, Topic.DIRECTORY, (sign_record(record, keys),))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("settings", "last_reply", "size"), [(SUM, Refusal("too_late"), 512), ({}, Done(), 513)])
+def test_the_513th_peer_is_turned_away_only_from_a_masked_sum(settings, last_reply, size):
+    played = Round(patience=DAY, target_epsilon=1.0, **settings)
+    learner = played.learner
+    learner.start(0.0)
+    peers = [Keys(number.to_bytes(32)) for number in range(513)]
+    replies = [learner.receive(push_of(keys, played.opened), keys.peer_id, 0.5) for keys in peers]
+    assert replies == [Done()] * 512 + [last_reply]
+    assert learner.receive(push_of(peers[0], played.opened), peers[0].peer_id, 0.5) == Done()  # a member that restarts
+    assert learner.records == size
+
+
+@pytest.fixture
+def groups_of_two(monkeypatch):
+    monkeypatch.setattr(masked_counts, "MAX_GROUP", 2)
+    monkeypatch.setattr(peer_discovery, "MAX_GROUP", 2)
+    setup = Round.setup
+    limits = {"policy": Policy(minimum_size=2)}
+    monkeypatch.setattr(Round, "setup", lambda played, number, **more: setup(played, number, **(more | limits)))
+
+
+def outcomes(played):
+    return sorted(event.outcome.value for event in played.network.facts if isinstance(event, Ended))
+
+
+@pytest.mark.usefixtures("groups_of_two")
+@pytest.mark.parametrize("quorum", [0, 2])
+def test_the_members_of_a_full_group_are_summed_although_all_peers_come_at_once(quorum):
+    played = Round(patience=DAY, minimum_size=2, quorum=quorum, **SUM)
+    played.play()
+    assert outcomes(played) == ["late", "reported", "reported"]
+    has_ended_early = played.learner.ended[0].at < played.opened.manifest.deadlines.join
+    assert has_ended_early == bool(quorum)  # the learner does not wait for the peer that it has turned away
