@@ -14,8 +14,10 @@ q = (s + c) // 2 + 1. A *dealer* is a member that has sent its secret shares. A 
                                               mask key of each other dealer
 
 A member accepts one list of each kind, ever, with at least m members and itself among them. Two lists cannot both get q
-confirmations: 2q - s > c members would have confirmed both. So the learner never gets both secrets of a member, and it
-can remove the masks only from the sum of one list, which has at least m - c honest members.
+confirmations: 2q - s > c members would have confirmed both. So the learner never gets both secrets of a member. It can
+still give some members other dealers, but because q <= m, each of them keeps a pair mask with a member of the quorum.
+So it can unmask only the sum of one list, which has at least m - c honest members. The proof is in
+docs/reference/proof.md#masked-counts.
 
 lists.py                what members and learner must compute alike
 member.py, adder.py     the four steps of a member and of the learner, for any vectors
