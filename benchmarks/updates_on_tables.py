@@ -62,7 +62,10 @@ def main() -> int:
     parser.add_argument("folder", type=Path)
     parser.add_argument("--tables", nargs="+", choices=list(LABELS), default=list(LABELS))
     parser.add_argument("--runs", type=int, default=5)
-    given, failed = parser.parse_args(), False
+    given = parser.parse_args()
+    if missing := [f"{name}.csv.gz" for name in given.tables if not (given.folder / f"{name}.csv.gz").exists()]:
+        parser.error(f"{given.folder} lacks {', '.join(missing)}; docs/reference/benchmarks.md names their sources")
+    failed = False
     print(f"{'':8} no privacy    AUC  lowest  highest  longest run: CPU  elapsed  useful")
     for name in given.tables:
         trials = [trial(given.folder / f"{name}.csv.gz", LABELS[name]) for _ in range(given.runs)]

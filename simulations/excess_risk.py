@@ -6,14 +6,15 @@ the number of rows, d that of the weights, and s the cluster size. phi is the he
 
 Claim, for ClusterRR (Algorithm 1) and Algorithm 2 of arXiv 2110.02159v1:
 
-1. With homogeneous clusters, the excess risk falls as n^(-1/2), as in the paper's bound O~(sqrt(d/(eps n)) + phi). This
+1. With homogeneous clusters, the excess risk falls as n^(-1/2), as in the paper's bounds. These are
+   O~(sqrt(d/n) + K/(s eps)) for Algorithm 1 in such clusters, and O~(sqrt(d/(eps n)) + phi) for Algorithm 2. The rate
    also holds for UniformRR and for the true labels. ClusterRR has at most 1.5 times the excess risk of the true labels,
    UniformRR at least 2 times.
 2. With heterogeneity phi, the excess risk stays above a value proportional to phi (exponent 1), however large n is.
    UniformRR is unbiased, has no such limit, and becomes better.
 3. With large clusters, epsilon has little influence. UniformRR's excess risk grows as 1/eps below 1.
-4. The excess risk is always below sqrt(d/(eps n)) + max(phi, 1/(s eps^2)). This is the paper's bound with constant 1
-   and without logarithms, under its condition s >= 1/(phi eps^2).
+4. The excess risk is always below sqrt(d/(eps n)) + max(phi, 1/(s eps^2)). This is Algorithm 2's bound with constant
+   1 and without logarithms, under its condition s >= 1/(phi eps^2).
 
 The paper's exponents are for the worst case, and two of them differ here. Logistic loss is curved, and its excess risk
 falls as n^(-1) with the same labels. Algorithm 2 does not show eps^(-1/2) in these large clusters, but about
@@ -335,7 +336,7 @@ def draw(table: Sequence[Row], simulation: Simulation) -> None:
             rows = of(table, name, CLUSTER)
             axis.plot(
                 [getattr(row, along) for row in rows], [row.bound for row in rows], "--", color="tab:red",
-                label="√(d/(εn)) + max(φ, 1/(sε²))",
+                label="bound of Algorithm 2",
             )  # fmt: skip
             axis.set(xscale="log", yscale="log", xlabel=label, title=title or f"φ = {rows[0].phi:.3f}, ε = 0.5")
             axis.grid(alpha=0.25)
@@ -348,7 +349,8 @@ def draw(table: Sequence[Row], simulation: Simulation) -> None:
                 axis.set_ylim(1e-3, 0.3)
         for axis in axes[:, 0]:
             axis.set_ylabel("excess risk, hinge loss")
-        figure.suptitle("Excess risk, computed from the true risk in closed form; fitted exponents", fontsize=11)
+        bound = "√(d/(εn)) + max(φ, 1/(sε²))"
+        figure.suptitle(f"Excess risk in closed form, with fitted exponents. The bound is {bound}", fontsize=11)
 
 
 def main() -> int:

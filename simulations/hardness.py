@@ -318,10 +318,10 @@ def draw(table: Sequence[Row], simulation: Simulation) -> None:
                     capsize=2, label=name,
                 )  # fmt: skip
                 if name == UNIFORM:
-                    axis.plot(x, [row.curve for row in rows], "--", color="tab:red", label="curve, δ = 0")
+                    axis.plot(x, [row.curve for row in rows], "--", color="tab:red", label="limit at δ = 0")
                 elif name == PEERS and rows:
-                    axis.plot(x, [row.curve for row in rows], ":", color="tab:green", label="curve, Algorithm 2's δ")
-            axis.set(xscale="log", xlabel="members a label, r" if along == "members" else "ε", ylim=(0, 1.05))
+                    axis.plot(x, [row.curve for row in rows], ":", color="tab:green", label="limit at δ = 1/s²")
+            axis.set(xscale="log", xlabel="members per label, r" if along == "members" else "ε", ylim=(0, 1.05))
             axis.set_title(f"m = 4, ε = {FIXED_EPSILON:g}" if panel == "by r" else panel)
             axis.set_xticks(ticks, [f"{tick:g}" for tick in ticks])
             axis.minorticks_off()

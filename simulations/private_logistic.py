@@ -312,7 +312,7 @@ def draw(table: Sequence[Row], simulation: Simulation) -> None:
         check.set(xscale="log", xlabel="people", ylabel="mean squared distance / sandwich formula")
         check.set_xticks(sizes, [f"{people:.2g}".replace("e+0", "e") for people in sizes])
         check.minorticks_off()
-        check.set_title("The formula is for many people (moments, 3 to 12 trials)", fontsize=10)
+        check.set_title("The formula needs many people (3 to 12 trials)", fontsize=10)
         check.legend(fontsize=7.5)
         for axis in axes:
             axis.grid(alpha=0.25)
