@@ -17,7 +17,7 @@ composition is used there.
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
@@ -29,9 +29,6 @@ from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ranges import check_count, check_delta
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-
-if TYPE_CHECKING:
-    pass
 
 INTERVAL = 1e-4  # step of the loss grid for eps of order 1; proportionally finer for smaller losses
 MAX_LOSS = 3000.0  # total over all rounds; the loss grid then takes a gigabyte

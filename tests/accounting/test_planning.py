@@ -48,7 +48,7 @@ def test_the_roster_profile_equals_its_defining_sum(size, holding, flip_probabil
 @pytest.mark.parametrize(("size", "holding", "flip_probability"), [
     (3, 3, 0.109), (10, 10, 0.073), (20, 19, 0.060), (50, 48, 0.0374), (75, 72, 0.0304), (190, 181, 0.0196)
 ])  # fmt: skip
-def test_rosters_of_the_design_are_planned_with_no_more_flips(size, holding, flip_probability):
+def test_usual_rosters_are_planned_with_no_more_flips_than_recorded(size, holding, flip_probability):
     plan = planning.plan_roster(size, 1.0, 0.05, rule="0.2.0")
     assert (plan.holding_minimum, plan.delta) == (holding, 1 / size**2)
     assert 0.99 * flip_probability < plan.flip_probability <= flip_probability

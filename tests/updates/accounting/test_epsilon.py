@@ -170,7 +170,7 @@ def test_the_share_of_clipped_reports_is_the_stated_one(magnitude):
 def test_the_safe_projection_clips_no_report():
     mechanism = Separated.calibrated(dimension=500, epsilon_direction=50.0, epsilon_magnitude=10.0, max_radius=1.0)
     rho = safe_projection(mechanism)
-    assert rho * mechanism.direction.m == pytest.approx(1.0007, abs=2e-4)  # the design's 1.0007 r_max/m, k = 29
+    assert rho * mechanism.direction.m == pytest.approx(1.0007, abs=2e-4)  # rho is barely above r_max/m
     assert mechanism.magnitude.levels == 29
     assert shrunk_share(mechanism, rho) == 0.0
     assert shrunk_share(mechanism, 0.999 * rho, 1.0) > 0.9
