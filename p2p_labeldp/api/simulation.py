@@ -188,6 +188,8 @@ class Simulated(Tabular):
             text += f"; trained with the method {learner.method}"
         if (claims := privacy_answer.decided(self.result)).rule is not None:
             text += " ".join([f"\n{claims.rule}", *claims.caveats])
+        if claims.about_masks:
+            text += "\n" + " ".join(map(for_python, claims.about_masks))
         if self.result.claim:
             text += f"\nEpsilon is {self.result.claim}."
         if self.result.seed is not None:

@@ -138,7 +138,7 @@ async def take_part(
             port. ``max_epsilon`` then limits one report and is 6 by default; ``max_local_epsilon`` limits all reports.
         max_delta: Largest delta of the round. A delta above 1/400, which is that of 20 members, causes a warning.
         mechanism: Take part only in ``resampling``, or only in ``masked_counts``. By default the learner chooses, and
-            a masked sum causes a warning, because its protocol is only partly proved.
+            a masked sum causes a warning. So does one in an open round, or without ``colluders``.
         resumable: Keep the round if the call is cancelled, so that the same call continues it. Set this in a service,
             whose tasks are cancelled before a reboot. By default a cancelled peer with a port leaves its round.
         once: Do only what can be done now, and return within seconds. If the outcome is ``waiting``, make the same

@@ -15,7 +15,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.remedies import Wording
 from p2p_labeldp.reports import epsilon_scale, explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.results import peer_guarantee
+from p2p_labeldp.results import masked_rounds, peer_guarantee
 from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, RuleClaims, ordered
 from p2p_labeldp.results.peer_guarantee import PeerGuarantee
 from p2p_labeldp.results.result import Result, ViewResult, with_codes
@@ -36,6 +36,7 @@ _OUTSIDE_PROOF = (
     " proved here. With " + _MALICIOUS + ", the proof holds on any network."
 )
 OUTSIDE_PROOF = str(_OUTSIDE_PROOF)
+_MASKS_NOT_PROVED = "It is not proved that the masks hide all but these sums from a learner that breaks the protocol."
 _HELP = {
     "resampling": "a malicious participant or an observer of the network helps the learner",
     "permute": "the party that mixes the labels helps the learner, or all other participants do",
@@ -57,6 +58,7 @@ class Claims:
         rule: The weakest rule of the clusters; None unless peers exchanged their labels.
         caveats: What weakens the claim of ``rule``: clusters with an older rule, or calls that could fail.
         admission: Who could join a real round, and what follows from that; empty for a simulation or a study.
+        about_masks: What is proved for a masked sum, and who can rely on it; empty for other mechanisms.
     """
 
     mechanism: str
@@ -68,6 +70,7 @@ class Claims:
     rule: RuleClaims | None
     caveats: list[str]
     admission: list[str]
+    about_masks: list[str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -110,7 +113,15 @@ def decided(result: Result) -> Claims:
         rule=None if held is None else held.rule,
         caveats=[_OUTSIDE_PROOF] if outside_proof else _older_rule(result, held),
         admission=[held.admission] if held is not None and held.admission else [],
+        about_masks=_about_masks(result, mechanism),
     )
+
+
+def _about_masks(result: Result, mechanism: str) -> list[str]:
+    """The proof is about the protocol. The population engine runs none, and allows groups that peers would refuse."""
+    if result.groups:
+        return masked_rounds.what_is_proved(result.views, open_to_all=result.open_to_all)
+    return [_MASKS_NOT_PROVED] if mechanism == "masked_feature_sums" else []
 
 
 def _older_rule(result: Result, held: PeerGuarantee | None) -> list[str]:

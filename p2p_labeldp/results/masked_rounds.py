@@ -13,7 +13,16 @@ from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Counted
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
+from p2p_labeldp.remedies import Wording
+from p2p_labeldp.results.peer_guarantee import proof_of_sum
 from p2p_labeldp.results.result import ClusterResult, ViewResult
+
+_NOBODY_CAN_RELY = "In an open round, owners cannot rely on that number."
+_ONLY_IF_DEMANDED = (
+    "Owners cannot rely on that number unless their peers demand it"
+    + Wording(" with --colluders", python=" with colluders", plain="")
+    + "."
+)
 
 
 def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult]:
@@ -27,6 +36,24 @@ def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult
     local = max(masked_sums.local_epsilon(mechanism, group) for group in groups)
     method = "exact: the peer's own share of the noise"
     return [*found, ViewResult(view="learner+all", epsilon=local, delta=0.0, method=method, method_code="own_noise")]
+
+
+def what_is_proved(guarantees: Sequence[ViewResult], *, open_to_all: bool | None) -> list[str]:
+    """Returns the sentences that go with the ``views`` of a round in which peers added up masked counts.
+
+    They are printed and never saved, so that earlier versions can verify the statements of this one.
+
+    Args:
+        guarantees: The round's guarantee against each adversary; empty if no group had a valid roster.
+        open_to_all: Whether the learner could let anyone join; None for a simulation.
+    """
+    if not guarantees:
+        return []
+    helpers = (guarantee.view.removeprefix("learner+") for guarantee in guarantees)
+    proof = proof_of_sum(next((int(number) for number in helpers if number.isdecimal()), 0))
+    if open_to_all is None:
+        return [proof]
+    return [proof, _NOBODY_CAN_RELY if open_to_all else _ONLY_IF_DEMANDED]
 
 
 def of_rosters(mechanism: MaskedCounts, sizes: Mapping[int, int]) -> tuple[list[ClusterResult], list[ViewResult]]:

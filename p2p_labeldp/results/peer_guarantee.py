@@ -12,11 +12,9 @@ from typing import Protocol
 
 from p2p_labeldp.events import Adversary, Guaranteed
 from p2p_labeldp.results.adversaries import NO_OWN_MEMBERS, RuleClaims, rule_of, weakest
+from p2p_labeldp.wording import counted
 
-MASKED_SUM = (
-    "This round is a masked sum, not an exchange of flipped labels. It is proved that the noise is sufficient, but not"
-    " that the masks hide everything else from a learner that breaks the protocol."
-)
+MASKED_SUM = "This round is a masked sum, not an exchange of flipped labels."
 _OPEN = (
     "The round is open: anyone may join. If the learner adds members of its own, only the local epsilon holds."
     " Enrolments by another party prevent this."
@@ -79,6 +77,14 @@ def of_event(accepted: Guaranteed, epsilon: float) -> PeerGuarantee:
         adversary=accepted.adversary,
         open_to_all=accepted.open_to_all,
         exchange=accepted.flip_probability is not None,
+    )
+
+
+def proof_of_sum(colluders: int) -> str:
+    """Returns the sentence on what is proved for masked counts. The proof means nothing without its ``colluders``."""
+    return (
+        f"Epsilon is proved against the learner with up to {counted(colluders, 'malicious member')} in a group, the"
+        " number that the learner has signed, assuming that timing shows nothing about the noise."
     )
 
 

@@ -80,8 +80,8 @@ class Round:
         assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
         verified = capsys.readouterr().out
         assert main(["report", "out", "--out", "page.html"]) == 0
-        admission = privacy_answer.decided(self.result).admission
-        result = [*privacy_answer.privacy(self.result), self.result.rule, *admission]
+        claims = privacy_answer.decided(self.result)
+        result = [*privacy_answer.privacy(self.result), self.result.rule, *claims.about_masks, *claims.admission]
         return " ".join(lines), " ".join(result), verified, Path("page.html").read_text()
 
 
@@ -168,6 +168,20 @@ def test_a_peer_is_told_of_a_masked_sum(capsys):
     texts = played.texts(capsys)
     assert "This round is a masked sum" in texts[0]
     assert all("If the learner adds members of its own, only the local epsilon holds" in text for text in texts)
+
+
+@pytest.mark.parametrize(
+    ("office", "caveat"),
+    [(None, "In an open round, owners cannot rely on that number"), ("office.key", "unless their peers demand it")],
+)
+def test_masked_counts_are_called_proved_only_with_the_signed_number_of_malicious_members(office, caveat, capsys):
+    played = Round({"mechanism.kind": "masked_counts", "mechanism.colluders": 2}, office=office)
+    of_peer, *of_learner = played.texts(capsys)
+    for text in (of_peer, *of_learner):
+        assert "Epsilon is proved against the learner with up to 2 malicious members" in text
+    assert all(caveat in text for text in of_learner)
+    assert "you cannot rely on the number of malicious members" in played.warnings
+    assert "proved" not in Path("out/guarantee.json").read_text()  # earlier versions compare its texts
 
 
 def test_a_peer_can_refuse_a_masked_sum():

@@ -103,10 +103,12 @@ def test_the_guarantee_of_resampling_is_printed_once_with_its_adversaries(run, c
 
 def test_the_guarantee_of_a_second_sum_is_printed_with_the_total(run, tmp_path):
     told(tmp_path / "state", **SUM)
-    assert run("peer", "--max-epsilon 1", events=told(tmp_path / "state", label_budget=2.0, **SUM))[1:6] == [
+    assert run("peer", "--max-epsilon 1", events=told(tmp_path / "state", label_budget=2.0, **SUM))[1:7] == [
         "epsilon 1 at delta 0 against the learner and up to 1 of the 3 members, colluding or malicious",
         "local epsilon 1.67514 at delta 0 against the learner and more such members, or all",
         f"{MASKED_SUM} --mechanism resampling refuses such a round.",
+        "Epsilon is proved against the learner with up to 1 malicious member in a group, the number that the learner"
+        " has signed, assuming that timing shows nothing about the noise.",
         ANYONE,
         "all 2 releases of this label together, at delta 0: epsilon 2 against the learners alone, local epsilon"
         " 3.35028 against everyone",

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from p2p_labeldp import config, experiment
-from p2p_labeldp.reports import adversary_view
+from p2p_labeldp.reports import adversary_view, privacy_answer
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.statement.verification import verify
 
@@ -63,3 +63,22 @@ def test_feature_sums_state_their_delta_and_verify(tmp_path):
     result = saved(tmp_path, "mechanism.kind=masked_feature_sums", "mechanism.delta=1e-4", engine="population")
     assert {view.delta for view in result.views} == {1e-4}
     assert not failed(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("setting", "engine", "said"),
+    [
+        ("mechanism.colluding_share=0", "virtual", "is proved against the learner with up to 0 malicious members"),
+        ("mechanism.colluders=5", "virtual", "is proved against the learner with up to 5 malicious members"),
+        ("mechanism.kind=masked_feature_sums", "population", "It is not proved that the masks hide"),
+    ],
+)
+def test_only_masked_counts_are_called_proved(tmp_path, setting, engine, said):
+    [sentence] = privacy_answer.decided(saved(tmp_path, setting, engine=engine)).about_masks
+    assert said in sentence
+
+
+def test_a_group_that_peers_would_refuse_is_not_called_proved(tmp_path):
+    result = saved(tmp_path, "mechanism.tolerated_loss=0.6", engine="population")
+    assert result.views
+    assert not privacy_answer.decided(result).about_masks

@@ -8,7 +8,7 @@ import msgspec
 from p2p_labeldp.events import Event, Guaranteed
 from p2p_labeldp.network.deployed_peers import epsilon_of
 from p2p_labeldp.reports.epsilon_scale import delta_warning
-from p2p_labeldp.results.peer_guarantee import MASKED_SUM, about_letters, of_event
+from p2p_labeldp.results.peer_guarantee import MASKED_SUM, about_letters, of_event, proof_of_sum
 from p2p_labeldp.wording import rounded_up
 
 
@@ -53,7 +53,11 @@ def _lines(guarantee: Guaranteed) -> Iterator[str]:
     else:
         yield f"{stated} against the {held.learner}, with 0 of the {size} members colluding"
         yield f"{local} against the learner and one or more malicious members"
-    yield str(held.rule) if held.exchange else f"{MASKED_SUM} --mechanism resampling refuses such a round."
+    if held.exchange:
+        yield str(held.rule)
+    else:
+        yield f"{MASKED_SUM} --mechanism resampling refuses such a round."
+        yield proof_of_sum(colluders)
     yield held.admission
     yield from about_letters(guarantee)
     if warning := delta_warning(held.delta, "--max-delta "):

@@ -66,7 +66,7 @@ def closing_of(result: Result) -> dict[str, Any]:
         warnings += losses.lines(result)
     if claims.rule is not None:
         remarks += [str(claims.rule), *claims.caveats]
-    remarks += claims.admission
+    remarks += [*map(str, claims.about_masks), *claims.admission]
     warnings += claims.admission if result.open_to_all else []
     remarks += [*summary.gossip(result), *losses.lines(result), *summary.unconverged(result)]
     if result.seed is None and result.accuracy.private is not None:

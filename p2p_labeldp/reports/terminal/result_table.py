@@ -85,7 +85,7 @@ def _guarantees(result: Result) -> list[str]:
     worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
     claims = privacy_answer.decided(result)
     rule = textwrap.wrap(" ".join([str(claims.rule or ""), *claims.caveats]), _WIDTH)
-    admission = textwrap.wrap(" ".join(claims.admission), _WIDTH)
+    admission = textwrap.wrap(" ".join([*claims.about_masks, *claims.admission]), _WIDTH)
     return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><"), *rule, *admission]
 
 

@@ -214,7 +214,10 @@ def _views(
         correction = f" (corrected: {_number(true.epsilon)})" if true.epsilon > view.epsilon else ""
         whom = held.learner if held is not None and view.view == LEARNER else name_of(view.view, mechanism)
         texts.append(f"{whom}: {_number(view.epsilon)}{correction} at {_number(view.delta)}")
-    return passed("views", "; ".join(texts))
+    guarantees = "; ".join(texts)
+    if statement.has_groups and (proved := masked_rounds.what_is_proved(views, open_to_all=statement.open_to_all)):
+        return passed("views", f"{guarantees}. {' '.join(proved)}")
+    return passed("views", guarantees)
 
 
 def _same(stated: float | None, found: float | None) -> bool:
