@@ -250,9 +250,12 @@ class PeerSetup:
 
         ``fan_out`` is that of the learner's ``ManifestReply``.
         """
+        log = () if self.store is None else self.store.facts()
+        if (past := restart.read(log)) is not None:
+            past.check_second_label(self.example.label_id, round_id=opened.round_id)
         kind = Peer if opened.manifest.masking is None else masking_peer()
         return kind.restore(
-            () if self.store is None else self.store.facts(),
+            log,
             opened=opened,
             example=self.example,
             label_space=self.label_space,

@@ -97,6 +97,19 @@ class Past:
             f"{label_id[:64]!r} given; the peer is in a round with {self.joined.label_id[:64]!r}", field="label id"
         )
 
+    def check_second_label(self, label_id: str, *, round_id: bytes) -> None:
+        """Raises ``ConfigurationError`` if the peer has reported in this round with another label.
+
+        A key reports once in a round. Its stored outcome would make the owner believe that this label was sent too.
+        """
+        has_reported = self.joined.round_id == round_id and self.outcome.outcome is Outcome.REPORTED
+        if has_reported and label_id != self.joined.label_id:
+            raise ConfigurationError(
+                f"{label_id[:64]!r} given, but this key has reported {self.joined.label_id[:64]!r} in the same round,"
+                " so nothing was sent; each example of a round needs a key of its own",
+                field="label id",
+            )
+
     def check_port(self, host: str) -> None:
         """Raises ``ConfigurationError`` if a peer at ``host`` has gained or lost its port since it joined the round.
 
