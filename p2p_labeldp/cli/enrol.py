@@ -11,7 +11,7 @@ import typer
 
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
-from p2p_labeldp.errors import refusing_path
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.network.options import keys_of, peer_id
 from p2p_labeldp.wording import counted
 
@@ -22,6 +22,9 @@ enrolments of all members. `keygen` creates the enrolment key, like any other ke
 
 An enrolment admits one peer id. It does not identify a person: with ten enrolments, one person can run ten peers.
 
+Without --out, the command prints the enrolment as one line. Send it to a person who answers in the dialogue of `peer`,
+which has shown them their id and waits for this line.
+
 PEER_ID can also be a folder with one file for each peer, such as alice.id, which holds the id that keygen printed. The
 command then writes alice.enrolment and so on into the folder --out. It writes nothing if an id occurs twice. Run it
 again when more ids have arrived.
@@ -30,6 +33,7 @@ Example:
 
 \b
     p2p-labeldp keygen enrolment.key                       # prints the id for the learner and the peers
+    p2p-labeldp enrol PEER_ID --key enrolment.key
     p2p-labeldp enrol PEER_ID --key enrolment.key --out alice.enrolment
     p2p-labeldp enrol ids --key enrolment.key --out enrolments
 """
@@ -40,21 +44,32 @@ def command(
         str, typer.Argument(metavar="PEER_ID", help="The peer's id, as keygen prints it, or a folder of id files.")
     ],
     key: Annotated[str, typer.Option(metavar="FILE", help="The enrolment key file, made by keygen.")],
-    out: Annotated[str, typer.Option(metavar="FILE", help="New file for the enrolment, or the folder for many.")],
+    out: Annotated[
+        str | None,
+        typer.Option(metavar="FILE", help="New file for the enrolment, or the folder for many. Default: print it."),
+    ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print what was signed as one JSON object.")] = False,
 ) -> None:
     from p2p_labeldp.network import secret_or_id
     from p2p_labeldp.protocol import admission
 
     if os.path.isdir(folder := os.path.expanduser(peer)):
+        if out is None:
+            raise ConfigurationError("missing; a folder of ids needs a folder for the enrolments", field="--out")
         _enrol_folder(folder, key, out, as_json=as_json)
         return
     enrolled = peer_id(peer, field="PEER_ID")
     secret_or_id.check_apart(keys_of(key)[0], [enrolled])
     keys = keys_in(key)
-    new_file.write(out, admission.enrol(enrolled, keys), mode=0o666, field="--out", kind=new_file.ENROLMENT)
-    found = {"peer": enrolled.hex(), "enrolment_key": keys.peer_id.hex(), "file": out}
-    typer.echo(json.dumps(found) if as_json else f"peer {found['peer']} enrolled by key {found['enrolment_key']}")
+    enrolment = admission.enrol(enrolled, keys)
+    fields = {"peer": enrolled.hex(), "enrolment_key": keys.peer_id.hex()}
+    if out is None:
+        fields["enrolment"] = line = enrolment.hex()
+    else:
+        new_file.write(out, enrolment, mode=0o666, field="--out", kind=new_file.ENROLMENT)
+        fields["file"] = out
+        line = f"peer {enrolled.hex()} enrolled by key {keys.peer_id.hex()}"
+    typer.echo(json.dumps(fields) if as_json else line)
 
 
 def _enrol_folder(folder: str, key: str, out: str, *, as_json: bool) -> None:

@@ -93,3 +93,15 @@ def test_run_refuses_an_enrolment_key_because_its_peers_have_no_enrolments(capsy
     said = complaint(capsys, ["run", "--engine", "virtual", "--set", f"policy.enrolment_key={'ab' * 32}"])
     assert "has no effect on `run`; the peers of a local run have no enrolments" in said
     assert "policy.enrolment_key: 'AB" in complaint(capsys, ["run", "--set", f"policy.enrolment_key={'AB' * 32}"])
+
+
+def test_without_a_file_the_enrolment_is_one_line(made, capsys):
+    directory, ids = made
+    arguments = ["enrol", ids["alice"], "--key", str(directory / "enrolment.key")]
+    assert main(arguments) == 0
+    [line] = capsys.readouterr().out.splitlines()
+    signer, enrolled = admission.signer_of(bytes.fromhex(line), Keys(bytes(32)))
+    assert (signer.hex(), enrolled.hex()) == (ids["enrolment"], ids["alice"])
+    assert main([*arguments, "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["enrolment"] == line
+    assert "--out: missing" in complaint(capsys, ["enrol", str(directory), *arguments[2:]])
