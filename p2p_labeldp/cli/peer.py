@@ -39,6 +39,10 @@ if TYPE_CHECKING:
     from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 HELP = """\
+In a terminal and without EXAMPLE, the command asks for the learner's address and for your answers. It keeps your key
+and ledger itself, and has its own limits: epsilon 1, among at least 8 members. It then takes no options but --learner
+and --tls-authority. Everything below is for a peer with a file, which needs --key, --classes and --learner.
+
 EXAMPLE is a JSON file: {"features": {"age": 63, "sex": "male", "pressure": null}, "label": "no"}. The values are
 written as in the learner's table, and null means unknown. A value that does not fit stops the peer before it joins.
 The features can also be a list of numbers, which are used as they are.
@@ -74,6 +78,7 @@ causes a warning, because the learner would see the peer stop.
 Example:
 
 \b
+    p2p-labeldp peer
     p2p-labeldp keygen alice.key
     p2p-labeldp peer alice.json --key alice.key --classes malignant,benign \\
         --listen 127.0.0.1:7801 --learner ID@127.0.0.1:7800 --max-epsilon 1
@@ -85,14 +90,18 @@ Example:
     p2p-labeldp peer carol.json --key carol.key --classes malignant,benign \\
         --updates --learner ID@127.0.0.1:7800 --max-epsilon 6 --max-local-epsilon 18
 """
+_SEE_HELP = "; see p2p-labeldp peer --help"
 
 
 @grouped("limits", Limits, after={"contact": NUMBERS, "exit_status": "trust_learner", "updates": "max_delta mechanism"})
 @grouped("serving", Serving, after="as_json")
 def command(
-    example: Annotated[str, typer.Argument(metavar="EXAMPLE", help="JSON file with features and label.")],
-    key: Annotated[str, typer.Option(metavar="FILE", help="Key file, made by keygen.")],
-    classes: Annotated[str, typer.Option(metavar="A,B", help="Classes this peer expects, in order.")],
+    example: Annotated[
+        str | None,
+        typer.Argument(metavar="[EXAMPLE]", help="JSON file with features and label. Default: ask for them."),
+    ] = None,
+    key: Annotated[str | None, typer.Option(metavar="FILE", help="Key file, made by keygen.")] = None,
+    classes: Annotated[str | None, typer.Option(metavar="A,B", help="Classes this peer expects, in order.")] = None,
     listen: Annotated[
         str | None,
         typer.Option(
@@ -101,8 +110,9 @@ def command(
         ),
     ] = None,
     learner: Annotated[
-        str, typer.Option(metavar="ID@HOST:PORT", help="The learner this peer expects. ID@https://HOST uses TLS.")
-    ] = ...,  # type: ignore[assignment]  # required
+        str | None,
+        typer.Option(metavar="ID@HOST:PORT", help="The learner this peer expects. ID@https://HOST uses TLS."),
+    ] = None,
     contact: Annotated[
         list[str] | None, typer.Option(metavar="ID@HOST:PORT", help="Peer to contact first; may be repeated.")
     ] = None,
@@ -165,10 +175,17 @@ def command(
     leave: Annotated[
         bool, typer.Option("--leave", help="Leave the round for good, erase its secrets, and tell the learner.")
     ] = False,
+    context: typer.Context = None,  # type: ignore[assignment]  # typer passes it; other callers need not
     *,
     limits: Limits,
     serving: Serving,
 ) -> int:
+    if example is None:
+        return _hold_dialogue(context, learner=learner, tls_authority=serving.tls_authority)
+    key = _required(key, "--key")
+    classes = _required(classes, "--classes")
+    learner = _required(learner, "--learner")
+
     from p2p_labeldp.cli.output import peer_ending
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.output.visits import Returns
@@ -262,6 +279,28 @@ def command(
     elif status and (stopping.asked or returns or returns.has_fault):  # the outcome does not say whether to come back
         serving.say(line)
     return int(status) if exit_status or once else 0
+
+
+def _hold_dialogue(context: typer.Context | None, *, learner: str | None, tls_authority: str | None) -> int:
+    from p2p_labeldp.cli.dialogue import options, terminal
+
+    if context is None or not terminal.is_available():
+        raise ConfigurationError(
+            f"Missing argument 'EXAMPLE'; only in a terminal can the command ask instead{_SEE_HELP}"
+        )
+    options.refuse_others(context)
+
+    from p2p_labeldp.cli.dialogue import conversation
+
+    with terminal.Terminal() as own_terminal:
+        return conversation.hold(own_terminal, address=learner, tls_authority=tls_authority)
+
+
+def _required(value: str | None, option: str) -> str:
+    """Returns an option that a peer with a file needs. The error has the words of typer for a required option."""
+    if value is None:
+        raise ConfigurationError(f"Missing option '{option}'{_SEE_HELP}")
+    return value
 
 
 class _Objections:

@@ -11,7 +11,11 @@ _CAUSES: dict[Outcome | Reason, str] = {
     " (Linux: timedatectl set-ntp true)",
     Reason.CLUSTER_TOO_SMALL: "the cluster had too few members",
     Reason.CRASHED: "the round has ended while this peer was away or could not reach the learner",
-    Reason.LABEL_SPENT: "the ledger has an earlier release",
+    Reason.LABEL_SPENT: with_options(
+        "the ledger has an earlier release. Another {} is only for a different question: with the same one, the learner"
+        " gets a second flip of your answer, and the epsilons of both add up",
+        "--label-id",
+    ),
     Reason.NO_POOL: "the round ended before this peer had an agreed pool that is large enough; it was ended early, or"
     " this peer, too many members or the learner were away",
     Reason.NO_RECEIPT: "the learner sent no receipt; it may have the report",

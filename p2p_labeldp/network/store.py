@@ -321,6 +321,16 @@ class Store:
                 self._erase("", keeping=keeping)
             self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
 
+    def copy_to(self, file: Path) -> None:
+        """Writes a copy from which ``read_receipt`` can read. Opening the file a second time would end its lock."""
+        draft = file.with_name(f"{file.name}.draft")
+        draft.unlink(missing_ok=True)
+        draft.touch(0o600)
+        with self._writing(), closing(sqlite3.connect(draft)) as copy:
+            self._db.backup(copy)
+        draft.replace(file)
+        durable_files.sync_name(file)
+
     def close(self) -> None:
         """Closes and unlocks the file."""
         self._db.close()

@@ -9,11 +9,13 @@ import re
 import subprocess
 import sys
 from contextlib import ExitStack
+from functools import partial
 from importlib import metadata
 from pathlib import Path
 
 import pytest
 from support.commands import unhurried
+from support.commands.at_a_terminal import PRIVATE_PROMPT, answer_together, fill_in, seminar_in
 from support.features import needs
 from support.network.free_ports import free_ports
 
@@ -33,17 +35,23 @@ print(json.dumps({"outcome": asyncio.run(take_part(example["features"], example[
 
 
 @pytest.fixture(scope="module")
-def small(tmp_path_factory):
-    """Returns a function that starts Python with the listed packages, the standard library and nothing else."""
+def packages(tmp_path_factory):
+    """Returns a folder with the listed packages."""
     folder = tmp_path_factory.mktemp("small")
     for package in map(metadata.distribution, PINS):
         for name in {file.parts[0] for file in package.files} - {"..", "__pycache__"}:
             (folder / name).symlink_to(package.locate_file(name))
     (folder / "p2p_labeldp").symlink_to(ROOT / "p2p_labeldp")
     (folder / "unhurried.py").symlink_to(unhurried.__file__)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def small(packages):
+    """Returns a function that starts Python with the listed packages, the standard library and nothing else."""
 
     def start(*arguments):
-        environment, pipes = {**os.environ, "PYTHONPATH": str(folder)}, {"stdout": -1, "stderr": -1, "text": True}
+        environment, pipes = {**os.environ, "PYTHONPATH": str(packages)}, {"stdout": -1, "stderr": -1, "text": True}
         return subprocess.Popen([sys.executable, "-S", "-P", *map(str, arguments)], env=environment, **pipes)
 
     return start
@@ -97,6 +105,24 @@ def test_a_peer_a_shard_and_take_part_report(small, tmp_path, monkeypatch, capsy
         assert unhurried.run([*serve, "--json", *unhurried.SETTINGS]) == 0
         assert [json.loads(output(process))["outcome"] for process in peers] == ["reported"] * 3
     assert json.loads(capsys.readouterr().out)["outcomes"] == {"reported": 3}
+
+
+@pytest.mark.slow
+@pytest.mark.processes
+@needs("a Unix shell")
+def test_a_person_answers_in_the_dialogue(packages, tmp_path):
+    with seminar_in(tmp_path) as seminar:
+        seminar.organiser("out", quorum=3, minimum_size=3)
+        address = ("--learner", seminar.address)
+        become_small = partial(
+            os.execv, sys.executable, [sys.executable, "-S", "-P", "-m", "p2p_labeldp", "peer", *address]
+        )
+        students = [seminar.student(name, *address) for name in "ab"]
+        students.append(seminar.student("c", environment={"PYTHONPATH": str(packages)}, before=become_small))
+        answer_together(students, "type the fewest people that you accept: ", "3")
+        fill_in(students)
+        answer_together(students, PRIVATE_PROMPT, "1")
+        assert [student.status() for student in students] == [0, 0, 0], students[2].screen
 
 
 @pytest.mark.slow

@@ -1,7 +1,8 @@
 """What a learner prints for the organiser to send to every owner: an example to fill in, and the peer's command.
 
 The example has only the names of the columns. A row of the table would disclose a person, and would be accepted if
-somebody forgot to change it.
+somebody forgot to change it. The command never has a label id: with a new one, an owner who has answered the question
+before would release a second flip.
 """
 
 from __future__ import annotations
@@ -10,20 +11,25 @@ import json
 import math
 import re
 import shlex
+from collections.abc import Iterator
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.cli.output.plain_epsilon import meaning_of
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.column_description import allowed, listed, shown
 from p2p_labeldp.data.user_tables.own_row import BLANK
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.reports.epsilon_scale import STRONG_UP_TO
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import TableReading
     from p2p_labeldp.protocol.round_parameters import RoundParameters
     from p2p_labeldp.runtime.address import Address
 
+_LISTEN = "--listen MY_HOST:7801"
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
 """What a POSIX shell, PowerShell or cmd does not take literally between double quotes."""
 
@@ -34,20 +40,52 @@ def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled:
         return ["note: the table is too wide to describe to the peers, so they must give their features as lists"]
     example = {"features": dict.fromkeys((column.name for column in reading.columns), BLANK), "label": BLANK}
     written = json.dumps(example, ensure_ascii=False)
-    command = "p2p-labeldp peer my.json --key my.key" + " --enrolment my.enrolment" * is_enrolled
     classes = class_lists.as_list(reading.classes)
-    command += f" --classes {_quoted(classes)} {options} --learner {_quoted(str(learner))}"
-    command += " --tls-certificate my.pem --tls-key my-key.pem --tls-authority authority.pem" * has_tls
+    command = ["p2p-labeldp peer my.json --key my.key"]
+    preparations = [
+        "  Create your key, unless you have one. Keep it and the files beside it, which record what you have released:",
+        "    p2p-labeldp keygen my.key",
+    ]
+    if is_enrolled:
+        command.append("--enrolment my.enrolment")
+        preparations.append("  Send the id that it prints to the enrolling party, and save the reply as my.enrolment.")
+    command.append(f"--classes {_quoted(classes)} {options} --learner {_quoted(str(learner))}")
+    has_port = _LISTEN in options
+    if has_port:
+        preparations.append("  MY_HOST stands for the name or address at which others reach your computer.")
+    if has_tls and has_port:
+        command.append("--tls-certificate my.pem --tls-key my-key.pem")
+        preparations.append("  Save a certificate for that host as my.pem, and its private key as my-key.pem.")
+    if has_tls:
+        command.append("--tls-authority authority.pem")
+        preparations.append("  Save the certificate of the round's authority as authority.pem.")
     return [
-        "send the following to every owner:",
+        "send the following to every owner who takes part with a file:",
         f"  Save this line as my.json, and replace each {BLANK} with your own value. Write null without quotes.",
         f"    {written if written.isprintable() else json.dumps(example)}",
         *(f"  {shown(column.name)} is {allowed(column)}." for column in reading.columns),
         f"  The label, your answer for {shown(reading.label)}, is one of {listed(reading.classes)}.",
+        *preparations,
+        *_explanations(options.split()),
         "  Then run this command, with the names of your own files:",
-        f"    {command}",
+        f"    {' '.join(command)}",
         *_lines_for_windows(classes),
     ]
+
+
+def _explanations(options: list[str]) -> Iterator[str]:
+    """Yields a line for each option that weakens the owner's protection. The learner has chosen it, not the owner."""
+    for option, value in pairwise([*options, ""]):
+        if option.startswith("--max-") and option.endswith("epsilon") and float(value) > STRONG_UP_TO:
+            yield (
+                f"  {option} {value} is a weaker limit than {STRONG_UP_TO:g}. {meaning_of(float(value))} The limit is"
+                " your choice: with a lower one, your peer refuses this round."
+            )
+        elif option == "--trust-learner":
+            yield (
+                "  --trust-learner says that you trust the learner to follow the protocol and not to watch the network."
+                " Otherwise it can learn much more about your answer than your limit allows."
+            )
 
 
 def _quoted(argument: str) -> str:
@@ -81,4 +119,4 @@ def options_for_labels(parameters: RoundParameters) -> str:
         options = [f"--max-local-epsilon {math.floor(100 * local + 1) / 100 if math.isfinite(local) else 10:g}"]
     options += ["--mechanism masked_counts"] * (parameters.masking is not None)
     options += [f"--minimum-size {parameters.minimum_size}"] * (parameters.minimum_size < Policy().minimum_size)
-    return " ".join(options + ["--listen MY_HOST:7801"] * (not parameters.mail))
+    return " ".join(options + [_LISTEN] * (not parameters.mail))

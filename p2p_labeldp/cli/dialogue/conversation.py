@@ -1,0 +1,231 @@
+"""The steps of the dialogue, in their order.
+
+Everything that can refuse the round comes first, so that nobody types in vain. The private answer comes last, after the
+person has agreed. Until then the person's key has sent nothing, and the round in their state file is unchanged.
+"""
+
+import time
+from dataclasses import dataclass, replace
+
+from p2p_labeldp.cli.app import INTERRUPTED
+from p2p_labeldp.cli.dialogue import (
+    earlier_answers,
+    enrolment,
+    limits,
+    own_folder,
+    participation,
+    preview,
+    private_answer,
+    public_answers,
+)
+from p2p_labeldp.cli.dialogue.quoting import quoted
+from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
+from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.data.user_tables import column_description
+from p2p_labeldp.errors import ConfigurationError, MalformedMessage, PeerUnreachable
+from p2p_labeldp.events import Outcome
+from p2p_labeldp.network.options import learner_of, peer_tls_of
+from p2p_labeldp.protocol.peer.policy import disagreement
+from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.stored_events import Described
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets import event_loop
+from p2p_labeldp.runtime.sockets.tls import Tls
+from p2p_labeldp.sites.endings import Exit
+
+_UNUSED_LABEL = 0  # stands in an example whose flipped label is in the ledger, or is never sent
+_REASON_COLUMNS = 300
+
+
+class _Refused(Exception):
+    """The person cannot join this round. The text says why, in a full sentence."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Organiser:
+    """How to reach the learner. ``text`` is its address as it was typed."""
+
+    text: str
+    learner: Address
+    tls: Tls | None
+
+
+def hold(terminal: Terminal, *, address: str | None, tls_authority: str | None) -> int:
+    """Holds the whole dialogue, takes part in the round, and returns the exit status."""
+    try:
+        organiser = (
+            _ask_organiser(terminal, tls_authority) if address is None else _organiser_at(address, tls_authority)
+        )
+        shown = _look_at(terminal, organiser)
+        with own_folder.opened() as folder:
+            folder.keep_receipt()  # the last dialogue can have been killed before it did so
+            setup = _Interview(terminal, folder, organiser, shown).prepare_peer()
+            return participation.run(terminal, folder, setup, organiser.tls).value
+    except _Refused as refusal:
+        terminal.say(f"{refusal} Nothing was sent.")
+        return Exit.REFUSED.value
+    except Declined:
+        terminal.say("Stopped. Nothing was sent.")
+        return Exit.REFUSED.value
+    except (KeyboardInterrupt, EOFError):
+        terminal.show()
+        terminal.say("Stopped. Run `p2p-labeldp peer` to start again.")
+        return INTERRUPTED
+
+
+def _ask_organiser(terminal: Terminal, tls_authority: str | None) -> _Organiser:
+    while True:
+        text = terminal.ask("The organiser's address: ")
+        try:
+            learner_of(text, "address")
+        except ConfigurationError:
+            terminal.say("An address is ID@HOST:PORT or ID@https://HOST, with an ID of 64 letters and digits.")
+        else:
+            return _organiser_at(text, tls_authority)
+
+
+def _organiser_at(text: str, tls_authority: str | None) -> _Organiser:
+    learner, is_secure = learner_of(text, "--learner")
+    tls = peer_tls_of(None, None, tls_authority, has_port=False, is_secure=is_secure)
+    return _Organiser(text=text, learner=learner, tls=tls)
+
+
+def _look_at(terminal: Terminal, organiser: _Organiser) -> preview.Preview:
+    def say_why(reason: str) -> None:
+        terminal.say(f"No answer yet, so trying for a minute: {quoted(reason, _REASON_COLUMNS)}")
+
+    try:
+        return event_loop.run(preview.fetch(organiser.learner, organiser.tls, waiting=say_why))
+    except PeerUnreachable as exc:
+        raise PeerUnreachable("the organiser's learner has no open round, or the address is wrong") from exc
+
+
+@dataclass(frozen=True, slots=True)
+class _Interview:
+    """Asks for all that the peer needs in the round that was ``shown``."""
+
+    terminal: Terminal
+    folder: own_folder.OwnFolder
+    organiser: _Organiser
+    shown: preview.Preview
+
+    def prepare_peer(self) -> participation.PinnedSetup:
+        """Returns the peer that joins the round, or returns to it. Raises ``_Refused`` or ``Declined`` otherwise."""
+        past = self.folder.last_round()
+        self._refuse_second_turn(past)
+        if past is not None and past.joined.round_id == self.shown.opened.round_id:
+            return self._returning_peer(past.joined.label_id)
+        return self._new_peer(past if past is not None and past.ended is None else None)
+
+    def _refuse_second_turn(self, past: Past | None) -> None:
+        """A key is in a round only once. A second person at this account must not think that they have reported."""
+        round_id = self.shown.opened.round_id
+        if past is not None and past.joined.round_id == round_id:
+            if past.ended is None:
+                return
+            what = "reported in" if past.outcome.outcome is Outcome.REPORTED else "been in"
+        else:
+            ledger = self.folder.store.ledger()
+            if not any(
+                round_id.hex() in ledger.rounds(spent) for spent in earlier_answers.spent_label_ids(self.folder)
+            ):
+                return
+            what = "been in"
+        raise _Refused(f"This account has {what} this round already. Each person needs an account of their own.")
+
+    def _returning_peer(self, label_id: str) -> participation.PinnedSetup:
+        """The person has agreed to this round before. A label that is flipped already is not asked for again."""
+        opened = self.shown.opened
+        stored = (event for event in self.folder.store.facts() if isinstance(event, Described))
+        features = next((event.features for event in stored if event.round_id == opened.round_id), ())
+        self.terminal.say(f"You have joined this round with {earlier_answers.described(self.folder, label_id)}.")
+        signed_enrolment = enrolment.obtain(self.terminal, self.folder, opened.manifest.enrolment_key)
+        label = _UNUSED_LABEL
+        if not self.folder.is_released(label_id):
+            self.terminal.say("Your private answer is never stored and has not been used yet, so give it again:")
+            label = private_answer.ask_label(self.terminal, opened.manifest.classes)
+        return self._peer_with(Example(features=features, label=label, label_id=label_id), signed_enrolment)
+
+    def _new_peer(self, unfinished: Past | None) -> participation.PinnedSetup:
+        terminal = self.terminal
+        folder = self.folder
+        opened = self.shown.opened
+        columns = self._columns_of_acceptable_round()
+        limits.ask_to_loosen(terminal, opened.manifest)
+        if unfinished is not None and time.time() < unfinished.joined.over_by:
+            question = earlier_answers.described(folder, unfinished.joined.label_id)
+            terminal.say(f"You are still in the round of {question}, and can be in only one round at a time.")
+            terminal.require("leave", "to leave that round for good, or press Enter to stop")
+        label_id = earlier_answers.choose_label_id(terminal, folder)
+        signed_enrolment = enrolment.obtain(terminal, folder, opened.manifest.enrolment_key)
+        answers = public_answers.ask_all(terminal, columns)
+        name = earlier_answers.ask_name(terminal)
+        private_answer.ask_consent(terminal, opened.manifest, answers)
+        label = private_answer.ask_label(terminal, opened.manifest.classes)
+
+        if unfinished is not None:
+            self._leave(unfinished)
+        features = tuple(feature for answer in answers for feature in answer.features)
+        self._store_for_a_restart(label_id, name, features)
+        return self._peer_with(Example(features=features, label=label, label_id=label_id), signed_enrolment)
+
+    def _columns_of_acceptable_round(self) -> column_description.Columns:
+        opened = self.shown.opened
+        if self.shown.is_late:
+            raise _Refused("You are late: nobody can join this round any more.")
+        if settings := limits.obstacles(opened.manifest):
+            raise _Refused(f"This round cannot be answered here. Its learner needs {' '.join(settings)}.")
+        try:
+            columns = column_description.decoded(self.shown.description)
+        except MalformedMessage as exc:
+            raise _Refused("This round cannot be answered here, because it does not describe its questions.") from exc
+        dimension = len(column_description.features_of(columns))
+        if objection := disagreement(
+            opened, policy=limits.agreed_policy(opened.manifest), dimension=dimension, study=False
+        ):
+            raise _Refused(f"This round cannot be answered here: {objection.removeprefix('policy: ')}.")
+        return columns
+
+    def _leave(self, unfinished: Past) -> None:
+        """Ends the earlier round. Its learner is told, unless that round is over or the learner has opened this one."""
+        label_id = unfinished.joined.label_id
+        question = earlier_answers.questions_in(self.folder).get(label_id)
+        earlier = self.organiser if question is None else _organiser_at(question.address, None)
+        setup = participation.setup_of(
+            self.folder,
+            Example(features=(), label=_UNUSED_LABEL, label_id=label_id),
+            label_space=self.shown.opened.label_space if question is None else LabelSpace(classes=question.classes),
+            learner=earlier.learner,
+            round_id=unfinished.joined.round_id,
+        )
+        may_still_wait = earlier.learner.peer_id != self.organiser.learner.peer_id and not setup.is_over_at(time.time())
+        for event in setup.leaves():
+            self.folder.store(event)
+        if may_still_wait:
+            self.terminal.say("Telling the earlier organiser that you have left.")
+            participation.leave(setup, earlier.tls)
+
+    def _store_for_a_restart(self, label_id: str, name: str, features: tuple[float, ...]) -> None:
+        opened = self.shown.opened
+        question = earlier_answers.Question(
+            name=name,
+            date=time.strftime("%Y-%m-%d"),
+            address=self.organiser.text,
+            classes=opened.manifest.classes,
+        )
+        earlier_answers.record(self.folder, label_id, question)
+        peer = self.folder.keys.peer_id.hex()
+        self.folder.store(
+            Described(peer=peer, round_id=opened.round_id, columns=self.shown.description, features=features)
+        )
+
+    def _peer_with(self, example: Example, signed_enrolment: bytes) -> participation.PinnedSetup:
+        opened = self.shown.opened
+        setup = participation.setup_of(
+            self.folder,
+            example,
+            label_space=opened.label_space,
+            learner=self.organiser.learner,
+            round_id=opened.round_id,
+        )
+        return replace(setup, policy=limits.agreed_policy(opened.manifest), enrolment=signed_enrolment)

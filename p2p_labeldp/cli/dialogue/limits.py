@@ -1,0 +1,86 @@
+"""The limits of a person who answers in the dialogue. They are the program's own, and only the person loosens them.
+
+The peer checks its roster against these limits like any other peer. This module compares them with the manifest first,
+so that nobody types in vain. The learner uses it too, to offer the dialogue only for a round that meets them.
+
+There is no limit on the local epsilon, because one that protects would refuse ordinary clusters. The person is told
+instead what an organiser with an ally can learn.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING
+
+from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
+from p2p_labeldp.cli.output.plain_epsilon import meaning_of
+from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
+from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
+
+if TYPE_CHECKING:
+    from p2p_labeldp.protocol.manifest import Manifest
+    from p2p_labeldp.protocol.round_parameters import RoundParameters
+
+EPSILON = 1.0
+MINIMUM_SIZE = 8  # small enough for a seminar; its delta is 1/64
+
+
+def missing_settings(
+    round_: Manifest | RoundParameters, *, epsilon: float = EPSILON, minimum_size: int = MINIMUM_SIZE
+) -> list[str]:
+    """Returns the options that the learner needs, so that its round fits a peer without a port and these limits."""
+    settings = []
+    if round_.masking is not None:
+        settings.append("--set mechanism.kind=resampling")
+    if not round_.mail:
+        settings.append("--set exchange.mail=120")
+    if round_.target_epsilon is None or round_.target_epsilon > epsilon:
+        settings.append(f"--epsilon {EPSILON:g}")
+    if round_.minimum_size < minimum_size:
+        settings.append(f"--set clusters.minimum_size={MINIMUM_SIZE}")
+    if round_.masking is None and exchange_is_shorter(round_.deadlines, LEAST_EXCHANGE_SECONDS):
+        settings.append(f"--set exchange.deadlines.exchange={LEAST_EXCHANGE_SECONDS:g}")
+    return settings
+
+
+def obstacles(manifest: Manifest) -> list[str]:
+    """Returns the missing settings for which no number that the person types can make up."""
+    return missing_settings(manifest, epsilon=math.inf, minimum_size=DEFAULT_MINIMUM_SIZE)
+
+
+def ask_to_loosen(terminal: Terminal, manifest: Manifest) -> None:
+    """Raises ``Declined`` unless the round meets each limit, or the person types a number that it meets."""
+    epsilon = manifest.target_epsilon
+    assert epsilon is not None
+    if epsilon > EPSILON:
+        terminal.say(f"This round has epsilon {epsilon!r}, above your limit of {EPSILON:g}. {meaning_of(epsilon)}")
+        if not _ask_number(terminal, "the largest epsilon") >= epsilon:
+            raise Declined
+    size = manifest.minimum_size
+    if size < MINIMUM_SIZE:
+        terminal.say(
+            f"This round may hide your answer among only {size} people, and your limit is {MINIMUM_SIZE}. The"
+            f" protection may then fail with a chance of 1 in {size**2}, instead of 1 in {MINIMUM_SIZE**2}."
+        )
+        if not _ask_number(terminal, "the fewest people") <= size:
+            raise Declined
+
+
+def agreed_policy(manifest: Manifest) -> Policy:
+    """Returns the limits in a round that has passed ``ask_to_loosen``. They are no looser than this round needs."""
+    return Policy(
+        epsilon=max(EPSILON, manifest.target_epsilon or 0.0),
+        minimum_size=min(MINIMUM_SIZE, manifest.minimum_size),
+        mechanism="resampling",
+        enrolment_key=manifest.enrolment_key,
+    )
+
+
+def _ask_number(terminal: Terminal, what: str) -> float:
+    """Returns NaN, which meets no comparison, for anything but a finite number above 0."""
+    try:
+        number = float(terminal.ask(f"Press Enter to stop, or type {what} that you accept: "))
+    except ValueError:
+        return math.nan
+    return number if 0 < number < math.inf else math.nan

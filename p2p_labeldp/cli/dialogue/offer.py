@@ -1,0 +1,26 @@
+"""What a learner tells its organiser about the dialogue: the address to send, or the settings that its round lacks.
+
+It offers an address and never a command, so that people do not learn to paste what an organiser sends.
+"""
+
+from p2p_labeldp.cli.dialogue import limits
+from p2p_labeldp.data.user_tables.column_description import Columns
+from p2p_labeldp.network import own_features
+from p2p_labeldp.protocol.round_parameters import RoundParameters
+from p2p_labeldp.runtime.address import Address
+
+
+def lines(parameters: RoundParameters, columns: Columns, learner: Address, *, has_tls: bool) -> list[str]:
+    """Returns the lines to print. There are none if no setting could make the round fit."""
+    if not own_features.description_of(columns):
+        return []
+    if settings := limits.missing_settings(parameters):
+        return [f"note: for people to answer in a dialogue, without a file, a new round needs {' '.join(settings)}"]
+    address = str(learner).replace("@", "@https://") if has_tls else str(learner)
+    invitation = [
+        "send everybody else your question, and ask them to run `p2p-labeldp peer` and paste this address:",
+        f"    {address}",
+    ]
+    if has_tls:
+        invitation.append("  Unless their computers know your certificate's authority, they need --tls-authority FILE.")
+    return invitation

@@ -1,0 +1,25 @@
+"""Refuses every option of ``peer`` that is not known to be harmless in the dialogue.
+
+The organiser may have written the command line. An option such as ``--state`` or ``--max-epsilon`` would then get a
+second flip, or a weaker one. The harmless options are listed, so that a new option is refused until it is examined.
+"""
+
+import typer
+
+from p2p_labeldp.errors import ConfigurationError
+
+HARMLESS = frozenset(("learner", "tls_authority"))
+"""Both only say how to reach the learner, whose messages are signed and whom the peer does not trust anyway."""
+
+
+def refuse_others(context: typer.Context) -> None:
+    """Raises ``ConfigurationError`` if the command line has any other option, even with its default value."""
+    for parameter in context.command.params:
+        source = context.get_parameter_source(parameter.name or "")
+        is_given = source is not None and source.name != "DEFAULT"
+        if is_given and parameter.name not in HARMLESS:
+            raise ConfigurationError(
+                "given without EXAMPLE; to answer in a dialogue, type only `p2p-labeldp peer`, and never paste a"
+                " command that somebody has sent you",
+                field=parameter.opts[0],
+            )

@@ -1,0 +1,140 @@
+"""Runs the person's peer in the round that they were shown, and tells them how it goes."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from p2p_labeldp import events
+from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
+from p2p_labeldp.cli.dialogue.terminal import Terminal
+from p2p_labeldp.cli.peer import take_part
+from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.peer_causes import cause_of, objection_in
+from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.randomness import secure
+from p2p_labeldp.runtime.address import NOWHERE, Address
+from p2p_labeldp.runtime.sockets.stop_signals import Stopping
+from p2p_labeldp.sites.endings import Exit
+from p2p_labeldp.wording import printable, rounded_up
+
+if TYPE_CHECKING:
+    from p2p_labeldp.protocol.manifest import OpenedManifest
+    from p2p_labeldp.protocol.peer.peer import Peer
+    from p2p_labeldp.runtime.sockets.tls import Tls
+
+_SHORT_ID_DIGITS = 4  # as in the learner's list of those who have joined
+_LONGEST_CAUSE = 300  # characters; a cause can quote the learner
+_TO_CONTINUE = "To continue, run `p2p-labeldp peer` again with the same address."
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PinnedSetup(PeerSetup):
+    """A peer that joins only the round with this id. The learner's next question can have the same classes."""
+
+    round_id: bytes
+
+    def peer(self, opened: OpenedManifest, *, fan_out: int = 0) -> Peer:
+        if opened.round_id != self.round_id:
+            raise ConfigurationError(
+                "the organiser has opened another round meanwhile, and your answer was not used for it; ask what its"
+                " question is, and start again"
+            )
+        return PeerSetup.peer(self, opened, fan_out=fan_out)
+
+
+def setup_of(
+    folder: OwnFolder, example: Example, *, label_space: LabelSpace, learner: Address, round_id: bytes
+) -> PinnedSetup:
+    """Returns the person's peer, still without limits and enrolment.
+
+    A peer with a file derives its flip from its key. Here the key and the flipped label in the ledger would then give
+    the private answer, which is stored nowhere. So the flip comes from a secret that exists only in this process.
+    """
+    host, port = NOWHERE
+    return PinnedSetup(
+        keys=folder.keys,
+        coins=secure(),
+        example=example,
+        label_space=label_space,
+        host=host,
+        port=port,
+        learner=learner,
+        contacts=(),
+        sequence=time.time_ns() // 1_000_000,  # only has to grow with every start
+        store=folder.store,
+        round_id=round_id,
+    )
+
+
+def leave(setup: PinnedSetup, tls: Tls | None) -> None:
+    """Leaves the peer's round for good, and tries for a few seconds to tell its learner."""
+    with Stopping() as stopping:
+        take_part(
+            [replace(setup, leave=True)], tell=None, ended=lambda _: None, stopping=stopping, operator=None, tls=tls
+        )
+    if stopping.asked:
+        raise KeyboardInterrupt
+
+
+def run(terminal: Terminal, folder: OwnFolder, setup: PinnedSetup, tls: Tls | None) -> Exit:
+    """Takes part until the round has ended for this peer, or until a signal, which only interrupts it."""
+    progress = _Progress(terminal)
+    outcomes: list[events.Ended] = []
+    if setup.has_joined(setup.round_id):
+        terminal.say(f"Continuing as {_short(setup.name)}. Keep this window open.")
+    with Stopping() as stopping:
+        take_part([setup], tell=progress, ended=outcomes.append, stopping=stopping, operator=None, tls=tls)
+    if outcomes[0].outcome is events.Outcome.REPORTED:
+        terminal.say(progress.report_sentence())
+        terminal.say("You can close this window. Your receipt, for `p2p-labeldp verify --receipt`, is in:")
+        terminal.show(f"  {folder.keep_receipt()}")
+        return Exit.REPORTED
+    answer = "Your answer counts as given." if setup.spent else "Your private answer has not been used."
+    if stopping.asked:
+        terminal.show()
+        terminal.say(f"Stopped. {answer} {_TO_CONTINUE}")
+        return Exit.STOPPED
+    cause = printable(cause_of(outcomes[0], progress.objection, progress.explained)[:_LONGEST_CAUSE])
+    if setup.is_in_a_round:
+        terminal.say(f"Interrupted: {cause}. {answer} {_TO_CONTINUE}")
+        return Exit.FAULT
+    terminal.say(f"No report: {cause}. {answer}")
+    return Exit.SPENT if setup.spent else Exit.FREE
+
+
+class _Progress:
+    """Hears the peer's public events, none of which depends on the label, and tells the person of the main steps."""
+
+    def __init__(self, terminal: Terminal) -> None:
+        self._terminal = terminal
+        self._guarantee: events.Guaranteed | None = None
+        self.objection = ""
+        self.explained: events.Explained | None = None
+
+    def __call__(self, event: events.Event) -> None:
+        self.objection = objection_in(event) or self.objection
+        match event:
+            case events.Joined():
+                self._terminal.say(f"Joined as {_short(event.peer)}. Keep this window open until the round is over.")
+            case events.Guaranteed():
+                self._guarantee = event
+                self._terminal.say(f"The round has started with {event.size} members. Your answer now counts as given.")
+            case events.Explained():
+                self.explained = event
+
+    def report_sentence(self) -> str:
+        """Returns the line for a peer that has reported, with the guarantee that it has calculated for its roster."""
+        guarantee = self._guarantee
+        if guarantee is None:
+            return "Reported."
+        return (
+            f"Reported among {guarantee.size}: epsilon {guarantee.epsilon:g} at delta 1/{guarantee.size**2}, local"
+            f" epsilon {rounded_up(guarantee.local_epsilon)}."
+        )
+
+
+def _short(name: events.Name) -> str:
+    return str(name)[:_SHORT_ID_DIGITS]

@@ -1,0 +1,59 @@
+"""Asks for the person's consent, and then for the label.
+
+Nothing that is shown depends on the label. What was typed in its place is never shown either, because a mistyped answer
+is as private as the right one.
+"""
+
+from collections.abc import Sequence
+
+from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer, heading_of
+from p2p_labeldp.cli.dialogue.quoting import quoted, width_of
+from p2p_labeldp.cli.dialogue.terminal import Terminal
+from p2p_labeldp.cli.output.plain_epsilon import meaning_of
+from p2p_labeldp.protocol.manifest import Manifest
+
+_NUMBER_COLUMNS = len("  256 = ")
+
+
+def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence[PublicAnswer]) -> None:
+    """Lists all that the organiser will or can learn, and raises ``Declined`` unless the person agrees."""
+    epsilon = manifest.target_epsilon
+    size = manifest.minimum_size
+    assert epsilon is not None
+    terminal.show()
+    terminal.say(
+        "The organiser will see whether and when you take part, your network address, your id, which is the same in"
+        " all your rounds, and these answers:"
+    )
+    for answer in public_answers:
+        heading = f"  {heading_of(answer.column, terminal.columns - 2)}: "
+        terminal.show(
+            heading + (quoted(answer.text, terminal.columns - width_of(heading)) if answer.text else "unknown")
+        )
+    terminal.say("Your private answer will be one of these:")
+    _list_classes(terminal, manifest.classes)
+    terminal.say("If none of them fits you, choose any. Stopping for that reason could give your answer away.")
+    terminal.say(
+        f"Your answer is changed at random now and then, and hidden in a group of at least {size} people. That gives"
+        f" epsilon {epsilon:g}. {meaning_of(epsilon)} This may fail with a chance of up to 1 in {size**2:,} (delta)."
+    )
+    # A closed round gets this sentence too, because the organiser can own the enrolment key.
+    terminal.say(
+        "But an organiser with one ally among the members can learn your private answer almost for certain, and this"
+        " program cannot tell whether there is one."
+    )
+    terminal.require("yes", "to accept this (it is not your private answer yet)")
+
+
+def ask_label(terminal: Terminal, classes: Sequence[str]) -> int:
+    """Returns the index of the person's class. It is chosen by number, because two names can look alike."""
+    labels = {str(label + 1): label for label in range(len(classes))}
+    _list_classes(terminal, classes)
+    while (label := labels.get(terminal.ask_hidden("Number of your private answer (hidden): "))) is None:
+        terminal.say(f"Type a number from 1 to {len(classes)}, and press Enter. You will not see it.")
+    return label
+
+
+def _list_classes(terminal: Terminal, classes: Sequence[str]) -> None:
+    for number, name in enumerate(classes, start=1):
+        terminal.show(f"  {number} = {quoted(name, terminal.columns - _NUMBER_COLUMNS)}")

@@ -1,0 +1,183 @@
+"""A person answers a question once, in the round that they were shown, also across restarts."""
+
+import shutil
+
+import pytest
+from support.commands.scripted_dialogue import question
+from support.rounds.mail_round import OFFICE
+
+from p2p_labeldp.cli.dialogue import own_folder
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.store import read_receipt
+from p2p_labeldp.protocol import admission
+
+PRIVATE = "Number of your private answer"
+NEW = {"Type 'new'": "new"}
+LEAVE = {"Type 'leave'": "leave"}
+
+
+def released_ids():
+    with own_folder.opened() as folder:
+        return [label_id for label_id in ("answer-1", "answer-2", "answer-3") if folder.is_released(label_id)]
+
+
+def join_and_be_killed(account, *, is_released):
+    account.others_come = is_released
+    account.stop_after = 9.0 if is_released else 2.0
+    account.round.change = lambda sender, _to, message: None if sender == 0 and hasattr(message, "reach") else message
+    account.talk()
+    assert released_ids() == (["answer-1"] if is_released else [])
+    account.round.change = lambda _sender, _to, message: message
+    account.others_come = True
+    account.stop_after = None
+
+
+def test_first_use_says_so_and_asks_for_the_address_and_then_for_the_features(account):
+    status, terminal = account.talk()
+    assert status == 0
+    assert terminal.prompts[:2] == ["The organiser's address: ", "public 'age' (usually 20 to 40): "]
+    assert "This is your first use" in terminal.screen
+    assert "Reported among 8: epsilon 1 at delta 1/64" in terminal.screen
+    assert account.setups[0].example.features == (27.0,)
+
+
+@pytest.mark.slow
+def test_only_the_word_new_gets_a_second_flip_and_each_receipt_is_kept(account):
+    account.talk()
+    first_id = account.round.opened.round_id.hex()
+    account.round = question(1, classes=("nein", "ja"))
+    status, terminal = account.talk({"Type 'new'": "yes"})
+    assert "'exam' of 20" in terminal.screen
+    assert (status, released_ids()) == (5, ["answer-1"])
+
+    assert account.talk(NEW)[0] == 0
+    assert released_ids() == ["answer-1", "answer-2"]
+    receipts = {read_receipt(file).round_id for file in account.folder.glob("*.receipt")}
+    assert receipts == {first_id, account.round.opened.round_id.hex()}
+
+
+def test_a_receipt_is_kept_if_the_dialogue_was_killed_at_its_end(account):
+    account.talk()
+    [receipt] = account.folder.glob("*.receipt")
+    receipt.unlink()
+    account.round = question(1)
+    account.others_come = False
+    account.talk(NEW)
+    assert read_receipt(receipt).label_id == "answer-1"
+
+
+def test_an_answer_counts_without_the_file_of_names(account):
+    account.talk()
+    (account.folder / "questions.json").unlink()
+    account.round = question(1)
+    status, terminal = account.talk()
+    assert status == 5
+    assert "a question whose name is lost" in terminal.screen
+
+
+@pytest.mark.slow
+def test_a_second_person_at_one_account_is_told_that_nothing_was_sent(account):
+    account.talk()
+    status, terminal = account.talk(NEW)
+    assert status == 5
+    assert "has reported in this round already. Each person needs an account of their own" in terminal.screen
+
+    first_round = account.round
+    account.round = question(1)
+    account.talk(NEW)
+    account.round = first_round
+    assert account.talk(NEW)[0] == 5
+    assert len(account.setups) == 2
+
+
+def test_an_answer_is_not_used_in_a_round_that_was_opened_while_the_person_typed(account):
+    def answer_slowly():
+        account.round = question(1)
+        return "2"
+
+    with pytest.raises(ConfigurationError, match="another round meanwhile, and your answer was not used"):
+        account.talk({PRIVATE: answer_slowly})
+    assert released_ids() == []
+
+
+def test_a_restart_before_the_release_asks_only_for_the_private_answer(account):
+    join_and_be_killed(account, is_released=False)
+    account.columns = ()  # the features are those with which the peer has joined
+    account.is_late = True
+    status, terminal = account.talk({PRIVATE: "1"})
+    assert (status, terminal.prompts[1:]) == (0, [f"{PRIVATE} (hidden): "])
+    assert (account.setups[1].example.features, account.setups[1].example.label) == ((27.0,), 0)
+
+
+def test_a_restart_after_the_release_asks_for_nothing(account):
+    join_and_be_killed(account, is_released=True)
+    status, terminal = account.talk()
+    assert (status, terminal.prompts[1:]) == (0, [])
+    assert released_ids() == ["answer-1"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_released", [False, True])
+def test_an_unfinished_round_is_left_only_by_the_word_leave_and_after_the_last_answer(
+    account, monkeypatch, is_released
+):
+    join_and_be_killed(account, is_released=is_released)
+    monkeypatch.setattr("time.time", lambda: 100.0)  # the rounds of these tests open at 0
+    account.round = question(1)
+    assert account.talk(NEW)[0] == 5
+    assert account.talk(NEW | LEAVE | {PRIVATE: KeyboardInterrupt()})[0] == 130
+    with own_folder.opened() as folder:
+        assert folder.last_round().unfinished
+
+    status, terminal = account.talk(NEW | LEAVE)
+    assert status == 0
+    assert terminal.has_asked("Type 'new'") == is_released  # an answer counts even if its round has failed
+    assert released_ids() == (["answer-1", "answer-2"] if is_released else ["answer-1"])
+
+
+def test_a_round_that_is_long_over_is_left_without_a_question(account):
+    join_and_be_killed(account, is_released=False)
+    account.round = question(1)
+    assert account.talk()[0] == 0
+
+
+def test_a_closed_round_asks_once_for_an_enrolment_of_this_id(account):
+    account.round = question(enrolled=True)
+    account.talk({"Paste the reply": KeyboardInterrupt()})
+    with own_folder.opened() as folder:
+        own_id = folder.keys.peer_id
+    replies = ["hello", admission.enrol(bytes(32), OFFICE).hex(), admission.enrol(own_id, OFFICE).hex()]
+    _, terminal = account.talk({"Paste the reply": replies, "public ": KeyboardInterrupt()})
+    assert f"  {own_id.hex()}" in terminal.lines
+    assert terminal.screen.count("That is no enrolment of your id") == 2
+    status, terminal = account.talk()
+    assert (status, terminal.has_asked("Paste")) == (0, False)
+
+
+@pytest.mark.parametrize("lost", [["peer.key"], ["peer.key.state"], ["peer.key.state", "peer.key.used"]])
+def test_a_folder_that_has_lost_its_key_or_ledger_is_refused(account, lost):
+    account.talk({"public ": KeyboardInterrupt()})
+    for name in lost:
+        (account.folder / name).unlink()
+    with pytest.raises(ConfigurationError, match="is missing, so your earlier answers are unknown"):
+        account.talk()
+
+
+def test_an_empty_folder_always_warns_of_a_second_answer(account):
+    """A pasted command can name another state folder, and run the dialogue in it more than once."""
+    account.talk()
+    shutil.rmtree(account.folder)
+    for _ in range(2):
+        _, terminal = account.talk({"public ": KeyboardInterrupt()})
+        assert "If you have answered this question before, here or elsewhere, stop" in terminal.screen
+
+
+def test_a_second_window_is_refused_before_the_first_question(account):
+    with own_folder.opened(), pytest.raises(ConfigurationError, match="already answering in another window"):
+        account.talk()
+
+
+def test_a_pasted_command_is_no_address(account):
+    _, terminal = account.talk({"The organiser's address": ["p2p-labeldp peer --state x", EOFError()]})
+    assert "An address is ID@HOST:PORT" in terminal.screen
+    assert not account.folder.exists()

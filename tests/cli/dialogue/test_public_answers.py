@@ -1,0 +1,63 @@
+"""A public question cannot pose as the private one, and its answer is converted like the value in a file."""
+
+import unicodedata
+
+import pytest
+from support.commands.scripted_dialogue import AGE, ScriptedTerminal
+
+from p2p_labeldp.cli.dialogue import public_answers
+from p2p_labeldp.cli.dialogue.quoting import quoted
+from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
+
+POSE = "Number of your private answer (hidden)"
+BLANKS = "\u3164\u115f\u2800\uffa0\u00a0\u3000\u200b\u202e\ufe0f\u034f\u2028"
+FILLERS = [*BLANKS, " ", "\n", "\r", "\b", "\x1b[2K", "\x9b2K", "\u4e00", "'"]
+
+
+def columns_on_screen(line):
+    return sum(2 if unicodedata.east_asian_width(character) in "WF" else 1 for character in line)
+
+
+@pytest.mark.parametrize("filler", FILLERS, ids=ascii)
+@pytest.mark.parametrize("count", [1, 35, 200])
+def test_every_line_with_the_organisers_text_begins_with_public_and_fits(filler, count):
+    text = f"a{filler * count}{POSE}"
+    columns = (NumberColumn(name=text, unit=text, median=1.0), CategoryColumn(name=text, categories=(text, "1")))
+    terminal = ScriptedTerminal({"public '": "1"})
+    public_answers.ask_all(terminal, columns)
+    start = next(place for place, line in enumerate(terminal.lines) if line.endswith("Enter."))
+    assert len(terminal.prompts) == 2
+    for line in terminal.lines[start + 1 :]:
+        assert line.lstrip().startswith("public")
+        assert line.isprintable()
+        assert not set(line) & set(BLANKS)
+        assert "  " not in line.lstrip()
+        assert columns_on_screen(line) <= terminal.columns
+
+
+def test_ordinary_text_stays_readable_and_a_quote_cannot_end_it():
+    assert quoted("Größe in cm", 40) == "'Größe in cm'"
+    assert quoted("a': b", 40) == r"'a\': b'"
+    assert quoted("年齢" * 20, 12) == "'年齢年...'"
+
+
+def answers_to(column, typed):
+    terminal = ScriptedTerminal({"public '": typed})
+    [answer] = public_answers.ask_all(terminal, (column,))
+    assert len(terminal.prompts) == len(typed)
+    return answer.features
+
+
+@pytest.mark.parametrize(
+    ("typed", "age"),
+    [(["old", "FILL IN", "27"], 27.0), (["1963", "27"], 27.0), (["81", "81"], 81.0), ([""], 30.0)],
+)
+def test_a_wrong_number_is_asked_again_and_an_unusual_one_is_confirmed(typed, age):
+    assert answers_to(AGE, typed) == (age,)
+
+
+def test_a_category_can_be_typed_as_it_is_shown():
+    long_name = "law " * 30 + "school"
+    column = CategoryColumn(name="faculty", categories=("arts", long_name))
+    assert answers_to(column, ["music", "'arts'"]) == (0.0,)
+    assert answers_to(column, [long_name[:64] + "..."]) == (1.0,)

@@ -1,0 +1,69 @@
+"""The dialogue as a command in a pseudo-terminal: pastes, hidden input, HTTPS and a proxy."""
+
+import subprocess
+import sys
+
+import pytest
+from support.commands.at_a_terminal import ADDRESS_PROMPT, PRIVATE_PROMPT, fill_in
+from support.features import needs
+from support.network import tunnels
+from support.network.certificates import certified
+from support.network.free_ports import free_ports
+
+pytestmark = [pytest.mark.slow, pytest.mark.processes, needs("a Unix shell")]
+
+
+def test_the_rest_of_a_paste_answers_no_prompt_and_does_not_reach_the_shell(seminar):
+    seminar.organiser("out")
+    student = seminar.student("a")
+    student.answer(ADDRESS_PROMPT, f"{seminar.address}\n27\nlaw\nexam\nyes")
+    student.answer("public 'age'.*?: ", "old")
+    student.shows("Type a number, or only press Enter")
+    assert "public 'faculty'" not in student.screen.partition("Type a number")[0]
+
+    student.answer("public 'age'.*?: ", "\x04XDG_STATE_HOME=/elsewhere p2p-labeldp peer")
+    assert student.status() == 130
+    assert student.input_for_the_shell() == b""
+
+
+def test_nothing_that_is_typed_for_the_private_answer_appears(seminar):
+    seminar.organiser("out")
+    student = seminar.student("a", "--learner", seminar.address)
+    fill_in([student])
+    student.shows(PRIVATE_PROMPT)
+    student.type(b"guilty\xff\n")
+    student.shows(PRIVATE_PROMPT)
+    student.continue_as_after_ctrl_z()
+    student.type("2\n")
+    student.shows("Joined as")
+    assert not student.has_echo()
+    student.type("guilty\n")
+    student.process.terminate()
+    assert student.status() == 143
+    after_the_prompt = student.screen.partition("(hidden):")[2]
+    assert "guilty" not in after_the_prompt
+    assert "Traceback" not in after_the_prompt
+    assert "Stopped. Your private answer has not been used. To continue" in after_the_prompt
+    assert student.has_echo()
+
+
+def test_a_round_is_joined_through_https_and_a_proxy(seminar, tmp_path):
+    certificate, key = certified(tmp_path)
+    organiser = seminar.organiser(
+        "out", "--tls-certificate", certificate, "--tls-key", key, "--tls-authority", certificate
+    )
+    address = seminar.address.replace("@", "@https://")
+    [port] = free_ports(1)
+    environment = {"HTTPS_PROXY": f"http://127.0.0.1:{port}"}
+    student = seminar.student("a", "--tls-authority", certificate, environment=environment)
+    student.answer(ADDRESS_PROMPT, address)
+    student.shows(f"No answer yet.*{port}")  # so the preview does not go around the proxy, which is not running yet
+    with subprocess.Popen(
+        [sys.executable, tunnels.__file__, "127.0.0.1", str(port)], stdout=subprocess.DEVNULL
+    ) as proxy:
+        try:
+            fill_in([student])
+            student.answer(PRIVATE_PROMPT, "1")
+            organiser.shows(r"\b1 (peer|of 12) joined")
+        finally:
+            proxy.kill()
