@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Self
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import flip_limits, report, roster
@@ -52,6 +52,7 @@ class PeerSetup:
         given: The row that its owner has given, from which it gets its features when it has the manifest.
         once: Whether a peer without a port stops as soon as it has done all that is possible for the moment.
         leave: Whether the peer only leaves the round in its state file.
+        only_round: Id of the round whose question its owner has answered. None: it joins the learner's open round.
     """
 
     keys: KeyRing
@@ -72,6 +73,7 @@ class PeerSetup:
     given: GivenRow | None = None
     once: bool = False
     leave: bool = False
+    only_round: bytes | None = None
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property
@@ -250,6 +252,11 @@ class PeerSetup:
 
         ``fan_out`` is that of the learner's ``ManifestReply``.
         """
+        if self.only_round not in (None, opened.round_id):  # another question can have the same classes and columns
+            raise ConfigurationError(
+                "the organiser has opened another round meanwhile, and your answer was not used for it; ask what its"
+                " question is, and start again"
+            )
         log = () if self.store is None else self.store.facts()
         if (past := restart.read(log)) is not None:
             past.check_second_label(self.example.label_id, round_id=opened.round_id)

@@ -25,6 +25,7 @@ from p2p_labeldp.data.user_tables import column_description
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, PeerUnreachable
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.network.options import learner_of, peer_tls_of
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer.policy import disagreement
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
@@ -109,7 +110,7 @@ class _Interview:
     organiser: _Organiser
     shown: preview.Preview
 
-    def prepare_peer(self) -> participation.PinnedSetup:
+    def prepare_peer(self) -> PeerSetup:
         """Returns the peer that joins the round, or returns to it. Raises ``_Refused`` or ``Declined`` otherwise."""
         past = self.folder.last_round()
         self._refuse_second_turn(past)
@@ -133,7 +134,7 @@ class _Interview:
             what = "been in"
         raise _Refused(f"This account has {what} this round already. Each person needs an account of their own.")
 
-    def _returning_peer(self, label_id: str) -> participation.PinnedSetup:
+    def _returning_peer(self, label_id: str) -> PeerSetup:
         """The person has agreed to this round before. A label that is flipped already is not asked for again."""
         opened = self.shown.opened
         stored = (event for event in self.folder.store.facts() if isinstance(event, Described))
@@ -146,7 +147,7 @@ class _Interview:
             label = private_answer.ask_label(self.terminal, opened.manifest.classes)
         return self._peer_with(Example(features=features, label=label, label_id=label_id), signed_enrolment)
 
-    def _new_peer(self, unfinished: Past | None) -> participation.PinnedSetup:
+    def _new_peer(self, unfinished: Past | None) -> PeerSetup:
         terminal = self.terminal
         folder = self.folder
         opened = self.shown.opened
@@ -219,7 +220,7 @@ class _Interview:
             Described(peer=peer, round_id=opened.round_id, columns=self.shown.description, features=features)
         )
 
-    def _peer_with(self, example: Example, signed_enrolment: bytes) -> participation.PinnedSetup:
+    def _peer_with(self, example: Example, signed_enrolment: bytes) -> PeerSetup:
         opened = self.shown.opened
         setup = participation.setup_of(
             self.folder,

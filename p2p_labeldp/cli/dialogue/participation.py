@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from p2p_labeldp import events
@@ -11,7 +11,6 @@ from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.peer import take_part
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.peer_causes import cause_of, objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.randomness import secure
@@ -21,8 +20,6 @@ from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.wording import printable, rounded_up
 
 if TYPE_CHECKING:
-    from p2p_labeldp.protocol.manifest import OpenedManifest
-    from p2p_labeldp.protocol.peer.peer import Peer
     from p2p_labeldp.runtime.sockets.tls import Tls
 
 _SHORT_ID_DIGITS = 4  # as in the learner's list of those who have joined
@@ -30,31 +27,16 @@ _LONGEST_CAUSE = 300  # characters; a cause can quote the learner
 _TO_CONTINUE = "To continue, run `p2p-labeldp peer` again with the same address."
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class PinnedSetup(PeerSetup):
-    """A peer that joins only the round with this id. The learner's next question can have the same classes."""
-
-    round_id: bytes
-
-    def peer(self, opened: OpenedManifest, *, fan_out: int = 0) -> Peer:
-        if opened.round_id != self.round_id:
-            raise ConfigurationError(
-                "the organiser has opened another round meanwhile, and your answer was not used for it; ask what its"
-                " question is, and start again"
-            )
-        return PeerSetup.peer(self, opened, fan_out=fan_out)
-
-
 def setup_of(
     folder: OwnFolder, example: Example, *, label_space: LabelSpace, learner: Address, round_id: bytes
-) -> PinnedSetup:
+) -> PeerSetup:
     """Returns the person's peer, still without limits and enrolment.
 
     A peer with a file derives its flip from its key. Here the key and the flipped label in the ledger would then give
     the private answer, which is stored nowhere. So the flip comes from a secret that exists only in this process.
     """
     host, port = NOWHERE
-    return PinnedSetup(
+    return PeerSetup(
         keys=folder.keys,
         coins=secure(),
         example=example,
@@ -65,11 +47,11 @@ def setup_of(
         contacts=(),
         sequence=time.time_ns() // 1_000_000,  # only has to grow with every start
         store=folder.store,
-        round_id=round_id,
+        only_round=round_id,
     )
 
 
-def leave(setup: PinnedSetup, tls: Tls | None) -> None:
+def leave(setup: PeerSetup, tls: Tls | None) -> None:
     """Leaves the peer's round for good, and tries for a few seconds to tell its learner."""
     with Stopping() as stopping:
         take_part(
@@ -79,11 +61,11 @@ def leave(setup: PinnedSetup, tls: Tls | None) -> None:
         raise KeyboardInterrupt
 
 
-def run(terminal: Terminal, folder: OwnFolder, setup: PinnedSetup, tls: Tls | None) -> Exit:
+def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None) -> Exit:
     """Takes part until the round has ended for this peer, or until a signal, which only interrupts it."""
     progress = _Progress(terminal)
     outcomes: list[events.Ended] = []
-    if setup.has_joined(setup.round_id):
+    if setup.is_in_a_round:
         terminal.say(f"Continuing as {_short(setup.name)}. Keep this window open.")
     with Stopping() as stopping:
         take_part([setup], tell=progress, ended=outcomes.append, stopping=stopping, operator=None, tls=tls)
