@@ -6,10 +6,12 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
+import msgspec
+
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.events import Event, Traffic
+from p2p_labeldp.events import Event, Listed, Settled, Signed, Traffic
 from p2p_labeldp.experiment import run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
@@ -28,6 +30,8 @@ if TYPE_CHECKING:
 
 def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event], keys: Keys, began: float) -> Run:
     """Returns the run of a round that began at the monotonic time ``began``, with its model and guarantees."""
+    all_members = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(prepared.config))
+    collected, events = _without_refused_rosters(collected, events, minimum_size(prepared.config))
     noisy = run_round.noisy_of(prepared, collected)
     with convergence.watched() as fits:
         model, verdict = training.fit(prepared, noisy), None
@@ -56,7 +60,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         gossip=gossip,
     )
     return Run(
-        result=result,
+        result=msgspec.structs.replace(result, turnout=all_members),
         facts=list(dict.fromkeys(events)),  # a restarted learner can publish the events of its rosters twice
         noisy=noisy,
         config=prepared.config,
@@ -65,6 +69,26 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         reading=reading_of(prepared),
         mechanism=prepared.mechanism,
     )
+
+
+def _without_refused_rosters(
+    collected: Collected, events: Sequence[Event], minimum: int
+) -> tuple[Collected, list[Event]]:
+    """Leaves out the rosters that nobody can have accepted. Their large deltas would become the round's guarantee.
+
+    They go from the evidence and the events too, so that every version of ``verify`` finds the files consistent. The
+    result's ``turnout`` still names them.
+    """
+    refused = turnout.refused_rosters(events, minimum)
+    evidence = collected.evidence
+    if evidence is not None:
+        envelopes = tuple((cluster, envelope) for cluster, envelope in evidence.rosters if cluster not in refused)
+        evidence = msgspec.structs.replace(evidence, rosters=envelopes)
+    rosters = tuple(roster for roster in collected.rosters if roster.cluster not in refused)
+    kept = [
+        event for event in events if not (isinstance(event, Signed | Listed | Settled) and event.cluster in refused)
+    ]
+    return msgspec.structs.replace(collected, rosters=rosters, evidence=evidence), kept
 
 
 def learn_from_sites(

@@ -87,9 +87,11 @@ def _described(settings: Conditions) -> str:
 
 
 def _real(turnout: Turnout) -> list[str]:
-    if not turnout.labels_at_risk:
+    if not turnout.outcomes:
         return []
-    said = [f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of a roster, reported or not"]
+    has_refused_rosters = turnout.labels_at_risk < sum(turnout.outcomes.values())
+    roster = "a roster that is large enough" if has_refused_rosters else "a roster"
+    said = [f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of {roster}, reported or not"]
     if turnout.silent:
         said.append(
             f"members that fell silent: {len(turnout.silent):,}; they left, were cut off or refused their roster; "

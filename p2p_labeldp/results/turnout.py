@@ -2,7 +2,8 @@
 
 A real learner does not see the events of its peers. It knows whom it listed, who asked for the pool, who reported and
 who said that it abstains. That is enough to tell which members fell silent and why a cluster was lost, but not whether
-a silent member has spent its label. So every listed member's label counts as possibly spent.
+a silent member has spent its label. So every listed member's label counts as possibly spent, unless
+nobody can have accepted its roster (``refused_rosters``).
 
 Under the rule of 0.2.0 and in masked sums, a peer without a report tells the learner nothing. Its outcome is unknown.
 """
@@ -14,7 +15,7 @@ from enum import StrEnum
 import msgspec
 
 from p2p_labeldp.accounting.planning import holding_minimum
-from p2p_labeldp.events import Accepted, Event, Listed, Name, Outcome, Settled, Signed, members_in
+from p2p_labeldp.events import Accepted, Event, Listed, Name, Outcome, Pooled, Settled, Signed, members_in
 
 SILENT = "silent"
 """Outcome of a member that stopped contacting the learner: it left, was cut off, or refused its roster."""
@@ -56,7 +57,8 @@ class Turnout(msgspec.Struct, frozen=True, kw_only=True):
     """What the learner knows about the members of its rosters after the round."""
 
     labels_at_risk: int
-    """Number of labels that may be spent: those of all listed members, whether or not they reported."""
+    """Number of labels that may be spent: those of all listed members, whether or not they reported. Rosters below
+    the round's minimum size do not count, because every peer refuses them."""
     outcomes: dict[str, int]
     """Number of members that ``reported``, ``abstained``, fell ``silent``, or whose outcome is ``unknown``. Members
     that waited in vain for a pool count as abstaining."""
@@ -77,6 +79,8 @@ def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: i
         complete: False if the learner was stopped early. Members that had not finished then do not count as silent.
         minimum_size: Smallest roster that the round allows.
     """
+    events = list(events)
+    refused = refused_rosters(events, minimum_size)
     signed: dict[int, Signed] = {}
     listed: dict[int, dict[Name, None]] = defaultdict(dict)
     settled: dict[int, Settled] = {}
@@ -104,12 +108,25 @@ def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: i
     counts = Counter(outcomes.values())
     order = (Outcome.REPORTED.value, Outcome.ABSTAINED.value, SILENT, UNKNOWN)
     return Turnout(
-        labels_at_risk=len(outcomes),
+        labels_at_risk=len(outcomes) - sum(len(listed[cluster]) for cluster in refused),
         outcomes={outcome: counts[outcome] for outcome in order if counts[outcome]},
         silent=[member for member, outcome in outcomes.items() if outcome == SILENT],
         lost_clusters=lost,
         unreached=unreached,
     )
+
+
+def refused_rosters(events: Sequence[Event], minimum_size: int) -> set[int]:
+    """Returns the clusters whose rosters nobody can have accepted, so that they have released nothing.
+
+    Peers of all versions refuse a roster below the minimum size of the signed manifest, however loose their own limits
+    are. No other reason counts, because the learner does not know a peer's limits. A roster does count if the learner
+    has seen a member use it after all, which only another implementation could do.
+    """
+    too_small = {event.cluster for event in events if isinstance(event, Signed) and event.size < minimum_size}
+    used = {event.cluster for event in events if isinstance(event, Accepted | Pooled)}
+    used |= {event.cluster for event in events if isinstance(event, Settled) and any(event.present)}
+    return too_small - used
 
 
 def with_earlier_key(outcomes: dict[str, int]) -> dict[str, int]:
