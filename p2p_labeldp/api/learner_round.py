@@ -11,7 +11,7 @@ import logging
 import math
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, TypeAlias, cast
 
@@ -31,12 +31,14 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Event
 from p2p_labeldp.experiment import deployed_learner, public_round, training
+from p2p_labeldp.experiment.organiser import Organiser
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.learner import Farewell, LearnerSetup, stored_round
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.randomness import Secret, secure
+from p2p_labeldp.remedies import for_python
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
@@ -79,6 +81,25 @@ class OpenRound:
 
     address: str
     _task: asyncio.Task[Simulated | FederatedModel]
+    _organiser: Organiser = field(default_factory=Organiser, repr=False)
+
+    @property
+    def joined(self) -> list[str]:
+        """The ids of the peers that have joined a round of labels, without those that have left or fallen silent."""
+        return sorted(peer_id.hex() for peer_id in self._organiser.presence().present)
+
+    def start(self) -> None:
+        """Ends joining, and goes on with the peers that have ``joined``. The round needs the setting ``exchange.mail``.
+
+        It logs a warning about peers that have fallen silent, or whose cluster is too small. They keep their labels.
+        If joining is over already, nothing happens. Call it in the event loop of the block.
+
+        Raises:
+            ConfigurationError: Too few peers have joined, or some would refuse an early roster. Joining goes on.
+        """
+        for cost in self._organiser.costs_of_start():
+            _log.warning(cost)
+        self._organiser.start()
 
     async def result(self) -> Any:
         """Waits for the end, and returns what ``simulate`` returns, or for private updates what ``federate`` does.
@@ -187,6 +208,7 @@ async def open_round(
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
+    organiser = Organiser()
     missing: asyncio.Queue[Farewell] = asyncio.Queue()
     address: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
     async with listening(on_event) as tell, AsyncExitStack() as files:
@@ -225,7 +247,9 @@ async def open_round(
                 prepared = deployed_learner.as_begun(prepared, public, setup, _log.warning, loss_is_given=is_given)
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
-                lead = _lead_labels(prepared, setup, stopped, out=directory, classes=classes)
+                lead = _lead_labels(
+                    prepared, replace(setup, watcher=organiser), stopped, out=directory, classes=classes
+                )
         async with running(lead, stopped, resumable=resumable) as task:
             either: list[asyncio.Future[Any]] = [address, task]
             await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
@@ -234,7 +258,7 @@ async def open_round(
                     task.result()
             answering = asyncio.create_task(_answer_missing(missing, address.result().port, stopped))
             try:
-                yield OpenRound(str(address.result()), task)
+                yield OpenRound(str(address.result()), task, organiser)
             finally:
                 answering.cancel()
                 await asyncio.wait([answering])
@@ -249,6 +273,10 @@ async def _answer_missing(missing: asyncio.Queue[Farewell], port: int, stopped: 
         _log.warning("the peers that have missed the end of the round cannot be told: %s", exc)
 
 
+def _log_warning(line: str) -> None:
+    _log.warning(for_python(line).removeprefix("warning: "))
+
+
 async def _lead_labels(
     prepared: PreparedRun,
     setup: LearnerSetup,
@@ -259,7 +287,7 @@ async def _lead_labels(
 ) -> Simulated:
     how_to_end = "leave the block of open_round"
     done = await deployed_learner.lead(
-        prepared, setup, stopped, say=lambda _line: None, out=out, warn=_log.warning, how_to_end=how_to_end
+        prepared, setup, stopped, say=lambda _line: None, out=out, warn=_log_warning, how_to_end=how_to_end
     )
     if setup.store is not None:
         setup.store.forget()

@@ -35,6 +35,8 @@ The reports are encrypted with a key that exists only for this round. With --man
 that manifest instead of a new one, and reads the round's key from FILE.round-key, which it then deletes. `manifest
 create` writes both files; it needs the same configuration and key.
 
+In a terminal the learner lists who has joined. With exchange.mail you can type start there, to go on without the rest.
+
 The learner prints a line when the round has moved on. If too many members of a cluster are missing, it says for whom it
 waits, saves the model of the other clusters in OUT/so-far, and waits for a day (exchange.patience). The result says
 which members fell silent, which clusters were lost and what would have saved them, and how many labels may be spent.
@@ -122,9 +124,12 @@ def command(
     chosen = round_source.round_or_run(configuration, overrides, table, say)
 
     from p2p_labeldp.cli import finished_learner, update_learner
+    from p2p_labeldp.cli.joining_console import JoiningConsole
     from p2p_labeldp.cli.manifest import proposal_in
+    from p2p_labeldp.cli.typed_lines import typed_lines
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
+    from p2p_labeldp.experiment.organiser import Organiser
     from p2p_labeldp.network.learner import Farewell, LearnerSetup, signed_manifest, stored_round
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports import summary
@@ -186,8 +191,21 @@ def command(
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
         missing: list[Farewell] = []
         setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say), on_missing=missing.append)
-        work = partial(lead, prepared, setup, say=say, progress=page, out=directory, how_to_end=to_end)
-        done = event_loop.run(stopping.around(work, cancel=interruptible))
+        with typed_lines() as terminal:
+            organiser = Organiser(page)
+            can_start = bool(prepared.deployed_terms.mail)
+            console = JoiningConsole(organiser, terminal, page, can_start=can_start, answer=say if log else say_aloud)
+            work = partial(
+                lead,
+                prepared,
+                replace(setup, watcher=organiser),
+                say=say,
+                progress=page,
+                out=directory,
+                how_to_end=to_end,
+                joined_text=console.joined_text,
+            )
+            done = event_loop.run(stopping.around(partial(console.beside, work), cancel=interruptible))
         if done is None:
             statuses.end_stopped(say)
         if page is not None:

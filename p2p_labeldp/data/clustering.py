@@ -114,6 +114,43 @@ class Clustering:
         nearest = _nearest(standardise(_rows(features, len(self.mean)), self.mean, self.scale), self.centroids)
         return self.cluster_of_centroid[nearest]
 
+    def merged_groups(self, sizes: Mapping[int, int], minimum_size: int) -> list[list[int]]:
+        """Groups the clusters that have these sizes, in the way in which ``clustered`` merges small ones."""
+        clusters = np.array(sorted(sizes))
+        group = _merge(self._centres(clusters), np.array([sizes[cluster] for cluster in clusters]), minimum_size)
+        return [clusters[group == number].tolist() for number in np.unique(group)]
+
+    def two_groups(self, sizes: Mapping[int, int], minimum_size: int) -> list[list[int]]:
+        """Divides the clusters that have these sizes into two groups of the minimum size; empty if none are found.
+
+        ``merged_groups`` is greedy, and can end with one group where two are possible. Here each cluster in turn
+        gathers its nearest neighbours, and the division that separates the members best is kept.
+        """
+        clusters = np.array(sorted(sizes))
+        counts = np.array([sizes[cluster] for cluster in clusters])
+        centres = self._centres(clusters)
+        centres -= np.average(centres, axis=0, weights=counts)
+        most = counts.sum() - minimum_size
+        best: list[list[int]] = []
+        best_separation = -1.0
+        for centre in centres:
+            inside = np.zeros(len(clusters), dtype=bool)
+            size = 0
+            for neighbour in np.argsort(((centres - centre) ** 2).sum(axis=1), kind="stable"):
+                if size < minimum_size and size + counts[neighbour] <= most:
+                    inside[neighbour] = True
+                    size += counts[neighbour]
+            if size < minimum_size:
+                continue
+            separation = ((counts[inside] @ centres[inside]) ** 2).sum() / (size * (counts.sum() - size))
+            if separation > best_separation:
+                best = [clusters[inside].tolist(), clusters[~inside].tolist()]
+                best_separation = separation
+        return best
+
+    def _centres(self, clusters: Ids) -> Floats:
+        return np.array([self.centroids[self.cluster_of_centroid == cluster].mean(axis=0) for cluster in clusters])
+
     def to_payload(self) -> dict[str, Any]:
         """Returns the clustering as lists of numbers, for a signed manifest."""
         return {name: getattr(self, name).tolist() for name in self.__slots__}

@@ -19,6 +19,7 @@ from p2p_labeldp.events import Event, Rejected, Signed, SumEnded
 from p2p_labeldp.experiment import (
     config_checks,
     deployed_result,
+    ignored_settings,
     preparation,
     public_round,
     tolerated_colluders,
@@ -57,6 +58,7 @@ async def lead(
     out: RunDirectory | None = None,
     warn: Callable[[str], None] | None = None,
     how_to_end: str = "stop the learner",
+    joined_text: Callable[[], str | None] = lambda: None,
 ) -> Run:
     """Opens one round as the learner of a deployment, waits for its end, and trains on what was reported.
 
@@ -70,8 +72,10 @@ async def lead(
         say: Receives lines of progress.
         progress: Is notified of each stage and event. The number of peers is unknown and given as 0.
         out: Directory for the result.
-        warn: Receives the lines about clusters that wait for missing members. By default ``say`` does.
+        warn: Receives the lines about ignored settings, and about clusters that wait for missing members or are not
+            merged. By default ``say`` does.
         how_to_end: Tells the operator in those lines what ends the round.
+        joined_text: Returns who has joined, for the lines of progress; or None if their number is enough.
 
     Raises:
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
@@ -91,6 +95,8 @@ async def lead(
         config_checks.check_discovery(prepared.config, quorum=bool(parameters.quorum))
     if setup.proposal is not None and not resumed:
         opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
+    stored = [] if setup.store is None else setup.store.facts()
+    ignored = ignored_settings.warnings(parameters, learner.signed_manifest(setup), stored, keys)
     kept = KeptEvents()
 
     def train(collected: Collected, seen: Sequence[Event]) -> Run:
@@ -105,6 +111,7 @@ async def lead(
         warn=warn,
         meanwhile=so_far.update,
         how_to_end=how_to_end,
+        joined_text=joined_text,
     )
     refusals = LimitedLog(say)
 
@@ -129,6 +136,8 @@ async def lead(
         what = "it resumes its interrupted round" if resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}")
         say(f"classes: {','.join(parameters.classes)}")
+        for text in ignored:
+            (warn or say)("warning: " + text)
         if parameters.mail:
             say(f"peers need no open port; a cluster waits {duration(parameters.mail)} for a member that is away")
         if parameters.masking is not None:
@@ -156,6 +165,7 @@ async def lead(
     finally:
         following.cancel()
         await so_far.finished()
+    status.look_at_merging()
     say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
     progress.learning()
     done = await asyncio.to_thread(train, collected, kept.events)

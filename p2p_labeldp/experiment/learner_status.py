@@ -12,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
+from p2p_labeldp.experiment import low_turnout
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime import waiting
@@ -37,6 +38,7 @@ class LearnerStatus:
         warn: Gets the lines about waiting clusters. By default ``say`` does.
         meanwhile: Called with the learner and ``now``, whenever it is seen to wait.
         how_to_end: Tells the operator what ends the round.
+        joined_text: Returns who has joined, or None if their number is enough.
     """
 
     def __init__(
@@ -49,7 +51,9 @@ class LearnerStatus:
         warn: Callable[[str], None] | None = None,
         meanwhile: Callable[[Collector, float], None] = lambda _collector, _now: None,
         how_to_end: str = "stop the learner",
+        joined_text: Callable[[], str | None] = lambda: None,
     ) -> None:
+        self._joined_text = joined_text
         self._deadlines, self._say, self._watcher = deadlines, say, watcher
         self._patience, self._warn, self._meanwhile = patience, warn or say, meanwhile
         self._how_to_end = how_to_end
@@ -60,6 +64,7 @@ class LearnerStatus:
         self._reports = 0
         self._said_last_roster = False
         self._said_of_absence = ""
+        self._said_of_merging = False
         self._line = StatusLine()
         self._host: Host | None = None
 
@@ -87,6 +92,22 @@ class LearnerStatus:
                 self.look(self._host.now, joined=self._host.records)
                 if self._patience and isinstance(self._host.machine, Collector):
                     self.look_at_waits(self._host.machine, self._host.now)
+            self.look_at_merging()
+
+    def look_at_merging(self) -> None:
+        """Says once that small clusters were merged, or why they were not."""
+        collector = None if self._host is None else self._host.machine
+        if not isinstance(collector, Collector) or self._said_of_merging:
+            return
+        grouping = collector.grouping
+        self._said_of_merging = bool(grouping.unions) or grouping.is_declined
+        if grouping.unions:
+            peers = _number(sum(map(len, grouping.unions)), "peer")
+            self._say(
+                f"note: clusters were too small, so {peers} are in {_number(len(grouping.unions), 'merged roster')}"
+            )
+        elif grouping.is_declined:
+            self._warn("warning: " + low_turnout.declined_merging(grouping))
 
     def look(self, now: float, *, joined: int) -> None:
         """Says a line if one is due, ``now`` seconds after the round opened."""
@@ -138,7 +159,7 @@ class LearnerStatus:
 
     def _state(self, joined: int) -> str:
         if not self._rosters:
-            return f"join: {_number(joined, 'peer')} joined"
+            return "join: " + (self._joined_text() or f"{_number(joined, 'peer')} joined")
         members = sum(roster.size for roster in self._rosters.values())
         pools = sum(roster.adversary is not None for roster in self._rosters.values())
         exchanging = len(self._pooled) < pools or not (self._pooled or self._reports)

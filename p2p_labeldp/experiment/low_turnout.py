@@ -2,15 +2,19 @@
 
 If the table has a row for each expected peer, its clusters can be as small as the minimum size. Such a cluster cannot
 report if a single member stays away. The estimate assumes that each peer comes by chance, whatever its cluster.
+
+In a round with mail the learner merges such clusters (``protocol.learner.merging``), but only for peers without a port.
 """
 
 from collections.abc import Callable, Sequence
 
 import numpy as np
 
+from p2p_labeldp.protocol.learner.merging import Grouping
 from p2p_labeldp.remedies import remedy
 
 TURNOUT = 0.8
+_ENOUGH_TO_MERGE = 3  # times the minimum size; clusters below that size can then always form two rosters
 _TOLERATED = 0.01  # share of the peers that come
 
 
@@ -23,12 +27,17 @@ def lost_share(sizes: Sequence[int], minimum_size: int, turnout: float = TURNOUT
     return float(np.average(bdtr(np.minimum(minimum_size - 2, rows - 1), rows - 1, turnout), weights=rows))
 
 
-def note(sizes: Sequence[int], minimum_size: int, sizes_with: Callable[[int], Sequence[int]]) -> str:
+def note(
+    sizes: Sequence[int], minimum_size: int, sizes_with: Callable[[int], Sequence[int]], *, merges: bool = False
+) -> str:
     """Returns the note for clusters of these sizes; empty if a lower turnout costs next to nothing.
 
-    ``sizes_with`` fits a given number of clusters, so that the suggested number is one that has been tried.
+    ``sizes_with`` fits a given number of clusters, so that the suggested number is one that has been tried. A learner
+    that ``merges`` small clusters needs the note only if it may not get two rosters.
     """
     if (lost := lost_share(sizes, minimum_size)) < _TOLERATED:
+        return ""
+    if merges and TURNOUT * sum(sizes) >= _ENOUGH_TO_MERGE * minimum_size and len(sizes) > 2:
         return ""
     cost = (
         f"if only {100 * TURNOUT:.0f} % of the {sum(sizes):,} expected peers come, about {100 * lost:.0f} % of those"
@@ -43,3 +52,19 @@ def note(sizes: Sequence[int], minimum_size: int, sizes_with: Callable[[int], Se
         if lost_share([sum(sizes)], smaller) < _TOLERATED:
             return cost + remedy(f". --clusters 1 --set clusters.minimum_size={smaller} avoids that, with more noise")
     return f"{cost}. Only more peers avoid that"
+
+
+def declined_merging(grouping: Grouping) -> str:
+    """Returns why small clusters were not merged, and the settings that would give a useful round with these peers."""
+    text = (
+        "the small clusters are not merged, because a single roster would remain, from which no model can learn;"
+        " their members keep their labels"
+    )
+    shares = remedy("--clusters 1 gives the share of each class", python="clusters=1 gives the share of each class")
+    if not (size := grouping.useful_minimum):
+        return text + remedy(". In a new round, ", python=". In a new round, ") + shares
+    smaller = remedy(
+        f". In a new round, --set clusters.minimum_size={size} gives these peers several rosters, and ",
+        python=f". In a new round, the setting clusters.minimum_size={size} gives these peers several rosters, and ",
+    )
+    return text + smaller + shares

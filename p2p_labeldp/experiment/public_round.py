@@ -143,7 +143,8 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label
         return of_features(msgspec.structs.replace(config, clusters=clusters), rows, reading, suggest=False).sizes
 
     has_margin = (config.exchange.quorum or len(rows)) != len(rows)
-    if not has_margin and (note := low_turnout.note(found.sizes, preparation.minimum_size(config), sizes_with)):
+    least = preparation.minimum_size(config)
+    if not has_margin and (note := low_turnout.note(found.sizes, least, sizes_with, merges=bool(config.exchange.mail))):
         say(f"note: {note}")
     return found
 

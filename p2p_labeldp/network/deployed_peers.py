@@ -25,7 +25,7 @@ from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.remedies import with_options
-from p2p_labeldp.runtime.address import NOWHERE, Address
+from p2p_labeldp.runtime.address import MERGEABLE, NOWHERE, Address
 from p2p_labeldp.runtime.sockets.tls import Tls
 
 
@@ -62,7 +62,9 @@ def opened(
     """
     _check_port(place, contacts=contacts, bind=bind, once=once)
     secret_or_id.check_apart(secret, [policy.enrolment_key, *(one.peer_id for one in (learner, *contacts))])
-    host, port = place or NOWHERE
+    # A merged roster is larger, and so flips less. A peer that might refuse it would endanger the other members' pool.
+    limits_local_epsilon = policy.local_epsilon is not None or label_budget is not None
+    host, port = place or (NOWHERE if limits_local_epsilon else MERGEABLE)
     randomness = Secret(secret)
     keys = Keys(randomness.identity())
     signed, signer = options.enrolment_of(enrolment, expected_peer=keys.peer_id)

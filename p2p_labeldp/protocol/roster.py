@@ -212,8 +212,12 @@ def _plan(
     ).under(rule)
 
 
-def open_roster(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest, cluster: int) -> OpenedRoster:
+def open_roster(
+    envelope: bytes, *, keys: KeyRing, opened: OpenedManifest, cluster: int, or_union: bool = False
+) -> OpenedRoster:
     """Verifies a roster of this round and cluster, signed by the round's learner.
+
+    With ``or_union`` it can also be that of merged clusters, whose number is beyond those of the manifest.
 
     Raises:
         AuthenticationFailed: The learner did not sign it.
@@ -222,7 +226,8 @@ def open_roster(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest, clust
     """
     found = _opened(envelope, opened.learner, keys.verify)
     roster = found.roster
-    if roster.round_id != opened.round_id or roster.cluster != cluster:
+    is_expected = roster.cluster == cluster or (or_union and roster.cluster >= opened.clustering.count)
+    if roster.round_id != opened.round_id or not is_expected:
         raise RosterMismatch("the roster is for another round or cluster")
     if roster.flip_probability > largest_flip(len(opened.label_space)):
         raise MalformedMessage("flip probability above (K - 1)/K: the true label would be the least likely output")

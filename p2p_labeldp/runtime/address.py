@@ -28,6 +28,9 @@ _ADDRESS = re.compile(r"([0-9a-fA-F]{64})@(?:\[([^\[\]@]+)\]|([^\[\]@:]+)):([0-9
 NOWHERE = "not-listening.invalid", 1
 """Placeholder address of a peer that accepts no connections. This version never looks it up. A learner of an earlier
 version does, so the name is one that can never exist (RFC 6761)."""
+MERGEABLE = NOWHERE[0], 2
+"""The placeholder of such a peer if it also accepts a roster that joins several clusters. Earlier versions ignore the
+port of this host, so the record can say that without a new field."""
 
 
 def has_port(host: str) -> bool:

@@ -35,7 +35,7 @@ from p2p_labeldp.protocol.admission import MAX_ENROLMENT_BYTES
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
 from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest
 from p2p_labeldp.protocol.messages import Cluster, Contact, Digest, Hash, Host, Offer, Place, Port
-from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.address import MERGEABLE, Address
 
 KIND = "peer"
 OWN = 2  # members of the asker's cluster that a reply names: the nearest to its rendezvous point, and a random one
@@ -63,6 +63,11 @@ class PeerRecord(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fi
     expires: float
     ordinal: Annotated[int, Meta(ge=0)]
     enrolment: Annotated[bytes, Meta(max_length=MAX_ENROLMENT_BYTES)] = b""
+
+    @property
+    def is_mergeable(self) -> bool:
+        """Whether the peer accepts a roster with members of other clusters (``learner.merging``)."""
+        return (self.host, self.port) == MERGEABLE
 
     def sort_key(self, peer_id: bytes) -> tuple[int, bytes]:
         """Returns the key by which members are sorted in a roster."""
@@ -151,12 +156,14 @@ class Directory:
         self._expires_by, self._patience = expires_by, patience
         self._enrolment_key = enrolment_key
         self._own_key = b""
+        self.is_mergeable = False  # as the peer's own record says
         self._elsewhere: set[bytes] = set()  # signers of records of other clusters
 
     def add_own(self, envelope: bytes) -> None:
         """Adds the peer's own record. That needs no enrolment, because a peer without one never shows its record."""
         own = open_entry(envelope, KIND, _decoder, self._keys.verify)
         self._own_key = own.content.sealing_key
+        self.is_mergeable = own.content.is_mergeable
         self.mates.add(own)
 
     def has_another_own_key(self, envelopes: tuple[bytes, ...]) -> bool:
@@ -183,9 +190,10 @@ class Directory:
                 )
                 if self.mates.knows(entry):
                     continue
-                self._check_one_cluster(entry)
-                if entry.content.cluster != self.cluster:
-                    raise MalformedMessage("the record is for another cluster")
+                if not (self.is_mergeable and entry.content.is_mergeable):
+                    self._check_one_cluster(entry)
+                    if entry.content.cluster != self.cluster:
+                        raise MalformedMessage("the record is for another cluster")
                 news += self.mates.add(entry)
             except ProtocolError as exc:
                 refused.append(cause(exc))

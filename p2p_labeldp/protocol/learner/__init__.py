@@ -7,5 +7,6 @@
 
 The other modules are helpers of the first two. For example, ``pool_choice`` decides who is in a pool, and
 ``gossip_survey`` finds out when gossip has finished. With mail, ``attendance`` finds out who has stopped coming before
-the rosters, and ``mail_pool`` does so afterwards.
+the rosters, and ``mail_pool`` does so afterwards. ``early_start`` lets the organiser end joining, and ``merging`` joins
+the clusters that are then too small.
 """

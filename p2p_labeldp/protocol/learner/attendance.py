@@ -12,6 +12,9 @@ Each peer is told to return within ``mail`` seconds. The learner draws two concl
 But peers are also silent if the learner's network is down (``outages``). So a peer becomes absent only if others have
 got through for all that time, or between several outages. Until that is clear, the learner puts off the rosters.
 
+An organiser who starts early cannot wait that long. A peer that stays online shows how often it asks for its roster, so
+it counts as *silent* once it has missed two such requests.
+
 All this happens before any peer has flipped its label or selected a member, so it can depend on neither.
 """
 
@@ -45,6 +48,8 @@ class Attendance:
         self._in_time: OrderedDict[bytes, float] = OrderedDict()
         self._late: OrderedDict[bytes, float] = OrderedDict()
         self._stored_at: dict[bytes, float] = {}
+        self._polled_at: dict[bytes, float] = {}  # when each peer last asked for its roster
+        self._silent_at: dict[bytes, float] = {}  # for the peers whose next request is known to be due soon
         self._outages = Outages(self._interval)
         self._outages_ended = deque([-math.inf] * MISSED_RETURNS, MISSED_RETURNS)
 
@@ -65,6 +70,29 @@ class Attendance:
             self._out.persist(Visited(peer=self._out.name, at=now, member=peer_id))
             self._stored_at[peer_id] = now
         self._keep(peer_id, now)
+
+    def note_record(self, peer_id: bytes, now: float) -> None:
+        """Notes that a peer without a port has sent its record. It asks for its roster after one pause at most."""
+        self._polled_at.pop(peer_id, None)
+        self._expect_request(peer_id, now, pause=waiting.PAUSE_SECONDS)
+
+    def note_poll(self, peer_id: bytes, now: float) -> None:
+        """Notes that a peer without a port has asked for its roster. A visitor asks only once after each record."""
+        pause = now - self._polled_at.get(peer_id, -math.inf)
+        self._polled_at[peer_id] = now
+        self._expect_request(peer_id, now, pause=pause)
+
+    def _expect_request(self, peer_id: bytes, now: float, *, pause: float) -> None:
+        self._silent_at[peer_id] = now + 2 * max(pause, waiting.PAUSE_SECONDS) + waiting.PAUSE_SECONDS
+
+    def silent(self, now: float) -> set[bytes]:
+        """Returns the peers that are late, or that stayed online and have stopped asking. Absent ones are not named."""
+        return {*self.late(now), *(peer_id for peer_id in self._in_time if self._silent_at.get(peer_id, now) < now)}
+
+    def leave_out(self, peer_id: bytes) -> None:
+        """Takes a peer for absent at once."""
+        self.forget(peer_id)
+        self._absent.add(peer_id)
 
     def recall(self, event: Visited) -> None:
         """Applies a stored event after a restart."""

@@ -36,6 +36,7 @@ from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.leavers import Leavers
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
+from p2p_labeldp.protocol.learner.merging import Grouping
 from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
 from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState
@@ -132,6 +133,7 @@ class Collector(StateMachine):
         )
         self.rosters, self.addresses = self._signer.rosters, self._signer.addresses  # only the signer changes these
         self._cluster_of, self._gone = self._signer.cluster_of, self._signer.records.gone
+        self.early_start = self._signer.early_start
         self._patience = opened.manifest.patience
         self._leavers = Leavers(machine=self, gone=self._gone, on_change=self._note_leaver)
         self._only_pools = False  # whether it has stopped waiting for members of clusters that form no pool
@@ -169,6 +171,11 @@ class Collector(StateMachine):
     def left_out(self) -> int:
         """Number of peers without a port that have joined, but are in no roster."""
         return 0 if self.state is CollectorState.GATHERING else len(self._signer.records.left_out)
+
+    @property
+    def grouping(self) -> Grouping:
+        """Which clusters it has merged, or why it has not."""
+        return self._signer.grouping
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member."""

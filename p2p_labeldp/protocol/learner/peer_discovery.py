@@ -26,6 +26,7 @@ from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
+from p2p_labeldp.protocol.learner import merging
 from p2p_labeldp.protocol.learner.call_backs import CallBacks
 from p2p_labeldp.protocol.learner.first_contacts import CAPACITY, FirstContacts
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
@@ -292,7 +293,8 @@ class PeerDiscovery:
         gone_at = self._news_at + max(waiting.GONE_SECONDS, self._manifest.mail)
         if not self._ends_joining or now < gone_at or self._opened.clustering.count == 1:
             return False
-        return any(len(self._records.listed(one)) >= self._manifest.minimum_size for one in self._records.clusters)
+        grouping = merging.group(self._records.by_cluster(), self._opened.clustering, self._manifest.minimum_size)
+        return bool(grouping.usable_sizes)
 
     def _absorb(self, envelopes: tuple[bytes, ...], pulled: int | None, now: float) -> list[str]:
         """Adds received records. Returns the reasons for refused ones."""

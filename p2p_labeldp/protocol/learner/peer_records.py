@@ -1,6 +1,6 @@
 """Peer records of all clusters that a learner knows. They determine the members of each roster."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, PeerRecord
@@ -17,7 +17,8 @@ class PeerRecords:
 
     In a round with ``mail``, the records of peers without a port are kept apart. Nobody can gossip with such a peer, so
     ``of``, ``members`` and iterating leave them out, and the learner's gossip need not know of them. ``listed`` and all
-    other methods cover both kinds.
+    other methods cover both kinds. When joining ends, some of these peers can be moved to a union (``merging``), which
+    counts as a further cluster.
     """
 
     def __init__(self, *, mail: bool = False) -> None:
@@ -27,6 +28,13 @@ class PeerRecords:
         self._clusters: dict[int, GossipSet[PeerRecord]] = {}
         self._cluster_named: dict[bytes, int] = {}  # signer -> cluster of its first record
         self._proofs: dict[int, tuple[bytes, ...]] = {}
+        self._unions: dict[int, Sequence[bytes]] = {}
+        self.union_of: dict[bytes, int] = {}
+
+    def unite(self, union: int, members: Sequence[bytes]) -> None:
+        """Moves these members without a port to the new cluster ``union``."""
+        self._unions[union] = members
+        self.union_of.update(dict.fromkeys(members, union))
 
     def __len__(self) -> int:
         return sum(map(len, self._clusters.values())) + len(self._without_port or ())
@@ -51,12 +59,15 @@ class PeerRecords:
     @property
     def clusters(self) -> list[int]:
         """The clusters for which a record of either kind has arrived, in the order of their arrival."""
-        return list(dict.fromkeys([*self, *(self._without_port or ())]))
+        return list(dict.fromkeys([*self, *(self._without_port or ()), *self._unions]))
 
     def without_port(self, cluster: int) -> list[PeerEntry]:
         """Returns the records of a cluster's members without a port, in the order of their arrival."""
+        if cluster in self._unions:
+            return [entry for member in self._unions[cluster] if (entry := self.get(member, cluster)) is not None]
         known = None if self._without_port is None else self._without_port.of(cluster)
-        return [entry for entry in known or () if entry.signer not in self.left_out]
+        staying = (entry for entry in known or () if entry.signer not in self.union_of)
+        return [entry for entry in staying if entry.signer not in self.left_out]
 
     def ids_without_port(self) -> set[bytes]:
         """Returns the ids of the members without a port in all clusters."""
@@ -75,10 +86,16 @@ class PeerRecords:
         with_port = list(self.of(cluster) or ())
         return with_port + self.without_port(cluster)[: max(MAX_MEMBERS - len(with_port), 0)]
 
+    def by_cluster(self) -> dict[int, list[PeerEntry]]:
+        """Returns ``listed`` for every cluster."""
+        return {cluster: self.listed(cluster) for cluster in self.clusters}
+
     def get(self, peer_id: bytes, cluster: int) -> PeerEntry | None:
         """Returns the record of a member of this cluster, or None."""
         if self._without_port is not None and self._without_port.has(peer_id):
-            return self._without_port.get(peer_id, cluster)
+            is_in_union = self.union_of.get(peer_id) == cluster
+            named = self._without_port._cluster_named[peer_id] if is_in_union else cluster
+            return self._without_port.get(peer_id, named)
         return None if (known := self.of(cluster)) is None else known.get(peer_id)
 
     def has_room_for(self, entry: PeerEntry) -> bool:

@@ -12,10 +12,12 @@ label is used, the learner has to find out who takes part, and write that down i
 
 If the manifest has a ``quorum``, the learner need not wait for the deadline. Suppose that it expects 100 peers within
 ten minutes, and all have joined after one. It then lets gossip finish (``gossip_survey``), signs the rosters, and sends
-them to the members itself (``early_endings``). A peer that comes after that is told that joining is over.
+them to the members itself (``early_endings``). A peer that comes after that is told that joining is over. In a round
+with mail, the organiser can also end joining without the quorum (``early_start``).
 
 In a round with mail, the rosters leave out the peers without a port that have stopped coming (``attendance``). While
 the learner cannot tell them from the victims of an outage, it signs nothing, also after the join deadline.
+Clusters that are too small at the end are merged where their members allow it (``merging``).
 
 After a restart the learner still has the addresses of the peers, and in a patient round their records. It requests what
 it lacks. If the join deadline has passed meanwhile, it signs the rosters a few gossip periods later.
@@ -32,10 +34,11 @@ from p2p_labeldp.errors import LabelDPError
 from p2p_labeldp.events import Adversary, Name
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import address_of
-from p2p_labeldp.protocol.learner import early_endings, gossip_survey
+from p2p_labeldp.protocol.learner import early_endings, gossip_survey, merging
 from p2p_labeldp.protocol.learner.attendance import Attendance
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
+from p2p_labeldp.protocol.learner.early_start import EarlyStart
 from p2p_labeldp.protocol.learner.gossip_survey import GossipSurvey
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
@@ -97,6 +100,7 @@ class RosterSigner:
         self.records = PeerRecords(mail=bool(opened.manifest.mail))
         self.attendance = Attendance(out, mail=opened.manifest.mail, absent=self.records.left_out)
         self.is_put_off = False  # whether joining would be over, if it were clear who is absent
+        self.grouping = merging.Grouping()  # of the rosters, unless they were signed before a restart
         self._on_refusal = on_refusal
         self.discovery = PeerDiscovery(
             machine=out,
@@ -129,6 +133,13 @@ class RosterSigner:
             refused=on_refusal,
             is_wanted=lambda member: without_roster(member) is None,
             tried=self.survey.confirm,
+        )
+        self.early_start = EarlyStart(
+            opened=opened,
+            records=self.records,
+            attendance=self.attendance,
+            is_joining=lambda: is_gathering() and self.survey.began is None,
+            end_joining=self._on_all_there,
         )
         self.addresses: dict[bytes, Address] = {}  # the last known address of each member
         self.ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
@@ -202,6 +213,8 @@ class RosterSigner:
         """Takes a peer's own record. In a patient round, ``Done`` says that the learner has stored it."""
         if not self._opened.manifest.patience or self._is_gathering():
             reply = self.discovery.take_record(message, now)
+            if self.records.has_no_port(sender):
+                self.attendance.note_record(sender, now)
             self._note_presence(sender, now)
             return reply
         if self._out.over or not self.knows(sender):
@@ -210,7 +223,8 @@ class RosterSigner:
             if self.discovery.has_new_key(message, sender, cluster, now):
                 self._on_refusal(sender, now)
                 return Refusal("too_late")
-            self.discovery.take_new_address(message, sender, cluster, now)
+            if not self.records.has_no_port(sender):  # another placeholder would make the members refuse a union
+                self.discovery.take_new_address(message, sender, cluster, now)
         return Done()
 
     def _note_presence(self, peer_id: bytes, now: float) -> None:
@@ -273,10 +287,13 @@ class RosterSigner:
             self.survey.end(now)
         self.records.left_out |= self.records.gone & self.records.ids_without_port()
         self._store_addresses(now)
+        self._merge_small_clusters()
         signed = []
         for cluster in sorted(self.records.clusters):
             entries = sorted(self.records.listed(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
             members = [entry.signer for entry in entries]
+            if not members and self.grouping.unions:
+                continue
             adversary, states = self._rules.of(members)
             try:
                 envelope, _ = rosters.make(
@@ -295,6 +312,14 @@ class RosterSigner:
             signed.append(SignedRoster(cluster, envelope, ordinals, self.records.proofs(cluster)))
         self._out.persist(rostered := Rostered(peer=self._out.name, at=now, rosters=tuple(signed)))
         return rostered
+
+    def _merge_small_clusters(self) -> None:
+        """Numbers the unions after the clusters of the manifest, by which a restarted learner recognises them."""
+        clustering = self._opened.clustering
+        minimum = self._opened.manifest.minimum_size
+        self.grouping = merging.group_with_advice(self.records.by_cluster(), clustering, minimum)
+        for union, members in enumerate(self.grouping.unions, start=clustering.count):
+            self.records.unite(union, members)
 
     def deliver(self, now: float) -> None:
         """Sends the members their rosters, if they would not fetch them at once."""
@@ -333,6 +358,8 @@ class RosterSigner:
         self.discovery.end()
         for signed in rostered.rosters:
             self.rosters[signed.cluster] = roster = ClusterRoster.of(signed, keys=self._keys)
+            if signed.cluster >= self._opened.clustering.count:
+                self.records.unite(signed.cluster, roster.members)
             self.cluster_of.update(dict.fromkeys(roster.members, signed.cluster))
             self.ordinals.update(zip(roster.members, signed.ordinals, strict=True))
             self.records.left_out.update(entry.signer for entry in self.records.without_port(signed.cluster))
@@ -348,14 +375,16 @@ class RosterSigner:
         """Returns the roster of a cluster, unless the sender's label would be spent in vain."""
         if message.round_id != self._opened.round_id:
             return Refusal("another_round")
+        if self.records.has_no_port(sender):
+            self.attendance.note_poll(sender, now)
         self._note_presence(sender, now)
         if self._is_gathering():
             return Refusal("not_yet", retry=True)
         if sender in self.records.left_out:
             return Refusal("too_late")
-        roster = self.rosters.get(message.cluster)
+        roster = self.rosters.get(self.records.union_of.get(sender, message.cluster))
         if roster is None:
             return Refusal("no_roster")
         if (refusal := self._without_roster(sender)) is not None:  # its label stays free
             return refusal
-        return RosterReply(roster.envelope, roster.proofs, records=self.discovery.records_for(sender, message.cluster))
+        return RosterReply(roster.envelope, roster.proofs, records=self.discovery.records_for(sender, roster.cluster))

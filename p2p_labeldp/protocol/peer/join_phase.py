@@ -160,7 +160,13 @@ class JoinPhase:
         if not isinstance(reply, RosterReply):
             return
         try:
-            self._pending = open_roster(reply.roster, keys=context.keys, opened=context.opened, cluster=context.cluster)
+            self._pending = open_roster(
+                reply.roster,
+                keys=context.keys,
+                opened=context.opened,
+                cluster=context.cluster,
+                or_union=self._peer.directory.is_mergeable,
+            )
         except ProtocolError as exc:
             self._peer.reject(cause(exc), now)
             self._peer.end(Outcome.REFUSED, Reason.ROSTER_MISMATCH, now)

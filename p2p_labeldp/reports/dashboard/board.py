@@ -203,6 +203,12 @@ class Board:
         if records != self._cells.get("known"):
             self._set("known", records)
 
+    def count_joined(self, count: int, *, expected: int) -> None:
+        """Sets how many peers have joined a deployed learner, and how many it expects; 0 if it cannot know that."""
+        joined = {"count": count, "expected": expected}
+        if joined != self._cells.get("joined"):
+            self._set("joined", joined)
+
     def take(self, usage: Mapping[str, float]) -> None:
         """Records the current CPU and memory use, and tracks the peak memory use."""
         most = max(usage.get("memory_bytes", 0.0), self._cells.get("resources", {}).get("memory_most", 0.0))

@@ -3,10 +3,10 @@ let dirty = new Set();
 let drawing = false;
 
 const DRAWN = [
-  [drawRound, ["round"]],
+  [drawRound, ["round", "joined"]],
   [drawResult, ["result"]],
   [drawPhases, ["phase", "spans", "result"]],
-  [drawSteps, ["steps", "round", "known", "rules"]],
+  [drawSteps, ["steps", "round", "known", "joined", "rules"]],
   [drawOutcomes, ["outcomes", "reasons"]],
   [drawResources, ["traffic", "resources", "round", "result"]],
   [drawTime, ["time", "phase", "spans", "round", "convergence", "rules"]],

@@ -13,7 +13,7 @@ const STEPS = [
   ["asked", "requested a label"], ["holding", "have an answer"], ["ready", "ready to report"],
   ["pooled", "have their pool"], ["reported", "sent their report"], ["accepted", "report accepted"],
 ];
-const SEEN_BY_LEARNER = [["known", "known by gossip"], ["listed", "in a roster"], ["accepted", "report accepted"]];
+const SEEN_BY_LEARNER = [["known", "joined"], ["listed", "in a roster"], ["accepted", "report accepted"]];
 
 /* Steps, columns and rows of the time axis that exist only under one rule. They are shown once a roster has it. */
 const RULE_OF = { holding: "earlier", ready: "earlier", answers: "earlier", pooled: "pool", pool: "pool", pools: "pool" };
@@ -108,7 +108,7 @@ function drawRound() {
   document.title = `${round.title}: p2p-labeldp`;
   const clusters = `${whole(round.clusters)} cluster${round.clusters === 1 ? "" : "s"}`;
   let about = "";
-  if (round.kind === "learner") about = "This is the learner of a round with remote peers.";
+  if (round.kind === "learner") about = `This is the learner of a round with remote peers.${joinedSentence()}`;
   else if (round.peers) about = `${whole(round.peers)} peers in ${clusters}, on this computer.`;
   if (round.kind === "study") about += " This run has a known seed, so its labels have no privacy.";
   say("about", about);
@@ -121,12 +121,21 @@ function drawRound() {
   }[round.kind]);
 }
 
+/* The number of peers that have joined a deployed learner. */
+function joinedCount() { return cells.get("joined")?.count ?? cells.get("known") ?? 0; }
+
+function joinedSentence() {
+  const joined = cells.get("joined");
+  if (!joined) return "";
+  return joined.expected ? ` ${whole(joined.count)} of ${whole(joined.expected)} joined.` : ` ${whole(joined.count)} joined.`;
+}
+
 function expected() {
-  return cells.get("round").peers || cells.get("steps").listed || cells.get("known") || 0;
+  return cells.get("round").peers || cells.get("steps").listed || Math.max(cells.get("joined")?.expected ?? 0, joinedCount());
 }
 
 function drawSteps() {
-  const known = cells.get("known") || 0;
+  const known = joinedCount();
   const steps = { ...cells.get("steps"), known };
   const round = cells.get("round");
   const list = byId("steps");

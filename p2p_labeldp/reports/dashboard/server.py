@@ -121,6 +121,11 @@ class Dashboard:
         """Makes the dashboard show how many peers ``host``, such as a deployed learner, has discovered."""
         self._hosts.append(host)
 
+    def joined(self, count: int, *, expected: int) -> None:
+        """Shows how many peers have joined a deployed learner, and its quorum. Joining causes no events there."""
+        with self._lock:
+            self._board.count_joined(count, expected=expected)
+
     def learning(self) -> None:
         """Shows that the round is over and the model is being trained."""
         with self._lock:

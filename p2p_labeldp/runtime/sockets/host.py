@@ -220,6 +220,13 @@ class Host:
             self._machine.close(self.now)
             self._settle()
 
+    def act(self, method: Callable[[float], None]) -> None:
+        """Calls a method of the state machine with ``now``, and carries out its effects and the timers that are due."""
+        if self._machine is not None and self._broken is None:
+            method(self.now)
+            self._machine.wake(self.now)
+            self._settle()
+
     async def sent_all(self, seconds: float) -> None:
         """Returns when all open requests have ended, at the latest after ``seconds``."""
         if self._tasks:

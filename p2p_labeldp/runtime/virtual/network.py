@@ -224,6 +224,16 @@ class VirtualNetwork:
         process.machine.close(self._clock(process))
         self._run_effects(process)
 
+    def act(self, party: bytes, method: Callable[[float], None]) -> None:
+        """Calls a method of a party's state machine with its ``now``, as its owner can. A crashed party ignores it."""
+        if (process := self._processes.get(party)) is not None:
+            self._when_unblocked(process, self._act, method)
+
+    def _act(self, process: _Process, method: Callable[[float], None]) -> None:
+        method(self._clock(process))
+        process.machine.wake(self._clock(process))
+        self._run_effects(process)
+
     def _clock(self, process: _Process) -> float:
         return max(0.0, self.now + process.skew) if process.skew else self.now
 

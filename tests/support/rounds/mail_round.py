@@ -129,6 +129,7 @@ class MailRound:
                 rng=random.Random(0),
                 adversary=self.adversary,
                 fan_out=1,
+                ends_joining=self.terms.ends_joining,
             )
             self.network.begin(self.learner, LEARNER_ADDRESS, store=self.stores[None])
             return

@@ -1,0 +1,97 @@
+"""The part of `learner` that shows who has joined, and starts a round with mail when the organiser types ``start``."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING, TypeVar
+
+from p2p_labeldp.cli.typed_lines import TypedLines
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment.organiser import Organiser, describe
+
+if TYPE_CHECKING:
+    from p2p_labeldp.reports.dashboard.server import Dashboard
+
+_T = TypeVar("_T")
+
+START = "start"  # a bare Enter is pressed too easily for a step that cannot be undone
+_SECONDS_BETWEEN_READS = 0.5
+
+
+class JoiningConsole:
+    """Connects the organiser's terminal and dashboard to the round, until joining is over.
+
+    Args:
+        can_start: Whether the round has mail. Otherwise the terminal is not read.
+        answer: Prints the reply to a typed line, also if the command is quiet.
+    """
+
+    def __init__(
+        self,
+        organiser: Organiser,
+        terminal: TypedLines,
+        page: Dashboard | None,
+        *,
+        can_start: bool,
+        answer: Callable[[str], None],
+    ) -> None:
+        self._organiser = organiser
+        self._terminal = terminal
+        self._page = page
+        self._can_start = can_start
+        self._answer = answer
+        self._named_costs: list[str] = []
+
+    def joined_text(self) -> str | None:
+        """Returns who has joined, for the learner's line of progress; None if nobody sits at the terminal."""
+        if not self._terminal.is_attended:
+            return None
+        text = describe(self._organiser.presence())
+        return f"{text}; type '{START}' to go on without the rest" if self._is_ready() else text
+
+    def _is_ready(self) -> bool:
+        try:
+            self._organiser.costs_of_start()
+        except ConfigurationError:
+            return False
+        return not self._organiser.is_joining_over
+
+    async def beside(self, work: Callable[[asyncio.Event], Awaitable[_T]], stopped: asyncio.Event) -> _T:
+        """Returns the result of ``work(stopped)``, and attends to the organiser meanwhile."""
+        attending = asyncio.create_task(self._attend())
+        try:
+            return await work(stopped)
+        finally:
+            attending.cancel()
+
+    async def _attend(self) -> None:
+        while not self._organiser.is_joining_over:
+            for line in self._terminal.take() if self._can_start else ():
+                with suppress(OSError):  # of a closed terminal, or of the state file, which the round itself raises
+                    self.obey(line)
+            await asyncio.sleep(_SECONDS_BETWEEN_READS)
+            if self._page is not None:
+                presence = self._organiser.presence()
+                self._page.joined(len(presence.present), expected=presence.expected)
+
+    def obey(self, line: str) -> None:
+        """Acts on a typed line. If starting would cost a peer its report, it says so and waits for a second one."""
+        word = line.strip().strip("'\"").casefold()
+        if not word or self._organiser.is_joining_over:
+            return
+        if word != START:
+            self._answer(f"only '{START}' can be typed here; it ends joining")
+            return
+        try:
+            costs = self._organiser.costs_of_start()
+        except ConfigurationError as refusal:
+            self._answer(f"not started: {refusal}")
+            return
+        if costs and costs != self._named_costs:
+            self._named_costs = costs
+            self._answer(f"if you start now, {', and '.join(costs)}. Wait for them, or type '{START}' again")
+            return
+        self._organiser.start()
+        self._answer(f"starting; {describe(self._organiser.presence())}")

@@ -1,0 +1,94 @@
+"""Merges the clusters to which too few peers have come, when joining ends.
+
+The clusters are fitted before anybody joins. If only 120 of 300 expected people come, most clusters stay below the
+round's minimum size, and their members would refuse the roster. So the learner joins small clusters with their nearest
+neighbours to *unions*, and signs one roster for each union:
+
+1. Only a peer whose signed record allows it is moved (``PeerRecord.is_mergeable``). The others stay in their cluster.
+2. The small clusters are merged among themselves. Only if they are too few for one roster do they join large clusters,
+   because a larger roster flips less, and so raises the local epsilon of members that could have reported anyway.
+3. Nothing is merged if a single roster would remain. A model learns from the differences between rosters, so the
+   members would spend their labels on a model that ignores the features.
+
+All this follows from public records, before any peer has flipped its label. The guarantee holds for any roster that the
+learner chooses, and each member checks it as usual.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.protocol.gossip.directory import PeerEntry
+from p2p_labeldp.protocol.letters import MAX_MEMBERS
+
+_LEAST_USEFUL_SIZE = 8  # a smaller roster has a delta above 1/64, and its labels are mostly noise
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Grouping:
+    """How the peers that have come are divided into rosters.
+
+    Args:
+        unions: The members of each union.
+        usable_sizes: The sizes of all rosters that have the minimum size, whether merged or not.
+        is_declined: Whether small clusters stay as they are because merging would leave a single roster.
+        useful_minimum: If so, the largest minimum size that would have given several rosters; 0 if there is none.
+    """
+
+    unions: Sequence[Sequence[bytes]] = ()
+    usable_sizes: Sequence[int] = ()
+    is_declined: bool = False
+    useful_minimum: int = 0
+
+
+def group_with_advice(listed: Mapping[int, Sequence[PeerEntry]], clustering: Clustering, minimum_size: int) -> Grouping:
+    """Like ``group``, but also searches for the ``useful_minimum``."""
+    grouping = group(listed, clustering, minimum_size)
+    if not grouping.is_declined:
+        return grouping
+    largest = min(minimum_size - 1, sum(map(len, listed.values())) // 2)
+    for smaller in range(largest, _LEAST_USEFUL_SIZE - 1, -1):
+        if len(group(listed, clustering, smaller).usable_sizes) > 1:
+            return replace(grouping, useful_minimum=smaller)
+    return grouping
+
+
+def group(listed: Mapping[int, Sequence[PeerEntry]], clustering: Clustering, minimum_size: int) -> Grouping:
+    """Divides the peers into rosters. ``listed`` has the records of each cluster."""
+    movable = _movable_members(listed, minimum_size)
+    unmerged = _usable_sizes(listed, [], minimum_size)
+    sizes = {cluster: len(members) for cluster, members in movable.items()}
+    if len(sizes) < 2:
+        return Grouping(usable_sizes=unmerged)
+    for divide in (clustering.merged_groups, clustering.two_groups):
+        groups = [clusters for clusters in divide(sizes, minimum_size) if len(clusters) > 1]
+        unions = [[member for cluster in clusters for member in movable[cluster]] for clusters in groups]
+        unions = [members for members in unions if minimum_size <= len(members) <= MAX_MEMBERS]
+        usable = _usable_sizes(listed, unions, minimum_size)
+        if unions and len(usable) > 1:
+            return Grouping(unions=unions, usable_sizes=usable)
+    return Grouping(usable_sizes=unmerged, is_declined=len(unmerged) < 2 and sum(sizes.values()) >= minimum_size)
+
+
+def _movable_members(listed: Mapping[int, Sequence[PeerEntry]], minimum_size: int) -> dict[int, list[bytes]]:
+    """Returns the members that may go into a union, by cluster. A large cluster moves as a whole or not at all."""
+    small: dict[int, list[bytes]] = {}
+    large: dict[int, list[bytes]] = {}
+    for cluster, entries in listed.items():
+        willing = [entry.signer for entry in entries if entry.content.is_mergeable]
+        if willing and len(entries) < minimum_size:
+            small[cluster] = willing
+        elif willing and len(willing) == len(entries):
+            large[cluster] = willing
+    stranded = sum(map(len, small.values()))
+    if not 0 < stranded < minimum_size:
+        return small
+    return small | {cluster: members for cluster, members in large.items() if len(members) + stranded <= MAX_MEMBERS}
+
+
+def _usable_sizes(
+    listed: Mapping[int, Sequence[PeerEntry]], unions: Sequence[Sequence[bytes]], minimum_size: int
+) -> list[int]:
+    moved = {member for members in unions for member in members}
+    remaining = [sum(entry.signer not in moved for entry in entries) for entries in listed.values()]
+    return [size for size in (*remaining, *map(len, unions)) if size >= minimum_size]

@@ -1,0 +1,85 @@
+"""A program starts a round early, is warned of ignored settings, and gets the guarantee of the rosters in use."""
+
+import asyncio
+import json
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+from support.network.own_clock import on_own_clock
+
+from p2p_labeldp import ConfigurationError, open_round, take_part
+from p2p_labeldp.cli import main
+from p2p_labeldp.reports import losses
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:anyone can join"), pytest.mark.usefixtures("folder")]
+
+ROWS = [[10.0 * (row % 3)] for row in range(12)]
+SETTINGS = {"exchange.mail": 120, "clusters.minimum_size": 4}
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def learner_of(*, peers=12, clusters=3, settings=SETTINGS, **more):
+    common = {"classes": [0, 1], "epsilon": 1.0, "listen": "127.0.0.1:0", "key": "learner.key", "out": "out"}
+    return open_round(ROWS, peers=peers, clusters=clusters, settings=settings, **common | more)
+
+
+async def join(learner, places, *, first=0, **limits):
+    """Returns the tasks of peers with these features, once they have joined."""
+    peers = [
+        asyncio.create_task(take_part([place], 1, classes=[0, 1], learner=learner.address, key=f"{n}.key", **limits))
+        for n, place in enumerate(places, start=first)
+    ]
+    while len(learner.joined) < first + len(peers):  # noqa: ASYNC110  there is no event for it
+        await asyncio.sleep(0.5)
+    return peers
+
+
+@on_own_clock
+async def test_a_round_starts_with_those_who_came_and_merges_their_clusters():
+    async with learner_of() as learner:
+        peers = await join(learner, [0, 0, 10])
+        with pytest.raises(ConfigurationError, match="too early to start with 3 peers"):
+            learner.start()
+        peers += await join(learner, [10, 20, 20, 20, 20], first=3)
+        learner.start()
+        learner.start()
+        await asyncio.gather(*peers)
+        done = await learner.result()
+    assert [(cluster.size, cluster.id < 3) for cluster in done.result.clusters] == [(4, True), (4, False)]
+    assert done.result.outcomes == {"reported": 8}
+    assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
+    assert main(["report", "out"]) == 0
+
+
+@on_own_clock
+async def test_a_roster_that_nobody_can_accept_is_no_part_of_the_guarantee(caplog):
+    async with learner_of() as learner:
+        peers = await join(learner, [0, 0, 0, 0, 0, 10, 10], minimum_size=2)  # looser than the round's minimum
+        learner.start()
+        ends = await asyncio.gather(*peers)
+        result = (await learner.result()).result
+    assert [end.outcome for end in ends] == ["reported"] * 5 + ["abstained"] * 2
+    assert (result.views[0].delta, result.turnout.labels_at_risk) == (1 / 25, 5)
+    assert [(lost.size, lost.cause) for lost in result.turnout.lost_clusters] == [(2, "too_small")]
+    assert "5, one for each member of a roster that is large enough" in losses.lines(result)[0]
+    assert "2 peers cannot report" in caplog.text
+    assert "In a new round, clusters=1 gives the share" in caplog.text
+    assert len(json.loads(Path("out/evidence.json").read_bytes())["rosters"]) == 1  # noqa: ASYNC240
+    assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
+    assert main(["report", "out"]) == 0
+
+
+@on_own_clock
+async def test_a_restart_warns_that_it_keeps_the_signed_quorum(caplog):
+    with suppress(KeyError):  # interrupts the round
+        async with learner_of(clusters=1, resumable=True):
+            await asyncio.sleep(1)
+            raise KeyError
+    assert "ignored" not in caplog.text
+    async with learner_of(clusters=1, peers=11):
+        assert "exchange.quorum=11 is ignored, because the round was signed with 12; to go on" in caplog.text

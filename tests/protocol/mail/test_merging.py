@@ -1,0 +1,87 @@
+"""Clusters to which too few peers have come get a roster together."""
+
+import msgspec
+import pytest
+from support.rounds.sparse_round import SparseRound
+
+from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
+from p2p_labeldp.experiment import low_turnout
+from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
+from p2p_labeldp.protocol.messages import Push, Topic
+from p2p_labeldp.runtime.address import NOWHERE
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize(
+    ("homes", "terms", "rosters"),
+    [
+        ("00113344", {"enrolled": True}, ["0011", "3344"]),
+        ("00113344", {"quorum": 8}, ["0011", "3344"]),
+        ("00001122", {}, ["0000", "1122"]),  # a cluster that is large enough keeps its local epsilon
+        ("000014444", {}, ["00001", "4444"]),  # unless the small ones are too few
+        ("00011124", {}, ["0002", "1114"]),  # merging the nearest ones would give a single roster
+        ("000014444", {"old": [0]}, ["0000", "14444"]),
+        ("000114444", {"old": [0]}, ["0011", "4444"]),
+        ("11220000", {"without_port": 6}, ["0000", "1122"]),
+        ("1120004444", {"without_port": 4}, ["0112", "4444"]),
+    ],
+)
+def test_the_members_of_merged_rosters_report_and_the_others_keep_their_labels(homes, terms, rosters):
+    played = SparseRound(homes, join=30.0, **terms).play(400)
+    assert played.roster_homes == rosters
+    assert len(played.reports) == len("".join(rosters))
+    assert played.learner.complete
+    for peer in set(range(len(homes))) - set(played.reports):
+        assert not played.of(peer, Flipped)
+        assert played.of(peer, Ended)[-1].reason is Reason.CLUSTER_TOO_SMALL
+
+
+@pytest.mark.parametrize(("homes", "rosters"), [("001122", []), ("000011", ["0000"])])
+def test_nothing_is_merged_if_a_single_roster_would_remain(homes, rosters):
+    played = SparseRound(homes, join=30.0).play(400)
+    assert played.roster_homes == rosters
+    assert played.learner.grouping.is_declined
+    assert sum(bool(played.of(peer, Flipped)) for peer in range(6)) == len("".join(rosters))
+    assert "In a new round, --clusters 1 gives" in low_turnout.declined_merging(played.learner.grouping)
+
+
+def test_the_advised_minimum_size_is_the_largest_that_gives_two_rosters():
+    homes = "0" * 5 + "1" * 4 + "4" * 11
+    grouping = SparseRound(homes, join=10.0, minimum_size=12).play(20).learner.grouping
+    assert "--set clusters.minimum_size=9 gives" in low_turnout.declined_merging(grouping)
+    assert len(SparseRound(homes, join=10.0, minimum_size=9).play(11).roster_homes) == 2
+
+
+def test_joining_ends_once_nobody_comes_even_if_only_merged_rosters_are_large_enough():
+    played = SparseRound("00113344", join=7200.0, ends_joining=True).play(1200)
+    assert len(played.reports) == 8
+
+
+@pytest.mark.parametrize("turn_of_change", range(1, 5))
+def test_visitors_report_although_the_learner_restarts_and_their_options_change(turn_of_change):
+    played = SparseRound("00113344", join=200.0, mail=1800)
+    for turn in range(10):
+        if turn == turn_of_change:
+            played.old = [0]  # as with a limit on the local epsilon
+        for peer in range(8):
+            played.visit(peer).restart_learner()
+    assert len(played.reports) == 8
+
+
+def test_a_member_cannot_spoil_a_signed_union_with_a_new_record():
+    played = SparseRound("00113344", mail=1800, quorum=8).visit(*range(8))
+    [record] = played.sent_by(0, Push)[0].records
+    content = msgspec.msgpack.decode(played.keys[0].verify("peer", record, max_bytes=4096).payload, type=PeerRecord)
+    changed = sign_record(msgspec.structs.replace(content, port=NOWHERE[1], sequence=10**9), played.keys[0])
+    played.network.reached(played.ids[None], Push(played.opened.round_id, Topic.DIRECTORY, (changed,)), played.ids[0])
+    assert len(played.play(200).reports) == 8
+
+
+def test_a_peer_that_has_not_agreed_refuses_a_merged_roster(monkeypatch):
+    played = SparseRound("00113344", old=[0], join=30.0)
+    played.play(20)
+    monkeypatch.setattr(PeerRecord, "is_mergeable", True)  # the peers have read their own records by now
+    played.wait(100)
+    assert played.of(0, Ended)[-1].outcome is Outcome.REFUSED
+    assert not played.of(0, Flipped)
