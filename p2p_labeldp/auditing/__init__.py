@@ -19,6 +19,7 @@ mechanism          interface of users' mechanisms, and a lower bound for any mec
 contract           tests that every mechanism should pass
 invariants         rules that hold after every round, whatever faults occurred
 pool_invariants    those that belong to the agreed pool
+turnout_invariants those of merged rosters and of an early start
 witnessed          what a simulation observes in a round, as data for these rules
 no_repeats         searches the events of a round for actions that happened twice
 noisy_counts       lower bound on the epsilon of a noisy count

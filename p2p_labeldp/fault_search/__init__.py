@@ -11,6 +11,7 @@ scenario_run.py    runs one such round and checks it
 pool_witness.py    records calls, endorsements and certificates for these checks
 letter_run.py      runs a round with mail, whose faults letter_faults.py draws
 visit_run.py       runs a round of hourly visits, whose faults visit_faults.py draws
+turnout_run.py     runs a round with merged clusters or an early start, whose faults turnout_faults.py draws
 sum_scenario.py    draws, runs and checks a round of masked counts
 studies/           the same for studies among sites
 node_faults.py     draws the faults of a seed for a user's own nodes

@@ -13,7 +13,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Outcome, Reason
-from p2p_labeldp.fault_search import letter_faults, made_up_members, pauses, presets
+from p2p_labeldp.fault_search import letter_faults, made_up_members, pauses, presets, turnout_faults
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Stream
@@ -27,7 +27,7 @@ _FAN_OUTS = 0, 1, 1, 2  # of a round with early endings; with 0, the learner han
 MINIMUM_SIZE = 3
 PEERS = 5, 15
 WORLD, NETWORK, LIARS, COLLECTOR, COINS, RULE, _GOSSIP = range(10, 17)  # separate random streams for each purpose
-PRESETS = (*presets.NAMES, *made_up_members.PRESETS, pauses.PRESET, letter_faults.PRESET)
+PRESETS = (*presets.NAMES, *made_up_members.PRESETS, pauses.PRESET, letter_faults.PRESET, turnout_faults.PRESET)
 """The values of ``--faults``. Masked counts and studies have only ``presets.NAMES``."""
 RELEASED = "released"
 ADVERSARIES: dict[str, Adversary | None] = {"curious": "curious", "malicious": "malicious", RELEASED: None}
@@ -92,7 +92,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
     """
     rng = generator(randomness.check_seed(seed), WORLD)
     if adversary is None:
-        needs_pools = preset in (presets.SPLIT, pauses.PRESET, letter_faults.PRESET)
+        needs_pools = preset in (presets.SPLIT, pauses.PRESET, letter_faults.PRESET, turnout_faults.PRESET)
         adversary = "malicious" if needs_pools else generator(seed, RULE).choice(("curious", "malicious"))
     if adversary not in ADVERSARIES:
         raise ConfigurationError(
@@ -131,6 +131,9 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
     if preset in (pauses.PRESET, letter_faults.PRESET):
         with_faults = pauses.draw if preset == pauses.PRESET else letter_faults.draw
         local, faults = with_faults(local, rng, lasts=expected.join + _POOL_SECONDS, faults_of=faults_of)
+        return Scenario(seed=seed, study=local, faults=faults)
+    if preset == turnout_faults.PRESET:
+        local, faults = turnout_faults.draw(local, rng, faults_of=faults_of)
         return Scenario(seed=seed, study=local, faults=faults)
     if preset not in made_up_members.PRESETS:
         return Scenario(seed=seed, study=local, faults=faults_of(preset))

@@ -13,7 +13,7 @@ import msgspec
 from p2p_labeldp.auditing import invariants
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.fault_search import scenario, sum_scenario, visit_faults
+from p2p_labeldp.fault_search import scenario, sum_scenario, turnout_faults, visit_faults
 from p2p_labeldp.fault_search.letter_run import LetterScenarioRun
 from p2p_labeldp.fault_search.scenario import Scenario, ScenarioResult
 from p2p_labeldp.fault_search.scenario_run import ScenarioRun
@@ -21,6 +21,7 @@ from p2p_labeldp.fault_search.shrinking import needed_faults
 from p2p_labeldp.fault_search.studies import run as study_run
 from p2p_labeldp.fault_search.studies import scenario as study_scenario
 from p2p_labeldp.fault_search.studies.scenario import StudyScenario
+from p2p_labeldp.fault_search.turnout_run import TurnoutScenarioRun
 from p2p_labeldp.fault_search.visit_run import VisitScenarioRun
 from p2p_labeldp.runtime.virtual.faults import AnyFault
 
@@ -105,6 +106,8 @@ def play(drawn: Scenario | StudyScenario) -> ScenarioResult:
         return study_run.play(drawn)
     if drawn.study.terms.mail in visit_faults.MAIL_SECONDS:
         return VisitScenarioRun(drawn).verdict()
+    if drawn.study.terms.mail == turnout_faults.MAIL_SECONDS:
+        return TurnoutScenarioRun(drawn).verdict()
     if drawn.study.terms.mail:
         return LetterScenarioRun(drawn).verdict()
     run = ScenarioRun if drawn.study.terms.masking is None else sum_scenario.SumScenarioRun

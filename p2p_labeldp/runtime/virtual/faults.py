@@ -185,6 +185,12 @@ class SlowDisk(Fault, frozen=True, tag="slow disk"):
     seconds: float
 
 
+class EarlyStart(Fault, frozen=True, tag="early start"):
+    """The organiser tries to end joining at the time ``start``, without the quorum."""
+
+    start: float
+
+
 class Lie(Fault, frozen=True, tag="lie"):
     """A party is malicious. ``how`` names its attack; ``misbehaviour`` and ``splitting`` list the names."""
 
@@ -210,6 +216,7 @@ AnyFault: TypeAlias = (
     | Absence
     | Staggering
     | Tampering
+    | EarlyStart
 )
 LinkFault: TypeAlias = AnyFault | Outages | Regions
 """What a network takes: the faults of scenarios, and two that only ``[conditions]`` has."""
