@@ -127,7 +127,8 @@ class Board:
         self._ended: set[Name] = set()
         self._records: dict[int, list[int]] = {}  # number of records that each peer had in time, by cluster
         self._met: dict[Name, int] = {}  # number of records that each peer has
-        self._known, self._pairs = 0, 0  # records that all peers have, and the maximum
+        self._known = 0  # records of other members that the peers have
+        self._pairs = 0  # the most that they could have, of the peers that have joined so far
         self._gathered: set[Name] = set()  # peers that have got their roster; later records are not from gossip
         self._period = 0.0  # seconds of a gossip period; 0 if gossip is not drawn
         self._named: dict[str, Name] = {}  # peers by their short ids
@@ -327,8 +328,7 @@ class Board:
             row = self._cluster(self._cluster_of[event.peer])
             row[step] = row.get(step, 0) + 1
         if isinstance(event, events.Joined):
-            self._known += 1  # its own record
-            self._pairs += 2 * row[step] - 1
+            self._pairs += 2 * (row[step] - 1)
             self._converge(at)
             self._named[event.id] = event.peer
             self._frame(event.at)["joined"][event.peer] = event.cluster
@@ -360,10 +360,12 @@ class Board:
     # -- gossip and time -------------------------------------------------------------------------------------------
 
     def _converge(self, at: float) -> None:
-        """Updates the progress of gossip: peer records received, as a share of those that all members need."""
-        share = self._known / max(self._pairs, 1)
-        self._set("convergence", share)
-        self._cell(_time_cell(at), dict)["met"] = share
+        """Updates the progress of gossip: peer records received, as a share of those that all members need.
+
+        The time axis gets their number. A share of the peers that had joined by then would fall whenever more join.
+        """
+        self._set("convergence", self._known / max(self._pairs, 1))
+        self._cell(_time_cell(at), dict)["met"] = self._known
 
     def _frame(self, at: float) -> dict[str, Any]:
         """Returns, for the caller to modify, what happened in the gossip period that contains the time ``at``.

@@ -71,10 +71,12 @@ function sums(times, total, name) {
   return values;
 }
 
-/* A share is constant between two changes. It is drawn until its last change or the end of the join phase. */
+/* A share is constant between two changes. It is drawn until its last change or the end of the join phase.
+   The cells count records. All are divided by the number that the peers need now, so that later joins cause no dip. */
 function shares(times, total, until) {
   const changes = times.filter(([, cell]) => "met" in cell);
   const values = Array(binOf(Math.max(until, changes.at(-1)?.[0] ?? 0), total) + 1).fill(0);
-  for (const [at, cell] of changes) values.fill(cell.met, binOf(at, total));
+  const shareOfOne = (cells.get("convergence") || 0) / (changes.at(-1)?.[1].met || 1);
+  for (const [at, cell] of changes) values.fill(cell.met * shareOfOne, binOf(at, total));
   return values;
 }

@@ -171,9 +171,9 @@ def test_all_events_are_counted():
     assert shown["cluster/1"]["whole"] == 3
     bins = {name: cell for name, cell in shown.items() if name.startswith("time/")}
     assert bins == {
-        "time/1000": {"met": 6 / 18},
-        "time/2000": {"gossip": 1500, "met": 12 / 18},
-        "time/4000": {"met": 17 / 18},
+        "time/1000": {"met": 0},
+        "time/2000": {"gossip": 1500, "met": 6},
+        "time/4000": {"met": 11},
         "time/12992": {"answers": 6},
         "time/30976": {"reports": 5},
     }
@@ -288,4 +288,14 @@ def test_the_share_of_known_records_grows_and_shrinks_when_a_peer_loses_its_reco
     for peer, records in ((0, 3), (1, 3), (2, 3), (2, 1)):
         board.hear(Met(peer=peer, at=2.0, cluster=0, records=records), 102.0)
         seen.append(cells(board)["convergence"])
-    assert seen == [3 / 9, 5 / 9, 7 / 9, 9 / 9, 7 / 9]
+    assert seen == [0, 2 / 6, 4 / 6, 6 / 6, 4 / 6]
+
+
+def test_the_chart_of_gossip_starts_at_nothing_and_does_not_fall_when_peers_join():
+    board = begun()
+    for peer in range(2):
+        board.hear(Joined(peer=peer, at=1.0, cluster=0), 101.0)
+    board.hear(Met(peer=0, at=2.0, cluster=0, records=2), 102.0)
+    for peer in range(2, 6):
+        board.hear(Joined(peer=peer, at=3.0, cluster=0), 103.0)
+    assert [cell["met"] for name, cell in sorted(cells(board).items()) if name.startswith("time/")] == [0, 1, 1]
