@@ -24,7 +24,17 @@ from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.learner.state import CollectorState
-from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, GetRoster, Message, NoSum, Receipt, Refusal, Report
+from p2p_labeldp.protocol.messages import (
+    AnyMessage,
+    GetManifest,
+    GetRoster,
+    ManifestReply,
+    Message,
+    NoSum,
+    Receipt,
+    Refusal,
+    Report,
+)
 from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing import counts
@@ -66,9 +76,20 @@ class SumCollector(Collector):
         """Replies to a message of an authenticated sender."""
         if isinstance(message, Report):
             return Refusal("not_in_a_sum")
+        if isinstance(message, GetManifest) and self._has_no_room_for(sender):
+            return ManifestReply(self.envelope, max(now, self._deadlines.join))  # for this peer, joining is over
         if isinstance(message, GetManifest | GetRoster) and self._cluster_of.get(sender) in self._sums:
             self._sums[self._cluster_of[sender]].note_return(now)
         return super().receive(message, sender, now)
+
+    def _has_no_room_for(self, peer: bytes) -> bool:
+        """Whether a peer is new to a round whose only group is full.
+
+        Without patience, a peer shows its record to the members as soon as it has the manifest. It would be too late to
+        refuse that record, because the members would insist on a roster with it.
+        """
+        has_one_group = self.opened.clustering.count == 1
+        return has_one_group and self._signer.discovery.is_group_full(0) and not self._signer.knows(peer)
 
     def retell(self, log: Iterable[Event]) -> Iterator[Event]:
         """Returns the public events before the last restart, those of the sums included."""

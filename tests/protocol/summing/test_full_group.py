@@ -1,7 +1,7 @@
 """The learner turns a peer away from a full group, so that the members of that group still get their sum."""
 
 import pytest
-from support.rounds.deployed_rounds import SUM, Round
+from support.rounds.deployed_rounds import KEYS, SUM, Round
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended
@@ -63,3 +63,14 @@ def test_the_members_of_a_full_group_are_summed_although_all_peers_come_at_once(
     assert outcomes(played) == ["late", "reported", "reported"]
     has_ended_early = played.learner.ended[0].at < played.opened.manifest.deadlines.join
     assert has_ended_early == bool(quorum)  # the learner does not wait for the peer that it has turned away
+
+
+@pytest.mark.usefixtures("groups_of_two")
+def test_without_patience_a_further_peer_hears_that_joining_is_over_before_it_meets_a_member():
+    played = Round(minimum_size=2, **SUM)
+    played.learner.start(0.0)
+    for keys in KEYS[:2]:
+        played.learner.receive(push_of(keys, played.opened), keys.peer_id, 0.5)
+    requests = {keys.peer_id: played.setup(number).manifest_request() for number, keys in enumerate(KEYS)}
+    times = [played.learner.receive(request, sender, 1.0).elapsed for sender, request in requests.items()]
+    assert times == [1.0, 1.0, played.opened.manifest.deadlines.join]
