@@ -20,6 +20,7 @@ from p2p_labeldp.experiment import (
     config_checks,
     deployed_result,
     ignored_settings,
+    needed_members,
     preparation,
     public_round,
     tolerated_colluders,
@@ -141,7 +142,10 @@ async def lead(
         if parameters.mail:
             say(f"peers need no open port; a cluster waits {duration(parameters.mail)} for a member that is away")
         if parameters.masking is not None:
-            say(tolerated_colluders.announcement(parameters.masking, parameters.target_epsilon))
+            say(tolerated_colluders.announcement(parameters))
+            say(needed_members.announcement(parameters))
+            for advice in needed_members.advice(parameters):
+                (warn or say)(f"warning: {advice}")
         if warning := open_round_warning(prepared, keys):
             say(f"warning: {warning}")
         for note in config_checks.majority_notes(prepared.config):

@@ -13,12 +13,13 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from p2p_labeldp.mechanisms.masked_counts import MaskedCounts, colluders_among
+from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts, colluders_among, groups_for_peers
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
     from p2p_labeldp.experiment.preparation import PreparedRun
-    from p2p_labeldp.protocol.manifest import Manifest, Masking
+    from p2p_labeldp.protocol.manifest import Manifest
+    from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 
 def as_signed(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
@@ -60,14 +61,37 @@ def for_known_peers(prepared: PreparedRun) -> int:
     return colluders_among(int(members), mechanism.colluding_share)
 
 
-def announcement(masking: Masking, epsilon: float | None) -> str:
-    """Returns the line with which a learner says how many malicious members its round tolerates."""
-    if not masking.colluders:
-        return (
-            f"the noise allows for a share of {masking.colluding_share:g} of malicious members among those who come;"
-            " mechanism.colluders sets a number that does not depend on who comes"
-        )
-    return (
-        f"the noise allows for {counted(masking.colluders, 'malicious member')} in a group; peers"
-        f" can insist on this with --colluders {masking.colluders} --max-colluder-epsilon {epsilon}"
+def possible_groups(parameters: RoundParameters) -> list[Group]:
+    """Returns the groups that the peers of this round accept, the smallest first; none without masked counts."""
+    if parameters.masking is None:
+        return []
+    return groups_for_peers(
+        least_size=parameters.minimum_size,
+        tolerated_loss=parameters.tolerated_loss,
+        colluding_share=parameters.masking.colluding_share,
+        colluders=parameters.masking.colluders,
     )
+
+
+def peer_options(parameters: RoundParameters) -> list[str]:
+    """Returns the options with which a peer demands the number that every group of this round tolerates, if any."""
+    colluders = min((group.colluders for group in possible_groups(parameters)), default=0)
+    if not colluders:
+        return []
+    return [f"--colluders {colluders}", f"--max-colluder-epsilon {parameters.target_epsilon!r}"]
+
+
+def announcement(parameters: RoundParameters) -> str:
+    """Returns the line with which a learner says how many malicious members its round of masked counts tolerates."""
+    masking = parameters.masking
+    assert masking is not None
+    if masking.colluders:
+        line = f"the noise allows for {counted(masking.colluders, 'malicious member')} in a group"
+    else:
+        line = (
+            f"the noise allows for a share of {masking.colluding_share:g} of malicious members among those who come"
+            " (mechanism.colluders sets a number that does not depend on who comes)"
+        )
+    if options := peer_options(parameters):
+        line += f"; every peer should demand {' '.join(options)}"
+    return line

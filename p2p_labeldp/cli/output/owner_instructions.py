@@ -19,6 +19,7 @@ from p2p_labeldp.cli.output.plain_epsilon import meaning_of
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.column_description import allowed, listed, shown
 from p2p_labeldp.data.user_tables.own_row import BLANK
+from p2p_labeldp.experiment import tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -117,6 +118,7 @@ def options_for_labels(parameters: RoundParameters) -> str:
         local = local_epsilon(parameters.flip_probability or 0.0, len(parameters.classes))
         # A round without noise meets no limit, and we do not tell owners to go without one.
         options = [f"--max-local-epsilon {math.floor(100 * local + 1) / 100 if math.isfinite(local) else 10:g}"]
-    options += ["--mechanism masked_counts"] * (parameters.masking is not None)
+    if parameters.masking is not None:
+        options += [*tolerated_colluders.peer_options(parameters), "--mechanism masked_counts"]
     options += [f"--minimum-size {parameters.minimum_size}"] * (parameters.minimum_size < Policy().minimum_size)
     return " ".join(options + [_LISTEN] * (not parameters.mail))
