@@ -30,6 +30,7 @@ HELP = """\
 The labels come from the peers. The clusters are fitted to public features: those of a configuration's data set, or a
 TABLE without labels. A table needs --classes, and --label names the label, so that `predict` can test the model. The
 learner then prints what to send to every owner: an example to fill in, the allowed values, and the command of a peer.
+If people can answer the round in the dialogue of `peer`, it also prints the address that they paste.
 
 The reports are encrypted with a key that exists only for this round. With --manifest FILE the learner runs the round of
 that manifest instead of a new one, and reads the round's key from FILE.round-key, which it then deletes. `manifest
@@ -234,6 +235,7 @@ def _announce(
     notice: str, prepared: PreparedRun, setup: LearnerSetup, say: Callable[[str], None], address: Address
 ) -> None:
     """Says how signals act and, for a user's table, how the owners take part in a round of labels."""
+    from p2p_labeldp.cli.dialogue import offer
     from p2p_labeldp.cli.output import owner_instructions
     from p2p_labeldp.data import user_tables
 
@@ -244,4 +246,6 @@ def _announce(
         for line in owner_instructions.lines(
             prepared.reading, address, options, is_enrolled=is_enrolled, has_tls=setup.tls is not None
         ):
+            say(line)
+        for line in offer.lines(parameters, prepared.reading.columns, address, has_tls=setup.tls is not None):
             say(line)

@@ -53,6 +53,7 @@ class PeerSetup:
         once: Whether a peer without a port stops as soon as it has done all that is possible for the moment.
         leave: Whether the peer only leaves the round in its state file.
         only_round: Id of the round whose question its owner has answered. None: it joins the learner's open round.
+        is_attended: Whether a person waits for a peer without a port, so that it keeps asking every few seconds.
     """
 
     keys: KeyRing
@@ -74,6 +75,7 @@ class PeerSetup:
     once: bool = False
     leave: bool = False
     only_round: bytes | None = None
+    is_attended: bool = False
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property
@@ -280,6 +282,7 @@ class PeerSetup:
             state_id=self.state_id,
             fan_out=fan_out,
             once=self.once,
+            is_attended=self.is_attended,
         )
 
 

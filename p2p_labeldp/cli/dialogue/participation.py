@@ -14,7 +14,7 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.network.peer_causes import cause_of, objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.randomness import secure
-from p2p_labeldp.runtime.address import NOWHERE, Address
+from p2p_labeldp.runtime.address import MERGEABLE, Address
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.wording import printable, rounded_up
@@ -35,7 +35,7 @@ def setup_of(
     A peer with a file derives its flip from its key. Here the key and the flipped label in the ledger would then give
     the private answer, which is stored nowhere. So the flip comes from a secret that exists only in this process.
     """
-    host, port = NOWHERE
+    host, port = MERGEABLE
     return PeerSetup(
         keys=folder.keys,
         coins=secure(),
@@ -47,6 +47,7 @@ def setup_of(
         contacts=(),
         sequence=time.time_ns() // 1_000_000,  # only has to grow with every start
         store=folder.store,
+        is_attended=True,
         only_round=round_id,
     )
 

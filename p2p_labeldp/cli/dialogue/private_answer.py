@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer, heading_of
 from p2p_labeldp.cli.dialogue.quoting import quoted, width_of
-from p2p_labeldp.cli.dialogue.terminal import Terminal
+from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.cli.output.plain_epsilon import meaning_of
 from p2p_labeldp.protocol.manifest import Manifest
 
@@ -42,7 +42,14 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
         "But an organiser with one ally among the members can learn your private answer almost for certain, and this"
         " program cannot tell whether there is one."
     )
-    terminal.require("yes", "to accept this (it is not your private answer yet)")
+    reply = terminal.ask("Type 'yes' to accept this (it is not your private answer yet): ").lower()
+    if reply == "yes":
+        return
+    if not reply:
+        raise Declined
+    # If people took this prompt for the private question, those whose answer is "no" would visibly stay away.
+    terminal.say("This only asks whether you take part. Your private answer comes afterwards, and is hidden.")
+    terminal.require("yes", "to take part, or press Enter to stop")
 
 
 def ask_label(terminal: Terminal, classes: Sequence[str]) -> int:

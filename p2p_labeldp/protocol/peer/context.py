@@ -21,6 +21,7 @@ class PeerContext:
     is_local: bool  # whether the peer belongs to a local run, and not to a deployment
     seeded: bool  # whether a seed shows all selections, so that events may show them too
     record_of: Callable[[bytes], PeerEntry | None]  # the latest record of a member, unless it was excluded
+    is_attended: bool = False  # whether a person waits for the peer, so that its pauses do not grow
 
     @property
     def has_port(self) -> bool:

@@ -45,7 +45,8 @@ class JoiningByMail:
         request: Message = Push(round_id, Topic.DIRECTORY, (self._record,))
         if self._is_recorded:
             request = GetRoster(round_id, self._context.cluster)
-        self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, waiting.pause_after(now - self._began)), self._ask)
+        grown_pause = 0.0 if self._context.is_attended else waiting.pause_after(now - self._began)
+        self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, grown_pause), self._ask)
         self._peer.send(self._context.learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:

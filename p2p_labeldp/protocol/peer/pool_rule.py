@@ -206,7 +206,10 @@ class PoolRule:
         """Returns how many kinds of requests a waiting peer repeats: its polls, and perhaps its calls.
 
         Against a curious learner, the calls always count, because the polls must not show whether they were answered.
+        With 0, the pauses do not grow.
         """
+        if self._context.is_attended:
+            return 0
         calling = self._took is None and (self.calls.awaits_direct_replies or not self._malicious)
         return (1 + calling) * self._schedule.is_patient
 

@@ -121,6 +121,13 @@ def test_every_round_needs_consent_to_the_sentence_about_an_ally(account, is_clo
     assert not terminal.has_asked(PRIVATE)
 
 
+def test_a_private_answer_at_the_prompt_for_consent_does_not_decide_who_takes_part(account):
+    account.others_come = False
+    _, terminal = account.talk({"Type 'yes'": ["no", "yes"]})
+    assert "This only asks whether you take part" in terminal.screen
+    assert len(account.setups) == 1
+
+
 def test_before_consent_the_person_sees_the_classes_and_all_that_the_organiser_sees(account):
     _, terminal = account.talk({"Type 'yes'": ""})
     before_consent = terminal.screen.partition("Type 'yes'")[0]

@@ -18,7 +18,7 @@ def test_the_rest_of_a_paste_answers_no_prompt_and_does_not_reach_the_shell(semi
     student = seminar.student("a")
     student.answer(ADDRESS_PROMPT, f"{seminar.address}\n27\nlaw\nexam\nyes")
     student.answer("public 'age'.*?: ", "old")
-    student.shows("Type a number, or only press Enter")
+    student.shows("Type a number")
     assert "public 'faculty'" not in student.screen.partition("Type a number")[0]
 
     student.answer("public 'age'.*?: ", "\x04XDG_STATE_HOME=/elsewhere p2p-labeldp peer")
@@ -52,7 +52,7 @@ def test_a_round_is_joined_through_https_and_a_proxy(seminar, tmp_path):
     organiser = seminar.organiser(
         "out", "--tls-certificate", certificate, "--tls-key", key, "--tls-authority", certificate
     )
-    address = seminar.address.replace("@", "@https://")
+    address = organiser.shows(r"paste this address: (\S+@https://\S+) ")[1]
     [port] = free_ports(1)
     environment = {"HTTPS_PROXY": f"http://127.0.0.1:{port}"}
     student = seminar.student("a", "--tls-authority", certificate, environment=environment)

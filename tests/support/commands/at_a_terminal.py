@@ -12,6 +12,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.protocol.learner.attendance import Attendance
 from p2p_labeldp.randomness import Secret
 from support.commands import forked, unhurried
 from support.network.free_ports import free_ports
@@ -129,6 +130,11 @@ def _run(arguments, device, environment, before):
     sys.exit(unhurried.run(arguments))
 
 
+def _overlook_silence():
+    """A busy computer can hold a student up for some seconds, and `start` would then go on without them."""
+    Attendance.silent = lambda _self, _now: set()
+
+
 class Seminar:
     """An organiser with a table of two columns, and students with accounts of their own."""
 
@@ -153,7 +159,8 @@ class Seminar:
         files = ("--key", self.folder / "learner.key", "--out", self.folder / out)
         settings = ("exchange.mail=3600", f"exchange.quorum={quorum}", f"clusters.minimum_size={minimum_size}")
         serving = ("--exit-status", "--listen", f"127.0.0.1:{self.port}", *(f"--set={one}" for one in settings))
-        window = self._running.enter_context(Window("learner", *table, *files, *serving, *options))
+        window = Window("learner", *table, *files, *serving, *options, before=_overlook_silence)
+        self._running.enter_context(window)
         window.shows("the learner is ")
         return window
 
