@@ -271,27 +271,32 @@ def _unknown(column: ColumnReading) -> tuple[float, ...]:
     """Returns the features of an unknown value."""
     if isinstance(column, NumberColumn):
         return (column.median, 1.0) if column.marked else (column.median,)
-    return tuple(float(feature[0]) for feature in column.columns(Cells.of([""]), others=True))
+    if len(column.categories) == 2:
+        return (1.0,) if column.gaps else (0.5,)
+    return (0.0,) * (len(column.categories) - 1) + (float(column.gaps),)
 
 
 def _applied(value: Value, column: ColumnReading, *, decimal: str | None = None) -> tuple[float, ...] | None:
-    """Converts a value as ``predict`` does, or returns None. A truth value that the column lacks counts as 1 or 0.
-
-    A given ``decimal`` sign also holds for a number without quotes.
-    """
-    features = _converted_text(value.text, column, decimal="." if value.is_typed and decimal is None else decimal)
-    if features is None and (digit := _TRUTH_VALUES.get(value.text.lower())):
-        return _converted_text(digit, column, decimal=".")
-    return features
-
-
-def _converted_text(text: str, column: ColumnReading, *, decimal: str | None) -> tuple[float, ...] | None:
-    rows = Rows(names=[column.name], columns=[Cells([text], np.zeros(1, dtype=np.int32))], separator=",", notes=[])
+    """Converts a value as ``predict`` does, or returns None. A given ``decimal`` sign also holds for a typed number."""
+    if value.is_typed and decimal is None:
+        decimal = "."
+    cells = Cells([_cell_for(value, column)], np.zeros(1, dtype=np.int32))
+    rows = Rows(names=[column.name], columns=[cells], separator=",", notes=[])
     try:
         found = TableReading(label="", classes=(), columns=(column,)).apply(rows, decimal=decimal).features
     except Exception:  # no rules of a learner may end a peer for only some values
         return None
     return tuple(found[0].tolist()) if len(found) and np.isfinite(found).all() else None
+
+
+def _cell_for(value: Value, column: ColumnReading) -> str:
+    """Returns the text of a value. A truth value becomes 1 or 0, unless the column has a meaning for its word."""
+    word = value.text.lower()
+    if word not in _TRUTH_VALUES or value.text in column.texts:
+        return value.text
+    if isinstance(column, CategoryColumn) and any(text.lower().rstrip(".") == word for text in column.categories):
+        return value.text
+    return _TRUTH_VALUES[word]
 
 
 def _in_words(value: Value) -> str:

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import TableReading, column_description, feature_columns
+from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.data.user_tables.own_row import BLANK, OtherNames, OwnRow, converted, unlikely_rows
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage
@@ -70,6 +71,23 @@ def test_a_truth_value_counts_as_1_or_0(given, meant):
     columns = (NumberColumn(name="a", range=(0, 1)), CategoryColumn(name="b", categories=("0", "1")))
     found = raw({"a": given, "b": given}, columns)
     assert (found.features, found.mistakes) == ((meant, meant), ())
+
+
+def test_a_truth_value_stays_a_word_where_the_column_has_that_word():
+    assert raw({"a": True}, (CategoryColumn(name="a", categories=("1", "TRUE")),)).features == (1,)
+
+
+@pytest.mark.parametrize("gaps", [False, True])
+@pytest.mark.parametrize("categories", ["a", "ab", "abc"])
+def test_every_value_searches_the_categories_once_so_that_none_takes_much_longer(categories, gaps, monkeypatch):
+    column = CategoryColumn(name="a", categories=tuple(categories), gaps=gaps)
+    unknown = tuple(feature[0] for feature in column.columns(Cells.of([""]), others=True))
+    searches = []
+    places = CategoryColumn.places
+    monkeypatch.setattr(CategoryColumn, "places", lambda *given: searches.append(1) or places(*given))
+    features = [raw({"a": value}, (column,)).features for value in ("a", "other", True, None)]
+    assert len(searches) == 4
+    assert features[1:] == [unknown] * 3
 
 
 def test_an_unknown_number_never_becomes_0_because_the_learner_has_named_no_median():
