@@ -26,6 +26,7 @@ from p2p_labeldp.experiment import public_round
 from p2p_labeldp.network import own_features
 
 _FIELD = "features"
+_NO_ROWS = f"the table has no rows; give the peers' rows or similar ones, or {public_round.INVENTED_ROWS}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -55,6 +56,8 @@ def read(features: Any, label_space: LabelSpace) -> PublicTable:
             return _of_frame(features, label_space)
         problem = f"not all features are numbers: {exc}; give a data frame if some columns have text"
         raise ConfigurationError(problem, field=_FIELD) from exc
+    if is_frame and not len(rows):
+        raise ConfigurationError(_NO_ROWS, field=_FIELD)
     if rows.ndim != 2 or not rows.size:
         raise ConfigurationError(f"shape {rows.shape} given; (n, d) is needed", field=_FIELD)
     if np.isinf(rows).any():
@@ -66,7 +69,7 @@ def read(features: Any, label_space: LabelSpace) -> PublicTable:
 
 def _of_frame(frame: Any, label_space: LabelSpace) -> PublicTable:
     if not len(frame):
-        raise ConfigurationError("the table has no rows; give the peers' rows, or similar ones", field=_FIELD)
+        raise ConfigurationError(_NO_ROWS, field=_FIELD)
     choices = Choices(decimal=".", read=category_options(frame))
     with renaming_field({FIELD: _FIELD, READ: _FIELD}):
         seen = look_at(rows_of(frame), label=None, choices=choices)

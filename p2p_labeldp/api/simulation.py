@@ -194,7 +194,9 @@ class Simulated(Tabular):
             text += f"\nEpsilon is {self.result.claim}."
         if self.result.seed is not None:
             text += "\nNo privacy: the random values come from a known seed."
-        return "\n".join([text, *losses.lines(self.result), *summary.unconverged(self.result)])
+        return "\n".join(
+            [text, *summary.shares(self.result), *losses.lines(self.result), *summary.unconverged(self.result)]
+        )
 
     def _summary(self) -> str:
         from p2p_labeldp.reports.terminal import result_table  # it imports rich

@@ -12,7 +12,7 @@ from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.events import Event, Listed, Settled, Signed, Traffic
-from p2p_labeldp.experiment import run_round, training
+from p2p_labeldp.experiment import run_round, single_cluster, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.experiment.public_round import reading_of
@@ -43,6 +43,8 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     gossip = gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out)
     if prepared.study.terms.mail and gossip is not None and not gossip.knew_cluster:
         gossip = None  # peers without a port do not gossip, so nothing has failed
+    classes = prepared.split.label_space.classes
+    shares = single_cluster.shares(collected.rosters, noisy, events, classes) if prepared.config.resamples else []
     result = _result(
         prepared.config,
         collected,
@@ -58,6 +60,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         verdict=verdict,
         learner=training.described(model, name, noisy, prepared.mechanism, converged=fits.converged),
         gossip=gossip,
+        shares=shares,
     )
     return Run(
         result=msgspec.structs.replace(result, turnout=all_members),
@@ -123,6 +126,7 @@ def learn_from_sites(
         bytes=sent.bytes_sent,
         notes=notes,
         plain_notes={},
+        shares=single_cluster.shares(collected.rosters, noisy, events, classes.classes),
         learner=training.described(model, name, noisy, converged=fits.converged),
     )
     basis = _basis(collected, keys, len(classes))

@@ -20,7 +20,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.data import clustering, datasets, user_tables
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import TableReading, feature_columns
+from p2p_labeldp.data.user_tables import TableReading, feature_columns, table_layout
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import low_turnout, preparation, suggested_clusters
@@ -28,6 +28,8 @@ from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol import manifest_size
 
 SUFFIX = ".public.json"
+INVENTED_ROWS = "for a questionnaire, add a few invented rows that have the extremes of each number and every category"
+"""The remedy for a table without rows."""
 _LEAST_SECONDS = {"join": 60.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
 """Shortest default of each phase. The defaults of a local run leave no time to start peers, or for a slow network."""
 _MARGIN = 1.5  # on the minimum size of a cluster if the rows are only a sample, because its number of peers varies
@@ -157,7 +159,13 @@ def features_in(
     with renaming_field({"label space": "data.classes"}):
         classes = LabelSpace(classes=config.data.classes or ()).classes
     choices = preparation.choices_of(config.data)
-    seen = user_tables.look(config.data.csv, choices=choices)
+    try:
+        seen = user_tables.look(config.data.csv, choices=choices)
+    except ConfigurationError as exc:
+        if exc.code != table_layout.NO_ROWS:
+            raise
+        problem = f"the file has a header and no rows; {INVENTED_ROWS}, and set exchange.quorum to the number of people"
+        raise ConfigurationError(problem, field=exc.field) from exc
     if label is not None and not label.strip():
         raise ConfigurationError(
             "an empty name is given; give the name that the label has in tables", field="data.label"

@@ -19,7 +19,7 @@ from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.failed_rounds import missed_deadlines
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
-from p2p_labeldp.experiment import config_checks, preparation, run_round, training
+from p2p_labeldp.experiment import config_checks, preparation, run_round, single_cluster, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
 from p2p_labeldp.learning import convergence
@@ -145,6 +145,9 @@ def run(
     ended = time.monotonic()
     flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
     has_peers = engine_table.named(engine).has_peers
+    pool_events = played.facts if has_peers else ()  # those of the population engine are many, and name no pool
+    classes = prepared.split.label_space.classes
+    shares = single_cluster.shares(played.rosters, played.noisy, pool_events, classes) if config.resamples else []
     result = Result(
         peers=len(prepared.study),
         outcomes=played.outcomes,
@@ -172,6 +175,7 @@ def run(
         gossip=gossip_spread.of_events(played.facts, fan_out=prepared.study.terms.fan_out) if has_peers else None,
         verdict=training.held_out_verdict(prepared, model, played.noisy, flips),
         learner=learner,
+        shares=shares,
     )
     training.report_convergence(learner)
     too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())

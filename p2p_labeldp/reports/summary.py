@@ -3,6 +3,8 @@
 The terminal, the report page and the dashboard all show these texts. ``privacy_answer`` has those on the guarantee.
 """
 
+import math
+
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.remedies import Reader, Wording
 from p2p_labeldp.results import gossip_spread
@@ -16,11 +18,25 @@ def usefulness(result: Result, reader: Reader = str) -> str:
     if result.accuracy.private is not None:
         return f"The model has an accuracy of {result.accuracy.private:.3f} on held-out rows."
     if result.accuracy.held_out == 0 and result.outcomes.get("reported"):
+        if result.turnout is not None and result.shares:
+            return "With a single roster, the model cannot use the features. The round shows the share of each class."
         if result.turnout is not None:  # a real learner
             tested = Wording("`predict` tests it", plain="it can be tested")
             return reader("The learner has no labels to test the model; " + tested + " on a table that has them.")
         return "The model was not tested, because no rows were held out."
     return "No model was trained: there were no reports."
+
+
+def shares(result: Result) -> list[str]:
+    """States the share of each class, with its interval rounded outwards; empty unless there was a single roster."""
+    lines = []
+    for estimate in result.shares:
+        lower, upper = (round(100 * bound, 9) for bound in estimate.interval)
+        lines.append(
+            f"share of {estimate.label!r}: {100 * estimate.share:.0f} %"
+            f" ({math.floor(lower)} to {math.ceil(upper)} % with 95 % confidence)"
+        )
+    return lines
 
 
 def training(result: Result) -> list[str]:

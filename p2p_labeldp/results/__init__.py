@@ -6,6 +6,7 @@
 - ``central_mechanisms``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
 - ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes
+- ``class_shares``: the share of each class, which is all that a single cluster shows
 - ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
 - ``gossip_spread``: how many peers knew their whole cluster when the rosters were signed
 - ``turnout``: who reported or fell silent and why clusters were lost, from the learner's events alone

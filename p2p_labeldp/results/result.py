@@ -30,6 +30,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary, Ended, Event, Name, Outcome
 from p2p_labeldp.mechanisms.kinds import MethodCode
 from p2p_labeldp.results import json_text
+from p2p_labeldp.results.class_shares import ClassShare
 from p2p_labeldp.results.gossip_spread import GossipResult
 from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.verdict import Verdict
@@ -240,6 +241,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The ``mechanism.kind``, or ``permute`` for a trusted shuffler."""
     plain_notes: dict[str, str] | None = None
     """The words of the report page for each of the ``notes`` that names an option."""
+    shares: list[ClassShare] = []
+    """The share of each class; only after resampling with a single roster."""
 
     @property
     def study(self) -> bool:

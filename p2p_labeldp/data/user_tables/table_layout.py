@@ -13,14 +13,16 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
-from p2p_labeldp.data.user_tables.findings import table_error
+from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, is_numbered, may_be_identifier
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.other_lines import real_rows
 from p2p_labeldp.data.user_tables.records import Part, Record, Records, check_size, collected
 from p2p_labeldp.data.user_tables.spellings import folded
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.wording import counted
 
+NO_ROWS = "no rows"  # code of the error
 SAMPLE = 200  # lines by which separator and header are found
 MOST_ABOVE = 20  # records above the header, at most
 ROW_NAMES = "row name"
@@ -128,7 +130,7 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "", clas
     if found.ragged:
         notes += _footers(found, len(header.names), separator)
     if not len(found.lines):
-        raise table_error("the file has a header and no rows; each person needs one row")
+        raise _no_rows_error()
     if header.longer_rows:
         notes.append(_further_field(found, header.names))
     used = [place for place, name in enumerate(header.names) if name or any(found.columns[place].texts)]
@@ -136,7 +138,7 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "", clas
     columns, lines = [found.columns[place] for place in used], found.lines
     kept, removed = real_rows(columns, [header.names[place] for place in used], lines, classes=classes)
     if not kept.any():
-        raise table_error("the file has a header and no rows; each person needs one row")
+        raise _no_rows_error()
     if not kept.all():
         columns, lines = [column.rows(kept) for column in columns], lines[kept]
     return Table(names=names, columns=columns, lines=lines, notes=[*notes, *more, *removed], places=used)
@@ -218,3 +220,7 @@ def unique(names: list[str]) -> tuple[list[str], list[str]]:
         found.append(f"{name} {number}")
         notes.append(f"{name!r} is the name of {taken[name]} columns; one of them is called {found[-1]!r} here")
     return found, notes
+
+
+def _no_rows_error() -> ConfigurationError:
+    return ConfigurationError("the file has a header and no rows; each person needs one row", field=FIELD, code=NO_ROWS)

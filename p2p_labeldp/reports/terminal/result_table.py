@@ -32,7 +32,8 @@ def render(result: Result, *, title: str) -> RenderableType:
     """Formats a run's result for the terminal: the verdict, accuracy, guarantees, clusters, and the round's size."""
     risks = aligned(summary.risk_lines(result), "<<")
     model = [*accuracy_lines(result), *summary.training(result)]
-    blocks = (risks, model, _guarantees(result), [*_clusters(result.clusters), *_round(result, title)])
+    sizes = [*_clusters(result.clusters), *_round(result, title)]
+    blocks = (summary.shares(result), risks, model, _guarantees(result), sizes)
     return Group(*_verdict(result), *(Text("\n".join(["", *lines])) for lines in blocks if lines))
 
 

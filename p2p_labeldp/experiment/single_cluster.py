@@ -1,0 +1,50 @@
+"""What a round of resampling with a single cluster gives instead of a useful model: the share of each class."""
+
+from collections.abc import Iterable, Sequence
+
+from p2p_labeldp.errors import PrivacyError
+from p2p_labeldp.events import Event, Pooled
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.protocol.roster import plan_for
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
+from p2p_labeldp.results.class_shares import ClassShare, Survey
+from p2p_labeldp.results.result import NoisyReports
+
+_LARGEST_PLANNED = 200  # a larger roster takes seconds to plan, and its few flips hardly change the interval
+
+
+def shares(
+    rosters: Sequence[CollectedRoster], noisy: NoisyReports, events: Iterable[Event], classes: Sequence[str]
+) -> list[ClassShare]:
+    """Returns the shares in the pool of a round's only roster; nothing if it has other rosters or no reports.
+
+    If ``events`` name no pool, all members count.
+    """
+    if len(rosters) != 1 or not len(noisy.labels):
+        return []
+    [roster] = rosters
+    pools = (int.from_bytes(event.pool).bit_count() for event in events if isinstance(event, Pooled))
+    survey = Survey(
+        members=next(pools, roster.size),
+        reports=len(noisy.labels),
+        flip_probability=roster.flip_probability,
+        num_classes=len(classes),
+    )
+    return survey.shares(noisy.labels, classes)
+
+
+def announcement(prepared: PreparedRun) -> str:
+    """Returns what a real round of one cluster will show, before any label is spent; empty for any other round."""
+    if len(prepared.sizes) != 1 or not prepared.config.resamples:
+        return ""
+    parameters = prepared.deployed_terms
+    peers = parameters.quorum or int(prepared.sizes[0])
+    try:
+        flip = plan_for(min(peers, _LARGEST_PLANNED), parameters).flip_probability
+    except PrivacyError:  # no roster of that size can be signed
+        return ""
+    survey = Survey(members=peers, reports=peers, flip_probability=flip, num_classes=len(parameters.classes))
+    return (
+        "with one cluster, the model cannot use the features. You will learn only the share of each class, within"
+        f" about {max(round(100 * survey.margin()), 1)} percentage points if {peers:,} peers report"
+    )
