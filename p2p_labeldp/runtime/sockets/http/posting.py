@@ -1,5 +1,6 @@
 """Sends one HTTP POST with aiohttp and reads the response. Knows nothing about signatures."""
 
+import asyncio
 import base64
 import socket
 import ssl
@@ -11,6 +12,7 @@ from typing import Any
 
 import aiohttp
 from aiohttp.abc import AbstractResolver
+from aiohttp.connector import Connection
 from yarl import URL
 
 from p2p_labeldp.errors import RemoteProtocolError
@@ -41,6 +43,21 @@ class _Request(aiohttp.ClientRequest):
         """Adds no Accept, Accept-Encoding or User-Agent. aiohttp's own option for that copies each header twice."""
 
 
+class _AbortingConnector(aiohttp.TCPConnector):
+    """Ends each connection with its request, and does not wait for the server's part in closing it.
+
+    A polite close of TLS waits for the server's farewell, and only then does the event loop close the socket. A server
+    could send that farewell late, and see how long the loop is busy with the response. A peer of private updates works
+    on its secret row at that moment.
+    """
+
+    async def connect(self, *arguments: Any, **options: Any) -> Connection:
+        connection = await super().connect(*arguments, **options)
+        if connection.protocol is not None:
+            connection.add_callback(connection.protocol.abort)  # also called if the request fails or is given up
+        return connection
+
+
 def open_session(
     *,
     local_host: str | None = None,
@@ -58,7 +75,8 @@ def open_session(
         idle_seconds: How long such a connection stays open without a request.
         resolver: Looks up host names. By default each request asks the system.
     """
-    connector = aiohttp.TCPConnector(
+    connector_class = aiohttp.TCPConnector if keep_alive else _AbortingConnector
+    connector = connector_class(
         limit=0,
         force_close=not keep_alive,
         keepalive_timeout=idle_seconds if keep_alive else None,
@@ -95,6 +113,8 @@ async def post(
 ) -> Answer:
     """Sends one POST and reads the response. The caller limits the time.
 
+    Unless the session keeps its connections alive, the socket is closed before this function returns.
+
     ``path`` is printable ASCII without spaces. ``fields`` includes ``host``; the length of the body is added here.
     ``longest`` is the most bytes of the response's body. Without a ``session`` of ``open_session``, one is made for
     this request, which connects from ``local_host``. ``tls`` and ``proxy`` are those of ``HttpClient``.
@@ -115,7 +135,7 @@ async def post(
             url, data=body, headers=fields, allow_redirects=False, ssl=tls or True, proxy=via, proxy_headers=to_proxy
         ) as response:
             try:
-                return await _read(response, longest)
+                answer = await _read(response, longest)
             except Unreadable as exc:
                 raise Unreadable(f"{exc} (HTTP status {response.status})") from None
     except aiohttp.ClientHttpProxyError as exc:
@@ -126,6 +146,8 @@ async def post(
         if login:  # the error quotes what was received, and that can be an echo of the request
             raise Unreadable(f"no HTTP response through the proxy: {type(exc).__name__}") from None
         raise Unreadable(f"no HTTP response: {str(exc) or type(exc).__name__}") from exc
+    await asyncio.sleep(0)  # the loop closes an aborted socket in its next step, which must precede the caller's work
+    return answer
 
 
 def _without_login(proxy: str) -> tuple[URL, dict[str, str]]:
