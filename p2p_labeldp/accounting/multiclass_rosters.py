@@ -20,7 +20,7 @@ import math
 from functools import lru_cache
 from typing import Protocol
 
-from p2p_labeldp.accounting.added_delta import added_delta
+from p2p_labeldp.accounting.added_delta import added_delta, bias_exponent, needs_bias_factor
 from p2p_labeldp.accounting.multiclass_pool import PoolBound
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.roster_colluders import remainder
@@ -54,7 +54,7 @@ class ClassRoster:
 
     def failing_pool(self, flip_probability: float, epsilon: float, delta: float) -> int | None:
         """Returns the number of answering members with the largest bound on delta, or None if all meet ``delta``."""
-        bounds = _pool_bounds(self, flip_probability, epsilon)
+        bounds = self._bounds_for(flip_probability, epsilon, delta)
         if bounds.local <= delta:
             return None
         allowed = (delta - bounds.added - self.hit * bounds.local) / (1 - self.hit)
@@ -63,7 +63,7 @@ class ClassRoster:
 
     def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float:
         """Returns ln(bound on delta / ``delta``) if ``pool`` members answer; -inf if flipping alone is enough."""
-        bounds = _pool_bounds(self, flip_probability, epsilon)
+        bounds = self._bounds_for(flip_probability, epsilon, delta)
         if bounds.local <= delta:
             return -math.inf
         total = self._total(bounds, bounds.bound(pool, pool))
@@ -74,7 +74,23 @@ class ClassRoster:
         bounds = _pool_bounds(self, flip_probability, epsilon)
         if bounds.local == 0:
             return 0.0
-        return min(bounds.local, self._total(bounds, self._worst(bounds, 0.0)[0]))
+        delta = self._largest_total(bounds)
+        sharper_bounds = self._bounds_for(flip_probability, epsilon, delta)
+        if sharper_bounds is not bounds:
+            delta = min(delta, self._largest_total(sharper_bounds))
+        return delta
+
+    def _bounds_for(self, flip_probability: float, epsilon: float, delta: float) -> _Bounds:
+        """Returns the bounds that suit a target ``delta``. They differ in how they cover biased random numbers."""
+        bounds = _pool_bounds(self, flip_probability, epsilon)
+        exponent = bias_exponent(self.size, flip_probability, self.num_classes)
+        if isinstance(bounds, _AgreedPools) and needs_bias_factor(bounds.added, exponent, epsilon, delta):
+            return _pool_bounds_with_factor(self, flip_probability, epsilon, exponent)
+        return bounds
+
+    def _largest_total(self, bounds: _Bounds) -> float:
+        worst_bound, _ = self._worst(bounds, 0.0)
+        return min(bounds.local, self._total(bounds, worst_bound))
 
     def _total(self, bounds: _Bounds, bound: float) -> float:
         return self.hit * bounds.local + (1 - self.hit) * bound + bounds.added
@@ -117,6 +133,11 @@ def _pool_bounds(roster: ClassRoster, flip_probability: float, epsilon: float) -
     return EarlierBounds(roster, flip_probability, epsilon)
 
 
+@lru_cache(maxsize=4)
+def _pool_bounds_with_factor(roster: ClassRoster, flip_probability: float, epsilon: float, exponent: float) -> _Bounds:
+    return _PoolsWithBiasFactor(roster, flip_probability, epsilon, exponent)
+
+
 class _AgreedPools:
     """The ``_Bounds`` of a roster whose members agree on one pool."""
 
@@ -135,3 +156,17 @@ class _AgreedPools:
     def _unknown(self, pool: int) -> int:
         """Returns how many members of a pool have flipped labels that the learner does not know. The victim is one."""
         return max(1, pool - self._known)
+
+
+class _PoolsWithBiasFactor:
+    """The ``_Bounds`` of ``_AgreedPools``, with biased random numbers as the factor e^``exponent``."""
+
+    def __init__(self, roster: ClassRoster, flip_probability: float, epsilon: float, exponent: float) -> None:
+        self._unbiased = _AgreedPools(roster, flip_probability, epsilon - 2 * exponent)
+        self._factor = math.exp(exponent)
+        self.local = _pool_bounds(roster, flip_probability, epsilon).local
+        # The factor also applies if a colluder selects the victim, for which the roster itself counts only ``local``.
+        self.added = roster.hit * (self._factor * self._unbiased.local - self.local)
+
+    def bound(self, first: int, last: int) -> float:
+        return self._factor * self._unbiased.bound(first, last)

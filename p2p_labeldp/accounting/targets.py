@@ -11,12 +11,13 @@ from p2p_labeldp.accounting import cluster, coalition, planning
 from p2p_labeldp.accounting.bisection import smallest_integer
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import fair_bits
+from p2p_labeldp.accounting.five_digits import number, step_of
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import as_roster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.mechanisms.randomized_response import check_classes, local_epsilon
+from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
 
 LEARNER, LOCAL, COALITION = "learner", "local", "coalition"
 
@@ -127,9 +128,26 @@ class _Planner:
         else:
             allowed = self.delta * (1 - planning.MARGIN)  # the search compares delta, which is faster than epsilon
             flip = planning.least_flip(lambda f: coalition.delta(self._coalition(colluders, f), target) <= allowed)
-        while self.epsilon(colluders, flip) > target:  # epsilon is rounded up, which can cost a step or two
-            flip = planning.next_flip(flip, self.num_classes)
-        return flip
+        return self._raise_until_met(flip, colluders, target)
+
+    def _raise_until_met(self, flip: float, colluders: int, target: float) -> float:
+        """Returns the smallest flip probability from ``flip`` on whose epsilon, which is rounded up, meets the target.
+
+        That usually takes a step or two. The steps double, so that the search is short even if it has to go far.
+        """
+        if self.epsilon(colluders, flip) <= target:
+            return flip
+        largest = largest_flip(self.num_classes)  # its epsilon is 0
+
+        def meets_target(step: int) -> bool:
+            return number(step) >= largest or self.epsilon(colluders, number(step)) <= target
+
+        failing_step = step_of(flip)
+        distance = 1
+        while not meets_target(failing_step + distance):
+            failing_step += distance
+            distance *= 2
+        return min(largest, number(smallest_integer(meets_target, failing_step, failing_step + distance)))
 
     def epsilon(self, colluders: int, flip: float) -> float:
         if self.holding is None:

@@ -20,7 +20,7 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
-from p2p_labeldp.accounting.added_delta import added_delta
+from p2p_labeldp.accounting.added_delta import added_delta, bias_exponent, needs_bias_factor
 from p2p_labeldp.accounting.distributions import roster_blocks
 from p2p_labeldp.accounting.distributions.binomial import Floats, half_width, pmf
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
@@ -93,7 +93,8 @@ class TwoClassRoster:
         probability at most ``rare``.
 
         Each member is drawn with probability at most (1 + s/2^64)/s. Over s draws this bias is a factor of 1 + x, with
-        x = s^2/2^64. To cover it, delta is evaluated at epsilon - 2x and multiplied by 1 + x.
+        x = s^2/2^64. To cover it, delta is evaluated at epsilon - 2x and multiplied by 1 + x. The bias of the
+        flips is added to delta, unless it would take much of it; then it becomes part of the factor too.
         """
         local = local_delta(flip_probability, epsilon)
         lowest = self.least
@@ -103,10 +104,33 @@ class TwoClassRoster:
         variance = unknown * (1 - unknown / self.members)
         reports = min(self.members, math.ceil(unknown + half_width(variance, rare)))
         cluster = Cluster(pool=unknown, reports=reports, flip_probability=flip_probability)
+        added = added_delta(self.size, self.holding, flip_probability, epsilon, draws=0, case=self.case)
+        if self.needs_bias_factor(added, flip_probability, epsilon, rare / RARE):
+            exponent = bias_exponent(self.size, flip_probability)
+            lowered_epsilon = epsilon - 2 * exponent
+            worst = loss_at_epsilon(cluster, lowered_epsilon).delta + 2 * rare
+            unbiased = self.hit * local_delta(flip_probability, lowered_epsilon) + (1 - self.hit) * worst
+            return min(local, math.exp(exponent) * unbiased)
         bias = self.size**2 * INDEX_BIAS
         worst = loss_at_epsilon(cluster, max(0.0, epsilon - 2 * bias)).delta * (1 + bias) + 2 * rare
-        added = added_delta(self.size, self.holding, flip_probability, epsilon, draws=0, case=self.case)
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
+
+    def bound_fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
+        """Returns whether ``bound`` shows that delta at ``epsilon`` is at most ``delta``."""
+        return delta > 0 and self.bound(flip_probability, epsilon, RARE * delta) <= delta
+
+    def is_tiny(self, delta: float, added: float, flip_probability: float, epsilon: float) -> bool:
+        """Returns whether ``bound`` can be better than ``roster_blocks``, whose allowances take much of ``delta``."""
+        if self.needs_bias_factor(added, flip_probability, epsilon, delta):
+            return True
+        if self.case is not Case.POOL or self.size <= EXACT_SIZE or delta >= usual_delta(self.size):
+            return False
+        return bool(roster_blocks.rounding(np.array([self.size]))[0] > PRECISE * delta)
+
+    def needs_bias_factor(self, added: float, flip_probability: float, epsilon: float, delta: float) -> bool:
+        """Returns whether the ``added`` term takes too much of ``delta``. The earlier rules keep their numbers."""
+        exponent = bias_exponent(self.size, flip_probability)
+        return self.case is Case.POOL and delta > 0 and needs_bias_factor(added, exponent, epsilon, delta)
 
     def worst_pool(self, flip_probability: float, epsilon: float) -> float:
         """Returns the largest delta over all numbers of answering members. Refines only bounds that can be largest."""
@@ -166,7 +190,9 @@ def fit_together(
         if local <= delta:
             fits[i] = True
         elif roster.size > LARGEST_BLOCKS:
-            fits[i] = delta > 0 and roster.bound(flip, epsilon, RARE * delta) <= delta
+            fits[i] = roster.bound_fits(flip, epsilon, delta)
+        elif roster.is_tiny(delta, added, flip, epsilon) and roster.bound_fits(flip, epsilon, delta):
+            fits[i] = True
         elif allowed[i] > 0:
             imprecise = roster_blocks.rounding(np.array([roster.size]))[0] > PRECISE * allowed[i]
             if imprecise and roster.size <= EXACT_SIZE:
