@@ -23,6 +23,7 @@ from collections.abc import Collection
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.rule import Rule
+from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.protocol.messages import FlipLimits
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
@@ -38,6 +39,9 @@ def of_peer(policy: Policy, ledger: Ledger, label_id: str, *, num_classes: int) 
     least = ledger.flip_probability(label_id)  # a label that is released again must keep its flip
     if least is None:
         least = 0.0 if is_accepted(0.0) else planning.least_flip(is_accepted, num_classes)
+    if policy.colluders == 0:  # both limits are then against the learner alone
+        epsilon = min(limit for limit in (policy.epsilon, policy.colluder_epsilon) if limit is not None)
+        return FlipLimits(least, epsilon, None, policy.trust_learner)
     return FlipLimits(least, policy.epsilon, policy.colluder_epsilon, policy.trust_learner)
 
 
@@ -71,4 +75,14 @@ def _needs(limits: FlipLimits | None, plan: RosterPlan, target_epsilon: float) -
         necessary = max(necessary, planning.flip_for_local_epsilon(limits.epsilon, plan.num_classes))
     if limits.colluder_epsilon is None:
         return necessary, necessary
+    necessary = max(necessary, _least_flip_against_a_colluder(limits.colluder_epsilon, plan))
     return necessary, max(necessary, planning.flip_for_local_epsilon(limits.colluder_epsilon, plan.num_classes))
+
+
+def _least_flip_against_a_colluder(epsilon: float, plan: RosterPlan) -> float:
+    """Returns a flip probability below which a single colluder breaks (``epsilon``, 1/s^2).
+
+    The colluder selects the victim with probability 1/s. So the delta of the flip alone, 1 - f - e^eps f/(K - 1), must
+    not exceed 1/s.
+    """
+    return (1 - 1 / plan.size) / (1 + factor_of(epsilon) / (plan.num_classes - 1))

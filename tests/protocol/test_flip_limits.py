@@ -155,3 +155,18 @@ def test_manifest_check_expects_the_flips_that_the_peer_will_get(tmp_path, monke
     check = ["manifest", "check", "round", "--learner", options.keys_of("k")[1], "--classes", ",".join(TEN.classes)]
     for margin, status in ((0.01, 0), (-0.01, 1)):
         assert main([*check, f"--max-local-epsilon={local_epsilon(most, 10) + margin}"]) == status
+
+
+@pytest.mark.parametrize("limit", [0.5, 0.1])
+def test_a_limit_on_colluders_that_no_allowed_flip_meets_raises_no_flips(limit):
+    policy = Policy(colluders=1, colluder_epsilon=limit)
+    roster = {"size": SIZE, "holding_minimum": MINIMUM, "num_classes": 10, "adversary": "malicious"}
+    assert policy.against_roster(flip_probability=earlier(), **roster) is not None
+    assert chosen(flip_limits.of_peer(policy, Ledger(), "label", num_classes=10)) == fewest()
+
+
+def test_a_limit_with_no_colluders_is_a_limit_against_the_learner():
+    policy = Policy(epsilon=2.0, colluders=0, colluder_epsilon=1.0)
+    limits = flip_limits.of_peer(policy, Ledger(), "label", num_classes=10)
+    assert (limits.epsilon, limits.colluder_epsilon) == (1.0, None)
+    assert chosen(limits) == fewest()
