@@ -18,7 +18,6 @@ import io
 import pickle
 import random
 import sys
-from collections.abc import Iterator
 from contextlib import suppress
 from enum import Enum
 from numbers import Number
@@ -32,7 +31,9 @@ import numpy as np
 from p2p_labeldp.runtime.node import Node
 from p2p_labeldp.runtime.node_own_names import code_in, functions_of
 
-_Generator: TypeAlias = random.Random | np.random.RandomState | np.random.Generator
+_Generator: TypeAlias = random.Random | np.random.RandomState | np.random.Generator | np.random.BitGenerator
+_RandomSource: TypeAlias = random.Random | np.random.BitGenerator | np.random.SeedSequence
+_SPAWNS_OF_A_NODE = 1 << 18  # of a global seed sequence, whose counter of 32 bits then has room for 16,384 nodes
 _IMMUTABLE = (type(None), Number, np.generic, str, bytes, tuple, frozenset, range, Enum, PurePath, type, FunctionType)
 _ABSENT = object()
 
@@ -66,7 +67,9 @@ def settings_of(node: type[Node], *, with_main: bool) -> dict[str, Setting]:
     """Returns what a program can have changed. ``with_main`` says whether the processes import the main script."""
     settings = {}
     for label, (owner, name) in _places(node).items():
-        if (value := vars(owner).get(name, _ABSENT)) is _ABSENT or isinstance(value, _Generator | ModuleType):
+        if (value := vars(owner).get(name, _ABSENT)) is _ABSENT or isinstance(
+            value, _Generator | np.random.SeedSequence | ModuleType
+        ):
             continue
         settings[label] = Setting(None, _outline(value))
         with suppress(Exception):  # an object's own way to pickle itself can raise anything
@@ -123,31 +126,53 @@ def _name_of(owner: Any) -> str:
 def _outline(value: object) -> str:
     """Returns the type of a value, and for a function where it was defined."""
     code = getattr(getattr(value, "__func__", value), "__code__", None) if callable(value) else None
-    return type(value).__name__ + ("" if code is None else f" {code.co_name} {code.co_firstlineno}")
+    if code is None:
+        return type(value).__name__
+    return f"{type(value).__name__} {code.co_name} {PurePath(code.co_filename).name} {code.co_firstlineno}"
 
 
 def _is_same(own: object, value: object) -> bool:
     with suppress(Exception):  # the comparison of arrays has no truth value
         if own is value or (type(own) is type(value) and own == value):
             return True
+    with suppress(RecursionError):  # parts are compared one by one, because equal sets can have different pickles
+        if type(own) is dict and type(value) is dict and own.keys() == value.keys():
+            return all(_is_same(own[key], value[key]) for key in own)
     try:  # both have then been through a pickle once, which decides which of their parts are one object
         return pickle.dumps(pickle.loads(pickle.dumps(own))) == pickle.dumps(value)  # noqa: S301  our own bytes
     except Exception:
         return False
 
 
-def generators() -> list[_Generator]:
-    """Returns the global random generators, and those that imported code has created."""
-    found: Iterator[Any] = (one for one in gc.get_objects() if issubclass(type(one), _Generator))
-    usual = [vars(random)["_inst"], np.random.mtrand._rand]
-    return [*usual, *(one for one in found if not isinstance(one, random.SystemRandom) and one not in usual)]
+def generators() -> list[_RandomSource]:
+    """Returns the state of the global random generators, and of those that imported code has created.
+
+    A generator of NumPy keeps its state in a bit generator, and spawns others from a seed sequence.
+    """
+    built_in = [vars(random)["_inst"], np.random.mtrand._rand._bit_generator]
+    created = (value for value in gc.get_objects() if issubclass(type(value), _RandomSource))
+    seedable = (source for source in created if not isinstance(source, random.SystemRandom))
+    return [*built_in, *(source for source in seedable if source not in built_in)]
 
 
-def separate(found: list[_Generator], index: int) -> None:
-    """Gives generators a sequence of their own for one node. It follows from their state, so a seed still fixes it."""
-    for one in found:
-        if isinstance(one, random.Random):
-            one.seed(f"{one.getrandbits(128)} {index}")
-            continue
-        bits = one.bit_generator if isinstance(one, np.random.Generator) else one._bit_generator
-        bits.state = type(bits)(np.random.SeedSequence([*bits.random_raw(4).tolist(), index])).state
+def separate(sources: list[_RandomSource], index: int) -> None:
+    """Gives generators numbers of their own for one node. These follow from their state, so a seed still fixes them."""
+    for source in sources:
+        if isinstance(source, random.Random):
+            source.seed(f"{source.getrandbits(128)} {index}")
+        elif isinstance(source, np.random.SeedSequence):
+            _skip_spawns(source, index * _SPAWNS_OF_A_NODE)
+        else:
+            own_seed = np.random.SeedSequence([*source.random_raw(4).tolist(), index])
+            type(source).__init__(source, own_seed)  # the only way to replace the seed sequence too
+
+
+def _skip_spawns(sequence: np.random.SeedSequence, count: int) -> None:
+    """Changes which children a seed sequence spawns next. Its own numbers stay, as they do on the virtual network."""
+    np.random.SeedSequence.__init__(
+        sequence,
+        sequence.entropy,
+        spawn_key=sequence.spawn_key,
+        pool_size=sequence.pool_size,
+        n_children_spawned=(sequence.n_children_spawned + count) % 2**32,
+    )

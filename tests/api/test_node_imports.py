@@ -14,6 +14,7 @@ import numpy as np
 from p2p_labeldp import Message, Node
 
 FRESH, SEEDED, PLAIN, SCALE = np.random.default_rng(), np.random.default_rng(0), random.Random(0), 1
+SEEDS, BITS = np.random.SeedSequence(), np.random.PCG64()
 
 class Hello(Message, tag=True):
     pass
@@ -25,6 +26,8 @@ class Mirror(Node):
 
     def on_start(self, now):
         noise = [np.random.laplace(), FRESH.random(), SEEDED.random(), PLAIN.random()]
+        noise += [FRESH.spawn(1)[0].random(), SEEDED.spawn(1)[0].random()]
+        noise += [np.random.default_rng(source).random() for source in (SEEDS.spawn(1)[0], BITS, BITS.spawn(1)[0])]
         self.result = [noise, self.value.epochs, self.rate, self.data, scale()]
         self.close(now)
 
@@ -59,6 +62,6 @@ def test_nodes_get_the_settings_and_classes_of_the_script_and_noise_of_their_own
     done = subprocess.run([sys.executable, tmp_path / "script.py"], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     first, second, warned = json.loads(done.stdout)
-    assert len({*first[0], *second[0]}) == 8
+    assert len({*first[0], *second[0]}) == 18
     assert (first[1:], second[1:]) == ([1, 0.5, [7], 3], [2, 0.5, [7], 3])
     assert warned == ["Mirror.rule", "Mirror.sizes"]
