@@ -1,7 +1,7 @@
 """Every command, with a little real work, and what macOS and Windows do differently with files and processes.
 
-``test_stand_ins.py`` runs this file under the stand-in for macOS, and ``make test-windows`` under Wine. On a real Mac
-or Windows, give it to pytest by its name.
+``test_stand_ins.py`` runs this file under the stand-in for macOS, and ``make test-windows`` under Wine.
+``.ci/as-a-user`` runs it on the newest Python. On a real Mac or Windows, give it to pytest by its name.
 """
 
 import gc
@@ -172,8 +172,8 @@ def test_a_table_of_ones_own(run):
 def test_doctor_says_what_it_does_not_know(run):
     said = run("doctor")
     assert ("memory       unknown\n" in said) == (SYSTEM == "darwin")
-    assert "accuracy unknown" in said
-    assert "sharing      the peers share" in said
+    assert ("accuracy unknown" in said) == (SYSTEM != "linux")
+    assert ("sharing      the peers share" in said) == (SYSTEM != "linux")
     run("doctor --peers 455 --json")
 
 
@@ -203,7 +203,8 @@ def test_a_learner_with_its_dashboard_and_three_peers(run, start):
     with closing(http.client.HTTPConnection("127.0.0.1", ports[4])) as viewer:
         viewer.request("GET", "/events")
         with viewer.getresponse() as events:
-            assert b"cpu_seconds" not in next(line for line in events if b'"resources"' in line)
+            resources = next(line for line in events if b'"resources"' in line)
+    assert SYSTEM == "linux" or b"cpu_seconds" not in resources
     known = f"--classes malignant,benign --learner {ids[3]}@127.0.0.1:{ports[3]} --max-epsilon 1"
     for party in [*(start(f"peer people/{i}.json {own[i]} {known}") for i in range(3)), learner]:
         party.ends()
