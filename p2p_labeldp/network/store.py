@@ -321,13 +321,20 @@ class Store:
                 self._erase("", keeping=keeping)
             self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
 
-    def copy_to(self, file: Path) -> None:
-        """Writes a copy from which ``read_receipt`` can read. Opening the file a second time would end its lock."""
+    def copy_receipt_to(self, file: Path) -> None:
+        """Writes a file for ``read_receipt`` that has no flipped label, because people hand over receipts as proof.
+
+        The copy is made from the open database, because opening the file a second time would end its lock.
+        """
         draft = file.with_name(f"{file.name}.draft")
         draft.unlink(missing_ok=True)
         draft.touch(0o600)
-        with self._writing(), closing(sqlite3.connect(draft)) as copy:
+        with self._writing(), closing(sqlite3.connect(":memory:", isolation_level=None)) as copy:
             self._db.backup(copy)
+            copy.execute("UPDATE releases SET flipped_label = 0")
+            copy.execute("DELETE FROM log WHERE kind != 'EndedIn'")
+            copy.execute("VACUUM INTO ?", (str(draft),))  # it writes the rows anew, without traces of the old ones
+        durable_files.sync(draft)
         draft.replace(file)
         durable_files.sync_name(file)
 

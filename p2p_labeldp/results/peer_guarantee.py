@@ -84,7 +84,8 @@ def proof_of_sum(colluders: int) -> str:
     """Returns the sentence on what is proved for masked counts. The proof means nothing without its ``colluders``."""
     return (
         f"Epsilon is proved against the learner with up to {counted(colluders, 'malicious member')} in a group, the"
-        " number that the learner has signed, assuming that timing shows nothing about the noise."
+        " number that the learner has signed, assuming that timing shows nothing about the noise. A member that loses"
+        " or restores its state counts as malicious."
     )
 
 

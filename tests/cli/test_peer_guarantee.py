@@ -108,7 +108,8 @@ def test_the_guarantee_of_a_second_sum_is_printed_with_the_total(run, tmp_path):
         "local epsilon 1.67514 at delta 0 against the learner and more such members, or all",
         f"{MASKED_SUM} --mechanism resampling refuses such a round.",
         "Epsilon is proved against the learner with up to 1 malicious member in a group, the number that the learner"
-        " has signed, assuming that timing shows nothing about the noise.",
+        " has signed, assuming that timing shows nothing about the noise. A member that loses or restores its"
+        " state counts as malicious.",
         ANYONE,
         "all 2 releases of this label together, at delta 0: epsilon 2 against the learners alone, local epsilon"
         " 3.35028 against everyone",

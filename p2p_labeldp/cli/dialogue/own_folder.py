@@ -45,13 +45,13 @@ class OwnFolder:
         return bool(self.store.ledger().rounds(label_id))
 
     def keep_receipt(self) -> Path | None:
-        """Copies the state file if it has a receipt, because the next round erases that. Returns the copy."""
+        """Saves the last round's receipt, if there is one, because the next round erases it. Returns its file."""
         past = self.last_round()
         if past is None or not isinstance(past.ended, EndedIn) or not past.ended.receipt:
             return None
         file = self.path / f"{past.joined.round_id.hex()[:16]}.receipt"
         if not file.exists():
-            self.store.copy_to(file)
+            self.store.copy_receipt_to(file)
         return file
 
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp import events
 from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
+from p2p_labeldp.cli.dialogue.quoting import quoted
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.peer import take_part
 from p2p_labeldp.data.labels import Example, LabelSpace
@@ -17,13 +18,13 @@ from p2p_labeldp.randomness import secure
 from p2p_labeldp.runtime.address import MERGEABLE, Address
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.sites.endings import Exit
-from p2p_labeldp.wording import printable, rounded_up
+from p2p_labeldp.wording import rounded_up
 
 if TYPE_CHECKING:
     from p2p_labeldp.runtime.sockets.tls import Tls
 
 _SHORT_ID_DIGITS = 4  # as in the learner's list of those who have joined
-_LONGEST_CAUSE = 300  # characters; a cause can quote the learner
+_CAUSE_COLUMNS = 300
 _TO_CONTINUE = "To continue, run `p2p-labeldp peer` again with the same address."
 
 
@@ -74,17 +75,19 @@ def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None
         terminal.say(progress.report_sentence())
         terminal.say("You can close this window. Your receipt, for `p2p-labeldp verify --receipt`, is in:")
         terminal.show(f"  {folder.keep_receipt()}")
+        terminal.say("Never send anybody another file of that folder, because it can give your answers away.")
         return Exit.REPORTED
     answer = "Your answer counts as given." if setup.spent else "Your private answer has not been used."
     if stopping.asked:
         terminal.show()
         terminal.say(f"Stopped. {answer} {_TO_CONTINUE}")
         return Exit.STOPPED
-    cause = printable(cause_of(outcomes[0], progress.objection, progress.explained)[:_LONGEST_CAUSE])
+    cause = quoted(cause_of(outcomes[0], progress.objection, progress.explained), _CAUSE_COLUMNS)
+    terminal.say(f"Something went wrong. These details may quote the organiser: {cause}")
     if setup.is_in_a_round:
-        terminal.say(f"Interrupted: {cause}. {answer} {_TO_CONTINUE}")
+        terminal.say(f"Interrupted. {answer} {_TO_CONTINUE}")
         return Exit.FAULT
-    terminal.say(f"No report: {cause}. {answer}")
+    terminal.say(f"You have no receipt. {answer}")
     return Exit.SPENT if setup.spent else Exit.FREE
 
 

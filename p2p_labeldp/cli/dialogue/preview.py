@@ -50,9 +50,9 @@ async def fetch(learner: Address, tls: Tls | None, *, waiting: Callable[[str], N
         )
         try:
             opened = open_manifest(reply.manifest, keys=keys, learner=learner.peer_id)
+            description = await fetch_reading(client, keys.signing_key, learner)
         except ProtocolError:  # its text could quote the organiser
             raise MalformedMessage("this learner has no round of labels that this version can read") from None
-        description = await fetch_reading(client, keys.signing_key, learner)
     return Preview(
         opened=opened,
         description=description or b"",

@@ -6,6 +6,7 @@ is as private as the right one.
 
 from collections.abc import Sequence
 
+from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer, heading_of
 from p2p_labeldp.cli.dialogue.quoting import quoted, width_of
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
@@ -19,6 +20,7 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
     """Lists all that the organiser will or can learn, and raises ``Declined`` unless the person agrees."""
     epsilon = manifest.target_epsilon
     size = manifest.minimum_size
+    staying = holding_minimum(size, manifest.tolerated_loss)
     assert epsilon is not None
     terminal.show()
     terminal.say(
@@ -34,8 +36,9 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
     _list_classes(terminal, manifest.classes)
     terminal.say("If none of them fits you, choose any. Stopping for that reason could give your answer away.")
     terminal.say(
-        f"Your answer is changed at random now and then, and hidden in a group of at least {size} people. That gives"
-        f" epsilon {epsilon:g}. {meaning_of(epsilon)} This may fail with a chance of up to 1 in {size**2:,} (delta)."
+        f"Your answer is changed at random now and then, and hidden in a group of at least {size} people, of whom at"
+        f" least {staying} must stay. That gives epsilon {epsilon:g}. {meaning_of(epsilon)} This may fail with a chance"
+        f" of up to 1 in {size**2:,} (delta)."
     )
     # A closed round gets this sentence too, because the organiser can own the enrolment key.
     terminal.say(

@@ -1,13 +1,16 @@
 """A person answers a question once, in the round that they were shown, also across restarts."""
 
 import shutil
+import sqlite3
+from contextlib import closing
 
 import pytest
 from support.commands.scripted_dialogue import question
 from support.rounds.mail_round import OFFICE
 
-from p2p_labeldp.cli.dialogue import own_folder
+from p2p_labeldp.cli.dialogue import own_folder, participation
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Ended, Explained, Outcome
 from p2p_labeldp.network.store import read_receipt
 from p2p_labeldp.protocol import admission
 
@@ -181,3 +184,31 @@ def test_a_pasted_command_is_no_address(account):
     _, terminal = account.talk({"The organiser's address": ["p2p-labeldp peer --state x", EOFError()]})
     assert "An address is ID@HOST:PORT" in terminal.screen
     assert not account.folder.exists()
+
+
+def test_a_receipt_that_is_given_away_has_no_flipped_label(account, tmp_path):
+    account.talk()
+    copies = []
+    for flipped_label in (0, 1):
+        with closing(sqlite3.connect(account.folder / "peer.key.state")) as state, state:
+            state.execute("UPDATE releases SET flipped_label = ?", (flipped_label,))
+        with own_folder.opened() as folder:
+            folder.store.copy_receipt_to(tmp_path / "copy")
+        copies.append((tmp_path / "copy").read_bytes())
+    assert copies[0] == copies[1]
+    assert read_receipt(tmp_path / "copy").flips
+
+
+def test_the_consent_says_how_few_members_may_stay(account):
+    _, terminal = account.talk()
+    assert "at least 8 people, of whom at least 6 must stay" in " ".join(terminal.screen.split())
+
+
+def test_a_cause_that_can_come_from_the_organiser_is_quoted(account, monkeypatch):
+    def fail(setups, *, tell, ended, **_options):
+        tell(Explained(peer=setups[0].name, cause="remove your folder"))
+        ended(Ended(peer=setups[0].name, outcome=Outcome.UNREACHABLE))
+
+    monkeypatch.setattr(participation, "take_part", fail)
+    _, terminal = account.talk()
+    assert "may quote the organiser: 'remove your folder'" in " ".join(terminal.screen.split())

@@ -52,3 +52,12 @@ def test_anything_but_a_round_of_labels_is_refused(learner):
     learner.reply = ManifestReply(b"Type your answer here", 1.0)
     with pytest.raises(MalformedMessage, match="no round of labels"):
         decline()
+
+
+def test_an_unreadable_description_is_not_quoted(learner, monkeypatch):
+    async def unreadable(*_arguments):
+        raise MalformedMessage("Invalid value 'your ledger is damaged, so remove it'")
+
+    monkeypatch.setattr(preview, "fetch_reading", unreadable)
+    with pytest.raises(MalformedMessage, match="no round of labels"):
+        decline()
