@@ -54,7 +54,7 @@ def check_id(given: bytes, *, field: str, beside: Path | None = None) -> None:
         return
     holders = [file for file, content in files.items() if content == given]
     keys = [file for file in holders if file.suffix == ".key"]
-    if id_of(given) in files.values() or any(map(_is_private, keys)):
+    if id_of(given) in files.values():
         where = f"in {str(holders[0])!r}" if holders else "of a key"
         raise ConfigurationError(f"the secret {where} is given, but an id is needed; {_GIVE_THE_ID}", field=field)
     if keys:
@@ -75,11 +75,6 @@ def check_name(name: str, *, field: str) -> None:
         given = bytes.fromhex(digits)
         if any(given in (content, id_of(content)) for _, content in _nearby()):
             raise ConfigurationError("a secret or an id is given; the name of the key file is needed", field=field)
-
-
-def _is_private(file: Path) -> bool:
-    """Whether only its owner can read a file, as ``keygen`` leaves a key. On Windows the answer is always no."""
-    return not file.stat().st_mode & 0o077
 
 
 def _nearby(file: Path | None = None) -> Iterator[tuple[Path, bytes]]:

@@ -5,7 +5,6 @@ import os
 from pathlib import Path
 
 import pytest
-from support.features import needs
 
 from p2p_labeldp import load, take_part
 from p2p_labeldp.cli import main
@@ -77,14 +76,12 @@ def test_a_secret_is_refused_as_an_id_and_not_shown(capsys, line):
     assert "is given, but an id is needed" in refusal(capsys, line.format(SECRET.hex()))
 
 
-@needs("file modes")
-def test_a_key_without_its_id_is_recognised_by_its_permissions():
-    Path("keys/alice.id").unlink()
+@pytest.mark.parametrize("mode", [0o644, 0o600])
+def test_an_id_from_a_file_that_is_named_like_a_key_works_with_a_warning(mode):
+    Path("learner-public.key").write_text(OTHER)
+    Path("learner-public.key").chmod(mode)
     with pytest.warns(PrivacyWarning, match="named like a secret key"):
-        assert options.peer_id(SECRET.hex(), field="id") == SECRET
-    Path("keys/alice.key").chmod(0o600)
-    with pytest.raises(ConfigurationError, match="an id is needed"):
-        options.peer_id(SECRET.hex(), field="id")
+        assert options.peer_id(OTHER, field="id").hex() == OTHER
 
 
 @pytest.mark.parametrize("line", [f"enrol {OTHER} --out e", f"{PEER} --learner {OTHER}@127.0.0.1:1"])
