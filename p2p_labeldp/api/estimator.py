@@ -22,6 +22,7 @@ from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.released_labels import MINIMUM_SIZE, release_labels
 from p2p_labeldp.api.seeds import Seed
 from p2p_labeldp.config.scopes import SUMS
+from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.learning import cluster_means, penalty
 from p2p_labeldp.learning.erm import l2_penalty
 from p2p_labeldp.mechanisms.kinds import RESAMPLING
@@ -149,7 +150,12 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         """
         frame = X if hasattr(X, "columns") else None  # warnings name its columns
         nullable = getattr(getattr(y, "dtype", None), "numpy_dtype", None)  # pandas' Int64 would become float
-        X, y = validate_data(self, X, y, ensure_min_samples=2)
+        try:
+            X, y = validate_data(self, X, y, ensure_min_samples=2)
+        except (TypeError, ValueError) as exc:
+            if problem := vector_advice.about_form(X):  # scikit-learn advises toarray, also for a matrix of words
+                exc.args = (f"X: {problem}",)
+            raise
         y = y if nullable is None else y.astype(nullable)
         check_classification_targets(y)
         if self.classes is None and np.unique(y).size == 1:

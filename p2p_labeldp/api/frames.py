@@ -64,7 +64,10 @@ def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float
     try:
         found = np.asarray(X, dtype=np.float64)
     except (TypeError, ValueError) as exc:
-        raise ConfigurationError(f"not all features are numbers: {exc}", field="X") from exc
+        from p2p_labeldp.data.user_tables import vector_advice
+
+        problem = vector_advice.about_form(X) or f"not all features are numbers: {exc}"
+        raise ConfigurationError(problem, field="X") from exc
     if not np.isfinite(found).all():
         raise ConfigurationError("a value is missing or infinite; fill it in", field="X")
     return found

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import Choices, TableReading
+from p2p_labeldp.data.user_tables import Choices, TableReading, vector_advice
 from p2p_labeldp.data.user_tables.choices import READ
 from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.findings import FIELD, left_out_warnings
@@ -55,7 +55,7 @@ def read(features: Any, label_space: LabelSpace) -> PublicTable:
         if is_frame:
             return _of_frame(features, label_space)
         problem = f"not all features are numbers: {exc}; give a data frame if some columns have text"
-        raise ConfigurationError(problem, field=_FIELD) from exc
+        raise ConfigurationError(vector_advice.about_form(features) or problem, field=_FIELD) from exc
     if is_frame and not len(rows):
         raise ConfigurationError(_NO_ROWS, field=_FIELD)
     if rows.ndim != 2 or not rows.size:

@@ -32,6 +32,7 @@ from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.labels import MAX_CLASSES
+from p2p_labeldp.data.user_tables import vector_advice
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.experiment import PUBLIC_SEED, central_release
@@ -303,11 +304,12 @@ def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArr
 def _features(X: Any, rows: int) -> Floats:
     """Returns the features as numbers, shape (rows, d)."""
     if hasattr(X, "toarray"):
-        raise ConfigurationError("a sparse matrix given; use X.toarray(), or give groups", field="X")
+        raise ConfigurationError(f"{vector_advice.about_sparse(X)}; or give groups", field="X")
     try:
         features = np.asarray(X, dtype=np.float64)
     except (TypeError, ValueError) as exc:
-        raise ConfigurationError("not all features are numbers; encode texts first, or give groups", field="X") from exc
+        problem = vector_advice.about_form(X) or "not all features are numbers; encode texts first, or give groups"
+        raise ConfigurationError(problem, field="X") from exc
     if features.ndim != 2 or len(features) != rows:
         raise ConfigurationError(f"shape {features.shape} given for {rows} labels; ({rows}, d) is needed", field="X")
     if not np.isfinite(features).all():

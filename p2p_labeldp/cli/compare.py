@@ -73,7 +73,7 @@ def command(
             if not quiet and not source.fixed:
                 typer.echo(f"note: {table_notes.sentence(found, noise=True)}", err=True)
         else:
-            table_notes.warn_of_revealing_columns(chosen)
+            table_notes.warn_of_revealing_columns(chosen, say=not quiet)
         with progress.long_step("comparing the mechanisms", say=not quiet):  # DP-SGD runs after all trials
             done = comparing.compare(
                 chosen, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say, kind=kind, dask=dask

@@ -188,8 +188,8 @@ def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:
 def page_of(file: str, found: Look, next_step: str, next_command: str) -> str:
     """Returns the HTML page that shows how the table in ``file`` is read. ``next_command`` can be empty.
 
-    The page shows counts and cell texts of the table. It omits notes that depend on individual labels, and it has no
-    line numbers, so it can be shown to anyone who may see the features.
+    The page shows counts and cell texts of the table. It omits notes that depend on individual labels, and even
+    their number. It has no line numbers either, so it can be shown to anyone who may see the features.
     """
     from p2p_labeldp.data.user_tables.findings import saved_notes, short
     from p2p_labeldp.reports.html import markup
@@ -203,7 +203,6 @@ def page_of(file: str, found: Look, next_step: str, next_command: str) -> str:
         columns=[(short(one.name, 60), dataclasses.replace(one, missing=0), one.missing or "") for one in shown],
         to_settle=saved_notes([finding for finding in public if finding.open])[:MOST_ON_PAGE],
         to_know=saved_notes([finding for finding in public if not finding.open])[:MOST_ON_PAGE],
-        hidden=len(found.findings) - len(public),
         next_step=next_step,
         next_command=next_command,
     )

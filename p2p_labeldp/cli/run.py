@@ -138,7 +138,7 @@ def command(
                 if not quiet:
                     typer.echo(f"note: {sentence}", err=True)
         else:
-            table_notes.warn_of_revealing_columns(chosen)
+            table_notes.warn_of_revealing_columns(chosen, say=not quiet)
         with run_directory.claimed(out) if out is not None else nullcontext() as directory:
             privacy = "private" if seed is None else "study"
             page = serving.enter_context(dashboard_at(dashboard, title=source.title, kind=privacy, say=say))

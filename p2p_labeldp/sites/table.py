@@ -117,8 +117,7 @@ def read_examples(
         for (name, feature), column in zip(study.features.items(), found.features.T, strict=True)
     )
     notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in (*about_rows, *found.findings)))]
-    warnings = (f"warning: {text}" for text in _warnings(rows, study, examples))
-    return examples, [f"Values as read: {'; '.join(ranges)}.", *notes, *warnings]
+    return examples, [f"Values as read: {'; '.join(ranges)}.", *notes, *_disclosure_lines(rows, study, examples)]
 
 
 def _labelled(rows: Rows, study: Study, choices: Choices) -> tuple[Rows, list[Finding]]:
@@ -142,12 +141,14 @@ def sent_columns(rows: Rows, study: Study) -> list[str]:
     return [name for name in map(rows.find, study.features) if name]
 
 
-def _warnings(rows: Rows, study: Study, examples: list[Example]) -> list[str]:
-    """Returns the warnings of ``look`` for the columns that the site sends."""
+def _disclosure_lines(rows: Rows, study: Study, examples: list[Example]) -> list[str]:
+    """Returns what ``look`` says that the site's sent columns reveal, as notes and warnings."""
     features, labels = np.array([one.features for one in examples]), np.array([one.label for one in examples])
     sent = Features(source=sent_columns(rows, study), columns=list(features.T))
-    return [
+    revealing = disclosure_warnings.disclosures(features, tuple(study.features), labels, remedy=_REMEDY)
+    warnings = [
         *(f"{name!r} is hidden in the workbook; {_REMEDY}" for name in sent.source if name in rows.hidden_columns),
         *disclosure_warnings.warnings(rows, sent, label=check_column(study.label, rows, FIELD), remedy=_REMEDY),
-        *disclosure_warnings.diagnostics(features, tuple(study.features), labels, remedy=_REMEDY),
+        *revealing.warnings,
     ]
+    return [*(f"note: {text}" for text in revealing.notes), *(f"warning: {text}" for text in warnings)]

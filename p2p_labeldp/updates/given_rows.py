@@ -8,7 +8,14 @@ from typing import Any
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables import Choices, TableReading, divided_rows, label_column, protected_rows
+from p2p_labeldp.data.user_tables import (
+    Choices,
+    TableReading,
+    divided_rows,
+    label_column,
+    protected_rows,
+    vector_advice,
+)
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
@@ -101,14 +108,12 @@ def _of_arrays(
 def numbers(given: Any, field: str) -> Floats:
     """Returns ``X`` as an array of shape (n, d), or raises ``ConfigurationError`` about the argument ``field``."""
     if hasattr(given, "toarray"):
-        raise ConfigurationError("a sparse matrix given; use X.toarray()", field=field)
+        raise ConfigurationError(vector_advice.about_sparse(given), field=field)
     try:
         table = np.asarray(given, dtype=np.float64)
     except (TypeError, ValueError, OverflowError):
-        # The cause would quote the cell.
-        raise ConfigurationError(
-            "numbers are needed; give a data frame if some columns have text", field=field
-        ) from None
+        problem = vector_advice.about_form(given) or "numbers are needed; give a data frame if some columns have text"
+        raise ConfigurationError(problem, field=field) from None  # the cause would quote the cell
     if table.ndim != 2 or not table.shape[1]:
         raise ConfigurationError(f"shape {table.shape} given; (rows, features) is needed", field=field)
     return table

@@ -16,7 +16,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable, protected_rows
+from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable, protected_rows, unused_readings
 from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.errors import ConfigurationError
@@ -80,7 +80,9 @@ class PublicRows(msgspec.Struct, frozen=True, kw_only=True):
         """Reads a public table with labels, or raises ``ConfigurationError``."""
         options = choices or Choices()
         rows = user_tables.read(path, choices=options, label=label)
-        return cls.of_examined(protected_rows.examined(rows, label=label, choices=options), "public rows")
+        table = protected_rows.examined(rows, label=label, choices=options)
+        unused_readings.warn(options.read, rows, table.columns, table.findings)
+        return cls.of_examined(table, "public rows")
 
     @classmethod
     def of_arrays(

@@ -18,7 +18,15 @@ from p2p_labeldp import randomness
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import row_order, user_tables
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.data.user_tables import Choices, UnsettledTable, UserTable, divided_rows, protected_rows, table_pairs
+from p2p_labeldp.data.user_tables import (
+    Choices,
+    UnsettledTable,
+    UserTable,
+    divided_rows,
+    protected_rows,
+    table_pairs,
+    unused_readings,
+)
 from p2p_labeldp.data.user_tables.column_readings import Floats
 from p2p_labeldp.data.user_tables.divided_rows import Words
 from p2p_labeldp.data.user_tables.findings import left_out_warnings
@@ -117,7 +125,10 @@ def of_config(config: Config, *, seed: int | None) -> TableSplit:
         return of_pair(pair, label=data.label)[0]
     rows = divided_rows.read(data.csv, label=data.label, choices=choices, share=share, words=words_of(seed))
     assert rows.held_out is not None
-    return of_rows(rows.held_out, rows.protected, label=data.label, choices=choices, source="held-out rows")
+    with naming("held-out rows", len(rows.held_out)):
+        table = protected_rows.examined(rows.held_out, label=data.label, choices=choices)
+    unused_readings.warn(choices.read, rows.held_out, table.columns, table.findings)
+    return _encoded(table, rows.protected, choices=choices, source="held-out rows", form=None)
 
 
 def of_pair(pair: table_pairs.Pair, *, label: str) -> tuple[TableSplit, UserTable]:
@@ -125,6 +136,7 @@ def of_pair(pair: table_pairs.Pair, *, label: str) -> tuple[TableSplit, UserTabl
     own, public = pair.protected, pair.public
     with table_pairs.named(public.name, field=PUBLIC_TABLE):
         table = protected_rows.examined(public.rows, label=label, choices=public.choices, recoded=pair.recoded)
+    unused_readings.warn(public.choices.read, public.rows, table.columns, table.findings)
     assert table.reading is not None
     found = _encoded(table, own.rows, choices=own.choices, source="public rows", form=pair.number_form(table.reading))
     return replace(found, remarks=(*pair.notes, *found.remarks)), table

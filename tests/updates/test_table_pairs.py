@@ -117,6 +117,7 @@ def test_a_protected_cell_changes_no_other_row_and_no_note():
         assert (after.features != before.features).any(axis=1).sum() <= 1
 
 
+@pytest.mark.filterwarnings("ignore:the reading 'case.category' has no effect")
 @pytest.mark.parametrize("has_it", ["own", "public"])
 @pytest.mark.parametrize(
     "options", [{"leave_out": ["case"]}, {"leave_out": ["cas*"], "read": ["case:category"]}], ids=str

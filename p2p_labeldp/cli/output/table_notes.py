@@ -10,7 +10,8 @@ from msgspec.structs import replace
 from p2p_labeldp import experiment
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.config import Config
-from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable, UserTable, diagnostics
+from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable, UserTable
+from p2p_labeldp.data.user_tables.disclosure_warnings import disclosures
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.experiment.suggested_clusters import Suggestion, most_on, suggest
@@ -42,24 +43,27 @@ def read_aloud(config: Config, *, say: bool, brief: bool = False) -> UserTable:
         where = "`p2p-labeldp look` with the same table and --label shows them"
         typer.echo(f"note: there are {len(routine)} notes on how the columns are read; {where}", err=True)
     _print_notes((one for one in table.findings if len(routine) <= _FEW_NOTES or one not in routine), local=say)
-    _print_revealing(table)
+    _print_revealing(table, with_notes=say)
     return table
 
 
-def warn_of_revealing_columns(config: Config) -> None:
-    """Prints only the warnings about a table that a configuration names. Does nothing for a built-in data set."""
+def warn_of_revealing_columns(config: Config, *, say: bool = True) -> None:
+    """Prints only what the table of a configuration reveals, if it has one. Without ``say``, notes are left out."""
     try:
         table = experiment.own_table(config)
     except UnsettledTable as exc:
         raise unsettled(exc) from exc
     if table is not None:
         _print_notes((one for one in table.findings if one.kind == "disclosure"), local=True)
-        _print_revealing(table)
+        _print_revealing(table, with_notes=say)
 
 
-def _print_revealing(table: UserTable) -> None:
-    for line in diagnostics(table.features, table.names, table.labels):
+def _print_revealing(table: UserTable, *, with_notes: bool) -> None:
+    revealing = disclosures(table.features, table.names, table.labels)
+    for line in revealing.warnings:
         typer.echo(f"{LOCAL}: {line}", err=True)
+    for line in revealing.notes if with_notes else ():
+        typer.echo(f"note: {line} (computed from the labels, so it is not private; it is not saved)", err=True)
 
 
 def chosen_clusters(

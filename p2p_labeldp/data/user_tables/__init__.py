@@ -12,7 +12,9 @@ The file is read as text, a conversion is chosen for each column, and the column
   ``dates`` recognises a known date in another format
 - ``column_description`` and ``own_row``: that record as a learner sends it, and one person's values converted by it;
   ``own_separators`` decides what that person means by 45.000
-- ``disclosure_warnings``: what the table may reveal; ``revealing_columns`` finds columns that give some labels away
+- ``disclosure_warnings``: what the table may reveal; ``revealing_columns`` finds columns that give some labels away,
+  and ``label_ranges`` those whose ranges give most labels
+- ``unused_readings`` and ``vector_advice``: what to tell the user about a ``--read`` without effect, and about vectors
 - ``table``: combines these steps
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined
 

@@ -9,10 +9,12 @@ from p2p_labeldp.data.user_tables.column_readings import CategoryColumn
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.spellings import abbreviated, is_slip, merged, mistyped
+from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS, is_printed_vector
 from p2p_labeldp.remedies import remedy
 from p2p_labeldp.wording import counted
 
 MAX_CATEGORIES = 20
+GROUP_THE_VALUES = f"; a column can have at most {MAX_CATEGORIES} categories, so group its values"
 _MOST_SLIPS = 5  # rows of a text that can be a typing error
 _DATE = re.compile(r"(\d{1,4}[./-]\d{1,2}[./-]\d{1,4}|\d{1,2}\.? ?[^\W\d]{3,9}\.?,? \d{2,4})([ T].*)?")
 _DURATION = re.compile(r"-?\d+ days?(,? \+?\d\d?:\d\d:[\d.]+)?|\d+:\d\d:[\d.]+")  # as pandas and Python print them
@@ -42,6 +44,10 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
             hint = f"{hint}; to use its dates, add a column with a number of days"
         elif any(map(_DURATION.fullmatch, counts)):
             hint = f"{hint}; to use its durations, give them as numbers, for example of days"
+        elif all(map(is_printed_vector, counts)):
+            hint = f"{hint}; to use its vectors, {SPLIT_VECTORS}"
+        elif column.choice.kind == "category":
+            hint += GROUP_THE_VALUES
         elif 2 * sum(map(_needs_encoder, counts)) > len(counts):
             hint += remedy(FREE_TEXT, python=FREE_TEXT)
         return column.left_out(why, hint=hint)

@@ -1,6 +1,6 @@
 """Warns about what a table may reveal.
 
-``warnings`` looks at names and features only, so its lines can be published. ``diagnostics`` reads the labels too. Its
+``warnings`` looks at names and features only, so its lines can be published. ``disclosures`` reads the labels too. Its
 lines are not private: they are for the screen of the user and are stored nowhere.
 """
 
@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from dataclasses import dataclass
 
 import numpy as np
 import numpy.typing as npt
@@ -17,6 +18,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.feature_columns import Features
 from p2p_labeldp.data.user_tables.identifier_columns import FEW, is_numbered, words
+from p2p_labeldp.data.user_tables.label_ranges import Ranges, telling_ranges
 from p2p_labeldp.data.user_tables.revealing_columns import (
     column_of,
     revealed_by,
@@ -27,6 +29,10 @@ from p2p_labeldp.data.user_tables.rows import Rows
 
 TELLS = 0.98
 """A feature gets a warning if it alone predicts the label for at least this share of the rows."""
+_WRONG_OF_GUESSING = 0.2
+"""Errors up to which ranges get a warning, as a share of those of guessing the most frequent class. If a class is rare,
+an honest measurement can reach ``TELLS`` too."""
+_ROWS_FOR_AN_ERROR = 100  # with fewer rows, a good measurement often has only one error too
 _BINS = 32
 _MOST_ROWS = 50_000  # rows that are compared with their labels; enough for a share in whole percent
 _MIN_ROWS = 20  # with fewer rows, a feature often predicts the label by chance
@@ -127,24 +133,48 @@ def repeated_rows(columns: Iterable[npt.NDArray[np.float64]]) -> list[str]:
     ]
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Disclosures:
+    """Sentences about features that give labels away. They depend on the labels, so they are for the screen only.
+
+    Args:
+        warnings: One for each column that gives all labels away, or some.
+        notes: At most one, for the strongest other column whose ranges give most labels. That is no warning, because
+            an honest measurement can do as well.
+    """
+
+    warnings: list[str]
+    notes: list[str]
+
+
 def diagnostics(
     features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer], *, remedy: str = ""
 ) -> list[str]:
+    """Returns the warnings of ``disclosures``, which are for the local screen only."""
+    return disclosures(features, names, labels, remedy=remedy).warnings
+
+
+def disclosures(
+    features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer], *, remedy: str = ""
+) -> Disclosures:
     """Names features that give all labels away, or some. Reads labels, so its lines are for the local screen only.
 
     ``features`` has shape (n, d), and ``labels`` has the class index of each row. ``remedy`` is as for ``warnings``.
     """
     if len(labels) < _MIN_ROWS:
-        return []
+        return Disclosures(warnings=[], notes=[])
     step = -(-len(labels) // _MOST_ROWS)
     features, labels = features[::step], labels[::step]
     commonest = np.bincount(labels).max() / len(labels)
     found: dict[str, str] = {}  # the start of a sentence for each column
     partly: dict[str, str] = {}
+    by_ranges = {ranges.name: ranges for ranges in telling_ranges(features, names, labels)}
     for name, column in zip(names, features.T, strict=True):
         counts = _counts(column, labels)
         accuracy = counts.max(axis=1).sum() / len(labels)
-        if accuracy >= TELLS and accuracy - commonest > (1 - commonest) / 2:
+        if name in by_ranges and _is_definition(by_ranges[name]):
+            found[name] = f"{name!r} alone reveals the label of {_share_of_rows(by_ranges[name], len(labels))}"
+        elif accuracy >= TELLS and accuracy - commonest > (1 - commonest) / 2:
             found[name] = f"{name!r} alone reveals the label of {accuracy:.0%} of the rows"
         elif _marks_a_class(counts):
             found[name] = f"{name!r} alone reveals which rows have one of the classes"
@@ -165,8 +195,36 @@ def diagnostics(
     starts = [*found.values(), *(partly[name] for name in further[:_MOST_LINES])]
     if further[_MOST_LINES:]:
         starts.append(f"each of {', '.join(map(repr, further[_MOST_LINES:]))} also reveals some labels")
-    remedy = remedy or "leave it out unless they may be public"
-    return [f"{start}: features are public, so these labels are not protected; {remedy}" for start in starts]
+    advice = remedy or "leave it out unless they may be public"
+    others = [ranges for name, ranges in by_ranges.items() if name not in found and column_of(name) not in partly]
+    return Disclosures(
+        warnings=[f"{start}: features are public, so these labels are not protected; {advice}" for start in starts],
+        notes=_note_on_strongest(others, len(labels), remedy=remedy or "leave it out"),
+    )
+
+
+def _is_definition(ranges: Ranges) -> bool:
+    """Returns whether ranges are so exact that the label was probably defined by them."""
+    if ranges.rows < _ROWS_FOR_AN_ERROR:
+        return ranges.errors == 0
+    return ranges.share >= TELLS and ranges.errors <= _WRONG_OF_GUESSING * ranges.errors_of_guessing
+
+
+def _note_on_strongest(candidates: list[Ranges], rows: int, *, remedy: str) -> list[str]:
+    """Names one column only, because related measurements are often about equally strong."""
+    if not candidates:
+        return []
+    strongest = max(candidates, key=lambda ranges: ranges.rows - ranges.errors)
+    return [
+        f"ranges of {strongest.name!r} give the label of {_share_of_rows(strongest, rows)}: a good measurement can do"
+        f" that, but features are public; if the label was derived from this column, {remedy}"
+    ]
+
+
+def _share_of_rows(ranges: Ranges, rows: int) -> str:
+    if ranges.rows < rows:
+        return f"{ranges.share:.0%} of the rows in which it has a value"
+    return f"{ranges.share:.0%} of the rows"
 
 
 def _is_of_persons(name: str) -> bool:

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables.category_columns import FREE_TEXT, MAX_CATEGORIES, category_column
+from p2p_labeldp.data.user_tables.category_columns import FREE_TEXT, GROUP_THE_VALUES, MAX_CATEGORIES, category_column
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
 from p2p_labeldp.data.user_tables.column_readings import ColumnReading, Floats
@@ -22,10 +22,12 @@ from p2p_labeldp.data.user_tables.index_columns import index_columns
 from p2p_labeldp.data.user_tables.number_columns import number_column
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.remedies import Wording, remedy
+from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
+from p2p_labeldp.remedies import Wording, joined, remedy
 
 MAX_MISSING = 0.3
 _MOST_NAMED = 20  # columns that one question names
+_MOST_REASONS = 5  # columns for which an error says why they were left out
 
 
 @dataclass(slots=True, kw_only=True)
@@ -98,10 +100,23 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     found.notes = [finding.text for finding in found.findings if not finding.open]
     if not found.columns and not any(finding.open for finding in found.findings):
         other = f" other than {label!r}" if label else ""
-        has_texts = any("different texts" in summary.why for summary in found.summaries)
-        advice = FREE_TEXT if has_texts else "; add a column whose values vary"
-        raise table_error(f"no column{other} can be a feature{advice}")
+        raise table_error(f"no column{other} can be a feature" + _why_none_is_left(found, rows, left_out))
     return found
+
+
+def _why_none_is_left(found: Features, rows: Rows, as_asked: set[str]) -> str:
+    """Returns the end of the error for a table without features: which columns were left out and why, and advice."""
+    reasons = [note for note in rows.notes if note.startswith("left out ")]
+    reasons += [finding.wording for finding in found.findings if finding.kind == "left out"]
+    reasons += [f"left out {name!r}: as asked" for name in rows.names if name in as_asked]
+    shown = reasons[:_MOST_REASONS]
+    if len(reasons) > len(shown):
+        shown.append(f"left out {len(reasons) - len(shown)} more")
+    text = joined("", ("; " + reason for reason in shown))
+    if SPLIT_VECTORS in text or FREE_TEXT in text or GROUP_THE_VALUES in text:
+        return text
+    has_texts = any("different texts" in summary.why for summary in found.summaries)
+    return text + (FREE_TEXT if has_texts else "; add a column whose values vary")
 
 
 def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.choices import Choices
-from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
+from p2p_labeldp.data.user_tables.disclosure_warnings import disclosures
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
 from p2p_labeldp.errors import ConfigurationError
@@ -63,9 +63,15 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     unread = {None, *(one.column for one in first.questions)}
     findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in unread))
     if last.table is not None:
-        revealing = diagnostics(last.table.features, last.table.names, last.table.labels)
-        findings.update(dict.fromkeys(Finding(text=text, reads_labels=True, kind="disclosure") for text in revealing))
-    return replace(first, findings=tuple(findings)), None if last.questions else chosen
+        revealing = disclosures(last.table.features, last.table.names, last.table.labels)
+        for kind, texts in (("disclosure", revealing.warnings), ("ranges", revealing.notes)):
+            findings.update(dict.fromkeys(Finding(text=text, reads_labels=True, kind=kind) for text in texts))
+    if last.questions:
+        return replace(first, findings=tuple(findings)), None
+    # A later answer can leave out a column that an earlier one has corrected, and `run` would warn of that reading.
+    unused = {word for finding in findings if finding.column in chosen.leave_out for word in finding.answer}
+    read = tuple(entry for entry in chosen.read if entry in choices.read or entry not in unused)
+    return replace(first, findings=tuple(findings)), replace(chosen, read=read)
 
 
 def ready_command(

@@ -15,6 +15,7 @@ from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.records import check_size
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_layout import unique
+from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
 from p2p_labeldp.errors import ConfigurationError
 
 _READERS = {"spss": "read_sav", "stata": "read_dta", "sas": "read_sas7bdat", "sas-transport": "read_xport"}
@@ -29,7 +30,8 @@ def read_statistics_file(content: Content) -> Rows:
     left_out = [f"left out {name!r}: {cells}" for name, cells, _ in found if isinstance(cells, str)]
     columns = [cells for _, cells, _ in found if isinstance(cells, Cells)]
     if not columns or not len(columns[0]):
-        raise table_error("the file has no rows of single values; each person needs one row")
+        problem = "the file has no rows of single values; each person needs one row"
+        raise table_error(f"{problem}; {left_out[0]}" if left_out else problem)
     used = [(" ".join(str(name).split()), labels) for name, cells, labels in found if isinstance(cells, Cells)]
     names, notes = unique([name for name, _ in used])
     value_labels = {name: labels for name, (_, labels) in zip(names, used, strict=True) if labels}
@@ -69,6 +71,8 @@ def _encoded(column: Any) -> Cells | str:
         whole = whole if hasattr(whole, "indices") else whole.dictionary_encode()
         encoder.add(values := [*whole.dictionary.to_pylist(), None])
     except (NotImplementedError, TypeError, OverflowError, ValueError):  # lists and records; dates after the year 9999
+        if hasattr(column.type, "value_field"):  # the types of lists
+            return f"its values are lists; to use them, {SPLIT_VECTORS}"
         return f"its values, of type {str(column.type)[:40]!r}, are no single numbers, texts or valid dates"
     codes = whole.indices.cast("int32").fill_null(len(values) - 1).to_numpy(zero_copy_only=False)
     return encoder.cells().rows(codes.astype(np.int32))

@@ -14,7 +14,14 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns, label_column, table_files
+from p2p_labeldp.data.user_tables import (
+    disclosure_warnings,
+    feature_columns,
+    label_column,
+    table_files,
+    unused_readings,
+    vector_advice,
+)
 from p2p_labeldp.data.user_tables.category_columns import FREE_TEXT
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import (
@@ -168,7 +175,9 @@ def look(path: str | Path, *, label: str | None = None, choices: Choices | None 
     The arguments and the other errors are those of ``load``. ``label`` is None if it is not chosen yet.
     """
     options = choices or Choices()
-    return look_at(table_files.read(path, choices=options, label=label), label=label, choices=options)
+    result = look_at(table_files.read(path, choices=options, label=label), label=label, choices=options)
+    unused_readings.warn(options.read, result.rows, result.columns, result.findings)
+    return result
 
 
 def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
@@ -258,13 +267,13 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     """
     cells = [cell_text(one) for one in np.asarray(labels, dtype=object).ravel().tolist()]
     if hasattr(features, "toarray"):
-        raise ConfigurationError("a sparse matrix given; use X.toarray()", field="X")
+        raise ConfigurationError(vector_advice.about_sparse(features), field="X")
     rows = rows_of(features) if hasattr(features, "columns") else None
     try:
         table = np.asarray(features if rows is None else (), dtype=np.float64)
     except (TypeError, ValueError) as exc:
         problem = "numbers are needed; give a data frame if some columns have text" + FREE_TEXT
-        raise ConfigurationError(problem, field="X") from exc
+        raise ConfigurationError(vector_advice.about_form(features) or problem, field="X") from exc
     shape = table.shape if rows is None else (len(features), len(rows.names))  # type: ignore[arg-type]  # a frame
     if len(shape) != 2 or 0 in shape or shape[0] != len(cells):
         raise ConfigurationError(f"shapes {shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y")

@@ -207,7 +207,7 @@ def test_a_question_names_its_cause_and_the_option_that_answers_it(tmp_path, mor
         ({"label": lambda i: ""}, "data.label", {"label"}),
         ({"label": lambda i: "" if i % 5 < 2 else "ill"}, "data.label", {"label", "ill"}),
         ({"label": lambda i: i / 3}, "data.label", {"label", "40", "256", "--classes"}),
-        ({"age": lambda i: 5}, "data.csv", {"label"}),
+        ({"age": lambda i: 5}, "data.csv", {"label", "age"}),
     ],
 )
 def test_a_table_without_classes_or_features_is_refused(tmp_path, more, field, names):

@@ -1,0 +1,81 @@
+"""A ``--read`` option that has no effect gets a warning."""
+
+from pathlib import Path
+
+import pytest
+
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.data import user_tables
+
+LOOK = ["look", "t.csv", "--label", "ill"]
+TOO_MANY = "at most 20 categories, so group its values"
+
+
+@pytest.fixture(autouse=True)
+def _table(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    rows = [f"{i},{i * 7 % 25},{20 + i * 11 % 47},{i % 3},x,{i // 5 % 2}\n" for i in range(600)]
+    Path("t.csv").write_text("id,region,age,ward,site,ill\n" + "".join(rows))
+    Path("public.csv").write_text("id,region,age,ward,site,ill\n" + "".join(rows[:200]))
+    main(["keygen", "k"])
+
+
+def warnings_in(capsys):
+    return [line for line in capsys.readouterr().err.splitlines() if line.startswith("warning: the reading")]
+
+
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [
+        ("--read region:category", TOO_MANY),
+        ("--read age:20= --leave-out age", "left out (as asked)"),
+        ("--read id:number", "left out (an identifier)"),
+        ("--read site:category", "left out (it never changes)"),
+        ("--read ill:number", "a label always has classes"),
+        ("--read age:20=refused", "'refused' is none"),
+        ("--read ward:category --read ward:number", "a later one contradicts it"),
+        ("--read age:20=21 --read age:20=", "a later one contradicts it"),
+    ],
+)
+def test_a_reading_without_effect_gets_one_warning(capsys, options, reason):
+    assert main([*LOOK, *options.split()]) == 0
+    [warning] = warnings_in(capsys)
+    assert repr(options.split()[1]) in warning
+    assert reason in warning
+
+
+@pytest.mark.parametrize("read", ["ward:category", "age:number", "age:20=", "age:20=20,5", "ill:category", "ill:1=yes"])
+def test_a_reading_that_applies_gets_none_even_if_repeated(capsys, read):
+    assert main([*LOOK, "--read", read, "--read", read]) == 0
+    assert warnings_in(capsys) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "line",
+    [
+        "run t.csv --label ill --engine population --quiet",
+        "manifest create t.csv --classes no,yes --key k --out m",
+        "look t.csv --label ill --public-table public.csv",
+        "federate t.csv --label ill --engine population --set updates.rounds=1 --quiet",
+    ],
+)
+def test_every_command_says_that_there_are_too_many_categories(capsys, line):
+    assert main([*line.split(), "--read", "region:category"]) == 0
+    [warning] = warnings_in(capsys)
+    assert TOO_MANY in warning
+
+
+def test_a_caller_is_warned_and_the_column_stays_out():
+    with pytest.warns(UserWarning, match=TOO_MANY):
+        table = user_tables.load("t.csv", label="ill", choices=user_tables.Choices(read=("region:category",)))
+    assert table.names == ("age", "ward")
+
+
+def test_look_suggests_no_reading_for_a_column_that_it_then_leaves_out(capsys):
+    rows = [f"{20 + i * 11 % 47},{'refused' if i % 5 < 2 else i % 41},{i // 5 % 2}\n" for i in range(300)]
+    Path("t.csv").write_text("age,dose,ill\n" + "".join(rows))
+    assert main(LOOK) == 0
+    command = capsys.readouterr().out.splitlines()[-1]
+    assert "--leave-out dose" in command
+    assert "--read" not in command
