@@ -4,7 +4,7 @@ import subprocess
 import sys
 
 import pytest
-from support.commands.at_a_terminal import ADDRESS_PROMPT, PRIVATE_PROMPT, fill_in
+from support.commands.at_a_terminal import ADDRESS_PROMPT, CTRL_C, PRIVATE_PROMPT, fill_in, seminar_in
 from support.features import needs
 from support.network import tunnels
 from support.network.certificates import certified
@@ -64,6 +64,26 @@ def test_a_round_is_joined_through_https_and_a_proxy(seminar, tmp_path):
         try:
             fill_in([student])
             student.answer(PRIVATE_PROMPT, "1")
-            organiser.shows(r"\b1 (peer|of 12) joined")
+            organiser.shows(r"\b1 of 12 joined")
         finally:
             proxy.kill()
+
+
+def test_the_organiser_of_a_round_that_is_left_is_told(seminar, tmp_path):
+    first_organiser = seminar.organiser("out")
+    student = seminar.student("a", "--learner", seminar.address)
+    fill_in([student])
+    student.answer(PRIVATE_PROMPT, "1")
+    first_organiser.shows(r"\b1 of 12 joined")
+    student.type(CTRL_C)
+    assert student.status() == 143
+
+    (tmp_path / "other").mkdir()
+    with seminar_in(tmp_path / "other") as other_seminar:
+        second_organiser = other_seminar.organiser("out")
+        student = seminar.student("a", "--learner", other_seminar.address)
+        student.answer("still in the round of 'exam'.*Type 'leave'.*?: ", "leave")
+        fill_in([student], name="homework")
+        student.answer(PRIVATE_PROMPT, "1")
+        second_organiser.shows(r"\b1 of 12 joined")
+        first_organiser.shows(r"\b0 of 12 joined")

@@ -12,6 +12,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.network import visits
 from p2p_labeldp.protocol.learner.attendance import Attendance
 from p2p_labeldp.randomness import Secret
 from support.commands import forked, unhurried
@@ -125,6 +126,7 @@ def _run(arguments, device, environment, before):
     os.environ.clear()
     os.environ.update(environment)
     preview.PATIENCE_SECONDS = SECONDS
+    visits.FIRST_ANSWER_SECONDS = SECONDS
     if before is not None:
         before()
     sys.exit(unhurried.run(arguments))
