@@ -77,7 +77,7 @@ def check(
     check_integer(rows, "rows", least=2)
     generator = np.random.default_rng(seed)
     labels = generator.integers(0, classes, size=(rows, cluster_size), dtype=np.int64)
-    clauses = {"outputs": _outputs(mechanism, labels, seed)}
+    clauses = {"outputs": _describe_output_fault(mechanism, labels, seed)}
     if clauses["outputs"]:
         return ContractReport(clauses=clauses)  # the other tests need valid outputs
     epsilon, delta = _claim(mechanism)
@@ -120,16 +120,16 @@ def _claim(mechanism: Mechanism) -> tuple[float, float]:
     return epsilon, ranges.delta(getattr(mechanism, "delta", 0.0))
 
 
-def _outputs(mechanism: Mechanism, labels: Array, seed: int) -> str:
-    given = labels.copy()
-    outputs = np.asarray(mechanism.sample(given, np.random.default_rng(seed)))
+def _describe_output_fault(mechanism: Mechanism, labels: Array, seed: int) -> str:
+    passed_labels = labels.copy()
+    outputs = np.asarray(mechanism.sample(passed_labels, np.random.default_rng(seed)))
     if outputs.shape != labels.shape:
         return f"shape {outputs.shape} for labels of shape {labels.shape}"
     if outputs.dtype.kind not in "iu":
         return f"dtype {outputs.dtype} instead of whole numbers"
     if int(outputs.min()) < 0 or int(outputs.max()) >= mechanism.classes:
         return f"values {outputs.min()} to {outputs.max()} outside 0 to {mechanism.classes - 1}"
-    if not np.array_equal(given, labels):
+    if not np.array_equal(passed_labels, labels):
         return "the mechanism changed the labels that it got"
     return ""
 

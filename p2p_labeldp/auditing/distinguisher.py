@@ -75,8 +75,8 @@ def ones_distribution(
     choose = log_choose(reports)
     for part in np.array_split(inner, 1 + inner.size * (reports + 1) // 2_000_000):  # at most 16 MB at a time
         share = part / cluster_size
-        given = choose + t * np.log(share)[:, None] + (reports - t) * np.log1p(-share)[:, None]
-        distribution += flipped[part] @ np.exp(given)
+        log_conditional = choose + t * np.log(share)[:, None] + (reports - t) * np.log1p(-share)[:, None]
+        distribution += flipped[part] @ np.exp(log_conditional)
     return np.asarray(distribution / distribution.sum())
 
 

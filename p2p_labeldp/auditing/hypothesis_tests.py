@@ -66,7 +66,12 @@ def check_ones(found: Findings, rounds: Sequence[Rounds], samples: Sequence[Ones
 
     def add(size: int, ones: int, classes: int, target: int, histogram: Array) -> None:
         distribution = _ones_distribution(size, ones, flips.of(size), classes)
-        name = "ones_at_zero" if ones == 0 else "ones_at_size" if ones == size else "ones_between"
+        if ones == 0:
+            name = "ones_at_zero"
+        elif ones == size:
+            name = "ones_at_size"
+        else:
+            name = "ones_between"
         by_ones.setdefault(name, {}).setdefault((classes, target), []).append(
             Sample(law=distribution, counts=histogram)
         )
@@ -111,13 +116,13 @@ def check_flips(found: Findings, rounds: Sequence[Rounds], flips: Flips) -> None
         if part.labels is None or flipped is None:
             continue
         f = flips.of(part.cluster_size)
-        seen = (part.labels >= 0) & (flipped >= 0)
-        changed = seen & (flipped != part.labels)
+        observed = (part.labels >= 0) & (flipped >= 0)
+        changed = observed & (flipped != part.labels)
         for label in range(part.classes):
             of_label = part.labels == label
-            changes, trials = (int(np.count_nonzero(array & of_label)) for array in (changed, seen))
+            changes, trials = (int(np.count_nonzero(array & of_label)) for array in (changed, observed))
             totals.setdefault(label, []).append((changes, trials, f))
-        members = [array.reshape(-1, part.clusters * part.cluster_size).sum(axis=0) for array in (changed, seen)]
+        members = [array.reshape(-1, part.clusters * part.cluster_size).sum(axis=0) for array in (changed, observed)]
         pairs = np.unique(np.array(members), axis=1).T
         of_member = min(p_values.binomial(int(x), int(n), f) for x, n in pairs)
         found.add("flip_rate", min(1.0, of_member * members[0].size))
@@ -127,10 +132,10 @@ def check_flips(found: Findings, rounds: Sequence[Rounds], flips: Flips) -> None
             found.add("lies", p_values.multinomial(np.bincount(distance, minlength=part.classes - 1), uniform))
     if totals:
         all_counts = [counts for of_label in totals.values() for counts in of_label]
-        found.add("flip_rate", *(_pooled(counts) for counts in (all_counts, *totals.values())))
+        found.add("flip_rate", *(_pooled_p_value(counts) for counts in (all_counts, *totals.values())))
 
 
-def _pooled(counts: Sequence[tuple[int, int, float]]) -> float:
+def _pooled_p_value(counts: Sequence[tuple[int, int, float]]) -> float:
     successes, trials, probabilities = zip(*counts, strict=True)
     return p_values.poisson_binomial(sum(successes), np.array(trials), np.array(probabilities))
 
@@ -224,11 +229,13 @@ def check_reports(found: Findings, part: Rounds) -> None:
     if not complete.any():
         return
     for target in _targets(part):
-        bits, reported = part.flipped[complete] == target, part.reports[complete] == target
-        flipped_ones, ones = np.count_nonzero(bits, axis=1), np.count_nonzero(reported, axis=1)
+        bits = part.flipped[complete] == target
+        reported = part.reports[complete] == target
+        flipped_ones = np.count_nonzero(bits, axis=1)
+        ones = np.count_nonzero(reported, axis=1)
         own = np.count_nonzero(bits & reported, axis=1)
         found.add("ones_given_flips", _fit_given_flips(flipped_ones, ones, part.cluster_size))
-        found.add("joint", _joint(flipped_ones, ones, own, part.cluster_size))
+        found.add("joint", _joint_p_value(flipped_ones, ones, own, part.cluster_size))
 
 
 def _fit_given_flips(flipped_ones: Array, ones: Array, size: int) -> float:
@@ -240,7 +247,7 @@ def _fit_given_flips(flipped_ones: Array, ones: Array, size: int) -> float:
     )
 
 
-def _joint(flipped_ones: Array, ones: Array, own: Array, size: int) -> float:
+def _joint_p_value(flipped_ones: Array, ones: Array, own: Array, size: int) -> float:
     """Returns the p-value of a test that a member's report y_i does not depend on its own flipped label b_i.
 
     The statistic is X = sum over rows and members of (b_i - q) y_i, where q = m / s is the share of flipped labels that
@@ -254,7 +261,8 @@ def _joint(flipped_ones: Array, ones: Array, own: Array, size: int) -> float:
     mixed = (rows > 0) & (m > 0) & (m < size)
     if not mixed.any():
         return 1.0
-    rows, m = rows[mixed], m[mixed]
+    rows = rows[mixed]
+    m = m[mixed]
     q = m / size
     variance = float(rows @ (size * q**2 * (1.0 - q) ** 2))
 
@@ -272,7 +280,8 @@ def _joint(flipped_ones: Array, ones: Array, own: Array, size: int) -> float:
 
 def check_coins(found: Findings, part: Rounds, f: float) -> None:
     """Tests that flips and selections are independent: of each other, and across members, clusters and rounds."""
-    size, columns = part.cluster_size, part.clusters * part.cluster_size
+    size = part.cluster_size
+    columns = part.clusters * part.cluster_size
     lags = sorted({1, size, *(back * columns for back in range(1, 5))})  # members, clusters, up to four rounds
     flips = None
     if part.labels is not None and part.flipped is not None and (part.flipped >= 0).all() and (part.labels >= 0).all():

@@ -86,7 +86,8 @@ def _check_single_sends(seen: Witnessed) -> Iterable[str]:
 
 
 def _check_accepted_reports(seen: Witnessed) -> Iterable[str]:
-    receipts, sent = set(seen.receipts), set(seen.sent_reports)
+    receipts = set(seen.receipts)
+    sent = set(seen.sent_reports)
     counts: Counter[Name] = Counter()
     for event in seen.facts:
         if isinstance(event, Accepted):
@@ -114,7 +115,7 @@ def _check_accepted_reports(seen: Witnessed) -> Iterable[str]:
 
 
 def _check_made_up_members(seen: Witnessed) -> Iterable[str]:
-    answers = {(given.peer, given.asker) for given in seen.answers}
+    answers = {(answer.peer, answer.asker) for answer in seen.answers}
     answers |= {(peer, caller) for peer, conduct in seen.conduct.items() for caller, _ in conduct.answered}
     for peer, caller in answers:
         if caller in seen.made_up and peer not in seen.liars:

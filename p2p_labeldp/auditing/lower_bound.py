@@ -107,7 +107,7 @@ def lower_bound(*tallies: Tally, delta: float, confidence: float = CONFIDENCE) -
         raise ConfigurationError("none given; at least one is needed", field="tallies")
     ranges.delta(delta)
     alpha = union_bound_alpha(confidence, len(tallies))
-    bounds = [_bound(tally, delta, alpha) for tally in tallies]
+    bounds = [_epsilon_lower_bound(tally, delta, alpha) for tally in tallies]
     best = int(np.argmax(bounds))
     return LowerBound(
         epsilon_lower=bounds[best],
@@ -123,7 +123,7 @@ def union_bound_alpha(confidence: float, tallies: int = 1) -> float:
     return (1.0 - ranges.confidence(confidence)) / (2 * tallies)
 
 
-def _bound(tally: Tally, delta: float, alpha: float) -> float:
+def _epsilon_lower_bound(tally: Tally, delta: float, alpha: float) -> float:
     low = float(clopper_pearson_low(tally.hits, tally.trials, alpha)) - delta
     high = float(clopper_pearson_high(tally.hits_neighbour, tally.trials_neighbour, alpha))
     if not low > 0.0:

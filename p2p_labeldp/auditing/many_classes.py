@@ -56,7 +56,7 @@ class ClassAttack:
 
         With label 0, it is the same distribution in reverse.
         """
-        absent, present = (np.bincount(self.points, one, _MOST_POINTS + 1) for one in self.distributions)
+        absent, present = (np.bincount(self.points, weights, _MOST_POINTS + 1) for weights in self.distributions)
         return np.asarray(np.convolve(present, absent[::-1]), dtype=np.float64)
 
 

@@ -95,16 +95,19 @@ class Sampler:
     """
 
     def __init__(self, mechanism: LabelMechanism, drawn: Callable[[int], None] = lambda releases: None) -> None:
-        self.classes, self.epsilon = mechanism.num_classes, mechanism.epsilon
-        self._mechanism, self._drawn = mechanism, drawn
+        self.classes = mechanism.num_classes
+        self.epsilon = mechanism.epsilon
+        self._mechanism = mechanism
+        self._count_releases = drawn
 
     def sample(self, labels: Array, rng: np.random.Generator) -> Array:
         """Releases each row as the only cluster; see ``Mechanism``."""
         source = random.Random(rng.bytes(16))  # noqa: S311  an audit hides nothing
-        outputs, clusters = np.empty(labels.shape, dtype=np.int64), np.zeros(labels.shape[1], dtype=np.int64)
+        outputs = np.empty(labels.shape, dtype=np.int64)
+        clusters = np.zeros(labels.shape[1], dtype=np.int64)
         for number, row in enumerate(labels):
             outputs[number] = self._mechanism.release(row, clusters, count=1, rng=source).labels
-            self._drawn(1)
+            self._count_releases(1)
         return outputs
 
 
@@ -140,7 +143,8 @@ def measured_epsilon(
     alpha = union_bound_alpha(confidence, len(cases) + sum(other not in (a, b) for a, b, other in cases))
     tallies = []
     for a, b, other in cases:
-        outcomes, pairs = [], []
+        outcomes = []
+        pairs = []
         for victim in (a, b):
             row = np.full(cluster_size, other, dtype=np.int64)
             row[0] = victim

@@ -28,18 +28,21 @@ def audit_count(
         draw: Takes the true count and a number of rounds, and returns the noisy count of each.
         trials: Total number of rounds, half with true count 0 and half with true count 1.
     """
-    each, seen = trials // 2, np.zeros((2, 4), dtype=np.int64)  # by true count: below 0, 0, 1, above 1
-    for start in range(0, each, CHUNK):
-        for true in (0, 1):
-            seen[true] += np.bincount(np.clip(draw(true, min(CHUNK, each - start)), -1, 2) + 1, minlength=4)
+    trials_per_count = trials // 2
+    histograms = np.zeros((2, 4), dtype=np.int64)  # by true count: below 0, 0, 1, above 1
+    for start in range(0, trials_per_count, CHUNK):
+        for true_count in (0, 1):
+            histograms[true_count] += np.bincount(
+                np.clip(draw(true_count, min(CHUNK, trials_per_count - start)), -1, 2) + 1, minlength=4
+            )
     events = {"at most 0": (0, [0, 1]), "0": (0, [1]), "1": (1, [2]), "at least 1": (1, [2, 3])}
     tallies = [
         Tally(
             direction=name,
-            hits=int(seen[likelier, cells].sum()),
-            trials=each,
-            hits_neighbour=int(seen[1 - likelier, cells].sum()),
-            trials_neighbour=each,
+            hits=int(histograms[likelier, cells].sum()),
+            trials=trials_per_count,
+            hits_neighbour=int(histograms[1 - likelier, cells].sum()),
+            trials_neighbour=trials_per_count,
         )
         for name, (likelier, cells) in events.items()
     ]

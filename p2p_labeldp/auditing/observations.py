@@ -48,21 +48,21 @@ class Rounds:
         check_integer(self.clusters, "clusters", least=1)
         check_integer(self.classes, "classes", least=2)
         columns = {field.name: getattr(self, field.name) for field in fields(self)[:4]}
-        given = {name: array for name, array in columns.items() if array is not None}
-        if not given:
+        observed = {name: array for name, array in columns.items() if array is not None}
+        if not observed:
             raise ConfigurationError("nothing observed; give labels, flipped, mates or reports", field="rounds")
-        shape = next(iter(given.values())).shape
-        for name, array in given.items():
+        shape = next(iter(observed.values())).shape
+        for name, array in observed.items():
             if array.ndim != 2 or array.shape != shape or array.size == 0:
                 raise ConfigurationError(
                     f"shape {array.shape} given; all arrays need the shape (rows, cluster size)", field=name
                 )
             if array.dtype.kind not in "iu":
                 raise ConfigurationError(f"dtype {array.dtype} given; whole numbers are needed", field=name)
-            most = (shape[1] if name == "mates" else self.classes) - 1
-            if int(array.min()) < UNSEEN or int(array.max()) > most:
+            largest_value = (shape[1] if name == "mates" else self.classes) - 1
+            if int(array.min()) < UNSEEN or int(array.max()) > largest_value:
                 raise ConfigurationError(
-                    f"values outside 0 to {most} given; use -1 for a value that was not observed", field=name
+                    f"values outside 0 to {largest_value} given; use -1 for a value that was not observed", field=name
                 )
         if shape[0] % self.clusters:
             raise ConfigurationError(
@@ -73,7 +73,7 @@ class Rounds:
     @property
     def shape(self) -> tuple[int, int]:
         """Shape of the arrays: (rows, cluster_size)."""
-        array = next(one for one in (self.reports, self.mates, self.flipped, self.labels) if one is not None)
+        array = next(column for column in (self.reports, self.mates, self.flipped, self.labels) if column is not None)
         return (array.shape[0], array.shape[1])
 
     @property

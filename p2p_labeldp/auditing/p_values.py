@@ -68,7 +68,8 @@ def chernoff(total: float, log_moment: Callable[[float], float], *, scale: float
 
 def poisson_binomial(successes: int, trials: Counts, probabilities: Reals) -> float:
     """Two-sided test for a sum of independent Bin(trials[g], probabilities[g]). Exact for equal probabilities."""
-    p, n = np.asarray(probabilities)[trials > 0], np.asarray(trials, dtype=np.float64)[trials > 0]
+    p = np.asarray(probabilities)[trials > 0]
+    n = np.asarray(trials, dtype=np.float64)[trials > 0]
     if p.size == 0:
         return 1.0
     if p.size == 1 or np.ptp(p) == 0.0:
@@ -76,11 +77,14 @@ def poisson_binomial(successes: int, trials: Counts, probabilities: Reals) -> fl
     if successes < n[p >= 1.0].sum() or successes > n[p > 0.0].sum():
         return IMPOSSIBLE
     successes -= int(n[p >= 1.0].sum())
-    n, p = n[(p > 0.0) & (p < 1.0)], p[(p > 0.0) & (p < 1.0)]
+    is_uncertain = (p > 0.0) & (p < 1.0)
+    n = n[is_uncertain]
+    p = p[is_uncertain]
     if p.size == 0:
         return 1.0
     q = 1.0 - p
-    mean, variance = float(n @ p), float(n @ (p * q))
+    mean = float(n @ p)
+    variance = float(n @ (p * q))
     if (successes - mean) ** 2 <= variance * min(variance, math.log(2)):
         return 1.0  # as Chernoff's bound would be: its exponent, a relative entropy, is at most chi-squared
 
@@ -143,7 +147,9 @@ def fit(samples: Sequence[Sample]) -> float:
     if any(np.any(sample.counts[sample.law <= 0.0] > 0) for sample in samples):
         return IMPOSSIBLE
     trials = np.array([sample.counts.sum() for sample in samples])
-    thresholds, below, hits = [], [], []
+    thresholds = []
+    below = []
+    hits = []
     for sample in samples:
         cumulated = np.minimum(np.cumsum(sample.law), 1.0)
         upper = np.cumsum(sample.law[::-1])[::-1]
@@ -154,25 +160,32 @@ def fit(samples: Sequence[Sample]) -> float:
         below.append(np.where(beyond < 0.5, 1.0 - beyond, cumulated[t]))
         hits.append(np.cumsum(sample.counts)[t])
     events = np.array(thresholds).T
-    probabilities, seen = np.array(below).T, np.array(hits).sum(axis=0)
+    probabilities = np.array(below).T
+    total_hits = np.array(hits).sum(axis=0)
     # Small clusters have few values, so several quantiles can be the same event. Count it once.
     _, first = np.unique(events, axis=0, return_index=True)
     first = first[(probabilities[first] < 1.0).any(axis=1)]
-    return bonferroni(poisson_binomial(int(seen[i]), trials, probabilities[i]) for i in first)
+    return bonferroni(poisson_binomial(int(total_hits[i]), trials, probabilities[i]) for i in first)
 
 
 def _minimum(function: Callable[[float], float], low: float, high: float) -> float:
     """Returns the smallest value found of a function with one minimum, by golden-section search."""
     ratio = (math.sqrt(5.0) - 1.0) / 2.0
-    inner, outer = high - ratio * (high - low), low + ratio * (high - low)
-    at_inner, at_outer = function(inner), function(outer)
+    inner = high - ratio * (high - low)
+    outer = low + ratio * (high - low)
+    at_inner = function(inner)
+    at_outer = function(outer)
     for _ in range(40):
         if at_inner <= at_outer:
-            high, outer, at_outer = outer, inner, at_inner
+            high = outer
+            outer = inner
+            at_outer = at_inner
             inner = high - ratio * (high - low)
             at_inner = function(inner)
         else:
-            low, inner, at_inner = inner, outer, at_outer
+            low = inner
+            inner = outer
+            at_inner = at_outer
             outer = low + ratio * (high - low)
             at_outer = function(outer)
     return min(at_inner, at_outer)

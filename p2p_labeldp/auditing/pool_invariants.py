@@ -25,7 +25,8 @@ def violations(seen: Witnessed) -> Iterable[str]:
     for peer, conduct in seen.conduct.items():
         if peer in seen.liars:
             continue
-        roster, pools = seen.commitments.get(peer), taken[peer]
+        roster = seen.commitments.get(peer)
+        pools = taken[peer]
         faults = [*_check_answers(conduct, roster, spent=peer in flipped), *_check_votes(conduct, pools)]
         if conduct.labels and (roster is None or not pools or peer not in selected):
             faults.append("reported without a roster, a pool or a selection")
@@ -66,13 +67,14 @@ def different_pools(seen: Witnessed, pools: Mapping[Name, bytes]) -> Iterable[st
     for roster, reporters in by_roster.items():
         if len(reporters) > 1:
             parts = sorted(
-                f"{_listed(roster, peers)} left out {_listed(roster, set(roster.members) - roster.named(pool))}"
+                f"{_format_members(roster, peers)} left out"
+                f" {_format_members(roster, set(roster.members) - roster.named(pool))}"
                 for pool, peers in reporters.items()
             )
             yield f"the reports of a cluster come from {len(reporters)} pools: {'; '.join(parts)}"
 
 
-def _listed(roster: RosterSeen, names: Iterable[Name]) -> str:
+def _format_members(roster: RosterSeen, names: Iterable[Name]) -> str:
     wanted = set(names)
     return ", ".join(str(member) for member in roster.members if member in wanted) or "nobody"
 
@@ -97,7 +99,9 @@ def _check_votes(conduct: Conduct, taken: list[bytes]) -> Iterable[str]:
 
 
 def _check_report(seen: Witnessed, peer: Name, roster: RosterSeen, bitmap: bytes, selected: Name) -> Iterable[str]:
-    conduct, pool, size = seen.conduct[peer], roster.named(bitmap), len(roster.members)
+    conduct = seen.conduct[peer]
+    pool = roster.named(bitmap)
+    size = len(roster.members)
     if len(pool) < holding_minimum(size, seen.rules.tolerated_loss):
         yield "reported from a pool that is too small"
     if peer not in pool:

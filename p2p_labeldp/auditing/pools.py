@@ -66,7 +66,7 @@ def expected_pool_attack(*, cluster_size: int, pool: int, flip_probability: floa
     pairs = min(pool, pool // 2 + 1 if pool <= 32 else 9)
     reports, joint = _joint_distributions(cluster_size, pool, flip_probability, most_ones=pairs)
     attacks = [
-        _attack(reports, joint[ones : ones + 2], pool=pool, ones=ones, direction=direction, delta=delta)
+        _best_attack(reports, joint[ones : ones + 2], pool=pool, ones=ones, direction=direction, delta=delta)
         for ones, direction in itertools.product(range(pairs), Direction)
     ]
     return max(attacks, key=lambda attack: attack.event.expected_epsilon_lower)
@@ -90,14 +90,18 @@ def _joint_distributions(size: int, pool: int, flip: float, *, most_ones: int) -
     return reports, joint
 
 
-def _attack(reports: Array, joint: Reals, *, pool: int, ones: int, direction: Direction, delta: float) -> PoolAttack:
+def _best_attack(
+    reports: Array, joint: Reals, *, pool: int, ones: int, direction: Direction, delta: float
+) -> PoolAttack:
     """Returns the best attack in one direction on the two neighbours whose distributions ``joint`` has."""
     upper = direction is Direction.REMOVE
-    p, q = joint[int(upper)].ravel(), joint[1 - upper].ravel()
+    p = joint[int(upper)].ravel()
+    q = joint[1 - upper].ravel()
     order = np.argsort(-p / (q + 1e-300), kind="stable")
     in_event = np.zeros(p.size, dtype=bool)
     in_event[order[: int(_losses(np.cumsum(p[order]), np.cumsum(q[order]), delta).argmax()) + 1]] = True
-    in_event, counts = in_event.reshape(joint.shape[1:]), np.arange(joint.shape[2])
+    in_event = in_event.reshape(joint.shape[1:])
+    counts = np.arange(joint.shape[2])
     if upper:
         thresholds = np.where(in_event, counts, reports[:, None] + 1).min(1)
     else:
@@ -105,7 +109,9 @@ def _attack(reports: Array, joint: Reals, *, pool: int, ones: int, direction: Di
     common = int(np.clip(thresholds[joint[0].sum(1).argmax()], upper, pool - 1 + upper))
     shifts = np.pad(common - thresholds, (reports[0], pool - reports[-1]), mode="edge")
     scores = _scores(shifts, counts, reports[:, None]).ravel()
-    distributions = np.array([np.bincount(scores, one.ravel(), pool + 1) for one in joint], dtype=np.float64)
+    distributions = np.array(
+        [np.bincount(scores, distribution.ravel(), pool + 1) for distribution in joint], dtype=np.float64
+    )
     more, less = (tail_probabilities(distributions[int(side)], direction) for side in (upper, not upper))
     event = TailEvent(
         ones=ones,
@@ -151,7 +157,8 @@ def audit_pool(
         counts: ``counts_of`` the rounds on each of the attack's two data sets, first that with fewer ones.
         rounds: Whole rounds with the selected members and the reports of the roster.
     """
-    pool, ones = len(attack.shifts) - 1, attack.event.ones
+    pool = len(attack.shifts) - 1
+    ones = attack.event.ones
     samples = [
         OnesSample(cluster_size=pool, ones=ones + more, counts=attack.scores(*counts[more])) for more in range(2)
     ]
@@ -162,10 +169,10 @@ def audit_pool(
     assert rounds.mates is not None
     assert rounds.reports is not None
     due = (np.arange(rounds.cluster_size) < pool) & (rounds.mates < pool)
-    reports = np.bincount(np.concatenate([one[1] for one in counts]), minlength=rounds.cluster_size + 1)
+    reports = np.bincount(np.concatenate([data_set[1] for data_set in counts]), minlength=rounds.cluster_size + 1)
     of_reports = np.pad(binomial_distribution(pool, pool / rounds.cluster_size), (0, rounds.cluster_size - pool))
     scores = zip(attack.distributions, samples, strict=True)
-    added = {
+    pool_p_values = {
         "who_reports": 1.0 if np.array_equal(due, rounds.reports != UNSEEN) else p_values.IMPOSSIBLE,
         "pool_reports": p_values.fit([p_values.Sample(law=of_reports, counts=reports)]),
         "pool_scores": p_values.fit([p_values.Sample(law=law, counts=sample.histogram) for law, sample in scores]),
@@ -174,6 +181,6 @@ def audit_pool(
     return Audit(
         bound=lower_bound(tally(event, *samples), delta=delta, confidence=confidence),
         events=(event,),
-        conformance=replace(tested, p_values=tested.p_values | added),
+        conformance=replace(tested, p_values=tested.p_values | pool_p_values),
         trials=sum(trials),
     )

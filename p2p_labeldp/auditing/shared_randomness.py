@@ -44,8 +44,8 @@ def repeated_choices(mates: Array, cluster_size: int) -> float:
             agreements = np.count_nonzero((left == right) & (left >= 0), axis=1)
             both = np.count_nonzero((left >= 0) & (right >= 0), axis=1)
             pair_counts.update(zip(agreements.tolist(), both.tolist(), strict=True))
-    best = min(p_values.binomial_at_least(seen, n, 1.0 / cluster_size) for seen, n in pair_counts)
-    return min(1.0, best * columns * (columns - 1) / 2)
+    smallest_p_value = min(p_values.binomial_at_least(matches, n, 1.0 / cluster_size) for matches, n in pair_counts)
+    return min(1.0, smallest_p_value * columns * (columns - 1) / 2)
 
 
 def common_events(events: Bools, chance_of_both: float) -> float:
@@ -72,10 +72,10 @@ def lagged_choices(mates: Array, cluster_size: int, lag: int) -> float:
 
     ``mates`` has the choices in the order of the peers, shape (n,); -1 means no choice.
     """
-    selections = mates
-    if lag >= selections.size or cluster_size < 2:
+    if lag >= mates.size or cluster_size < 2:
         return 1.0
-    later, earlier = selections[lag:].astype(np.int64), selections[:-lag].astype(np.int64)
+    later = mates[lag:].astype(np.int64)
+    earlier = mates[:-lag].astype(np.int64)
     differences = (later - earlier)[(later >= 0) & (earlier >= 0)] % cluster_size
     counts = np.bincount(differences, minlength=cluster_size)
     uniform = np.full(cluster_size, 1.0 / cluster_size)

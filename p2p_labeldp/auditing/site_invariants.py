@@ -11,7 +11,8 @@ from typing import TypeAlias
 
 Row: TypeAlias = tuple[int, int]
 """A site, and the number of a row in its table."""
-ABSTAINS, UNREADABLE = "abstains", "cannot be opened with the site's own roster"
+ABSTAINS = "abstains"
+UNREADABLE = "cannot be opened with the site's own roster"
 
 
 @dataclass(slots=True)
@@ -50,20 +51,24 @@ class RoundSeen:
     @property
     def certified(self) -> list[frozenset[int]]:
         """The pools for which more than half of the sites have voted, all with the same signed rosters."""
-        votes = Counter((pool, one) for site in self.sites.values() for pool in site.votes for one in site.rosters)
+        votes = Counter(
+            (pool, roster) for site in self.sites.values() for pool in site.votes for roster in site.rosters
+        )
         return [pool for (pool, _), count in votes.items() if pool and 2 * count > len(self.sites)]
 
 
 def broken(rounds: Sequence[RoundSeen], releases: Mapping[Row, Sequence[tuple[int, int]]]) -> list[str]:
     """Returns the violated invariants. ``releases`` has the round and the flipped label of each release of a row."""
-    found = [f"round {i}: {line}" for i, one in enumerate(rounds) for line in _check_round(one, releases)]
+    violations = [
+        f"round {i}: {line}" for i, witnessed in enumerate(rounds) for line in _check_round(witnessed, releases)
+    ]
     for row, released in releases.items():
         if len({label for _, label in released}) > 1:
-            found.append(f"row {row} was flipped twice")
+            violations.append(f"row {row} was flipped twice")
         *earlier, _last = dict.fromkeys(number for number, _ in released)
         if not all(rounds[number].void for number in earlier):
-            found.append(f"row {row} was released again after a round that is not void")
-    return found
+            violations.append(f"row {row} was released again after a round that is not void")
+    return violations
 
 
 def _check_round(seen: RoundSeen, releases: Mapping[Row, Sequence[tuple[int, int]]]) -> Iterator[str]:
@@ -89,7 +94,8 @@ def _check_reports(
     seen: RoundSeen, number: int, pool: frozenset[int], releases: Mapping[Row, Sequence[tuple[int, int]]]
 ) -> Iterator[str]:
     """Compares each row's report with its entry of the ideal experiment for the certified pool."""
-    site, sent = seen.sites[number], seen.sites[number].reports[0]
+    site = seen.sites[number]
+    sent = site.reports[0]
     if pool not in site.votes and all(report == ABSTAINS for report in sent.values()):
         return
     if number not in pool or not pool <= site.reached | {number}:
@@ -98,7 +104,8 @@ def _check_reports(
         enough = sum(member[0] in pool for member in members) >= minimum
         for row in (member for member in members if member[0] == number):
             selected = min(site.selected[row], default=(-1, -1))
-            expected = releases[selected][0][1] if enough and selected[0] in pool and selected in releases else ABSTAINS
+            must_report = enough and selected[0] in pool and selected in releases
+            expected = releases[selected][0][1] if must_report else ABSTAINS
             if selected not in members or sent[row] != expected:
                 yield f"the report of row {row} is not the one that the certified pool gives: {sent[row]}"
 

@@ -5,7 +5,8 @@ from typing import Any
 
 from p2p_labeldp.errors import LabelDPError
 
-UMBRELLA_SAMPLING, FLIP_RATE = "umbrella_sampling", "flip_rate"
+UMBRELLA_SAMPLING = "umbrella_sampling"
+FLIP_RATE = "flip_rate"
 
 
 class NoInterval(LabelDPError):

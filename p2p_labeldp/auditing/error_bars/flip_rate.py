@@ -31,29 +31,38 @@ def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: floa
     """
     if rounds.labels is None or rounds.mates is None or rounds.reports is None or not (rounds.reports >= 0).any():
         raise NoInterval("no report was observed together with its origin and true label")
-    size, uniform = rounds.cluster_size, words / 2.0**64
+    size = rounds.cluster_size
+    uniform = words / 2.0**64
     row, peer = np.nonzero((rounds.mates >= 0) & (rounds.reports >= 0))
     selected = rounds.mates[row, peer]
     if wrong := np.count_nonzero(selected != (uniform[row, peer, MATE_WORD] * size).astype(int)):
         raise NoInterval(f"{wrong} of {len(selected)} peers selected another member than their random word gives")
-    flipped, word = rounds.reports[row, peer] != rounds.labels[row, selected], uniform[row, selected, FLIP_WORD]
-    a, b = float(word[flipped].max(initial=0)), float(word[~flipped].min(initial=1))
-    if a >= b:
+    flipped = rounds.reports[row, peer] != rounds.labels[row, selected]
+    word = uniform[row, selected, FLIP_WORD]
+    largest_flipped = float(word[flipped].max(initial=0))  # a in the module's docstring
+    smallest_kept = float(word[~flipped].min(initial=1))  # b
+    if largest_flipped >= smallest_kept:
         raise NoInterval("the flips do not depend on the member's own random word alone")
     members = len(np.unique(row * size + selected))
     slack = 1 - ((1 - confidence) / 2) ** (1 / members)
-    rates = max(b, a + slack), (a + b) / 2, min(a, b - slack)
-    if rates[2] <= 0:
+    highest_rate = max(smallest_kept, largest_flipped + slack)
+    middle_rate = (largest_flipped + smallest_kept) / 2
+    lowest_rate = min(largest_flipped, smallest_kept - slack)
+    if lowest_rate <= 0:
         raise NoInterval(f"{members} observed members do not rule out a flip rate of 0; more trials can help")
-    if rates[1] > 0.5 + slack:
+    if middle_rate > 0.5 + slack:
         raise NoInterval("more than half of the labels were flipped")
-    low, middle, high = (_epsilon(size, pool, min(rate, 0.5), delta) for rate in rates)
+    low, middle, high = (
+        _epsilon(size, pool, min(rate, 0.5), delta) for rate in (highest_rate, middle_rate, lowest_rate)
+    )
     return Estimate(
         epsilon_measured=middle,
         epsilon_measured_low=low,
         epsilon_measured_high=high,
         method=FLIP_RATE,
-        attack=f"the best one at a flip rate of {rates[2]:.4f} to {rates[0]:.4f}, measured on {members:,} members",
+        attack=(
+            f"the best one at a flip rate of {lowest_rate:.4f} to {highest_rate:.4f}, measured on {members:,} members"
+        ),
     )
 
 

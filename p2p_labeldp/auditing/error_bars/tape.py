@@ -33,7 +33,9 @@ class Tape:
 
     def __init__(self, mechanism: Mechanism, rows: int, rng: np.random.Generator) -> None:
         self._mechanism: Any = mechanism
-        self._rows, self._rng, self._stacks = rows, rng, getattr(mechanism, "takes_stacks", False)
+        self._rows = rows
+        self._rng = rng
+        self._takes_stacks = getattr(mechanism, "takes_stacks", False)
         self._draws: list[tuple[str, dict[str, Any], Array]] = []
         self._before: list[tuple[Array, Array]] = []
         self._next = 0
@@ -44,7 +46,9 @@ class Tape:
         Raises:
             NoInterval: The mechanism uses its generator in a way that cannot be replayed.
         """
-        return self._sample(labels) if self._stacks else np.array([self._sample(one.astype(int)) for one in labels])
+        if self._takes_stacks:
+            return self._sample(labels)
+        return np.array([self._sample(data_set.astype(int)) for data_set in labels])
 
     def redraw(self, share: float) -> None:
         """Replaces a random block of columns of each draw by new values. It has about ``share`` of the columns."""
@@ -89,7 +93,7 @@ class Tape:
         ):
             raise NoInterval("the calls of rng depend on the labels or on earlier draws")
         self._next += 1
-        return values if self._stacks else values.copy()
+        return values if self._takes_stacks else values.copy()
 
     def _first(self, name: str, arguments: dict[str, Any]) -> Array:
         size = np.ravel(arguments.get("size", ()))

@@ -78,30 +78,36 @@ def by_umbrella_sampling(
     if cluster_size > _LARGEST_SIZE or delta == 0:
         raise NoInterval(f"umbrella sampling needs a delta above 0 and at most {_LARGEST_SIZE:,} members")
     members = pool or cluster_size
-    rates, suspect = _weak_spots(mechanism, members, rng, reporting=members / cluster_size)
+    rates, suspect = _find_weak_spots(mechanism, members, rng, reporting=members / cluster_size)
     attacks = []
     for common, rate in rates.items():
-        expected, distributions, scored = _expected(cluster_size, pool, rate, delta)
+        expected, distributions, scored = _expected_attack_on_resampling(cluster_size, pool, rate, delta)
         chains = _Chains(mechanism, members, common, expected.ones, suspect, steps, rng, progress, scored)
-        attacks.append(_pilot(chains, expected, _ramp(distributions, expected, delta, steps), delta, steps))
-    attack = max(attacks, key=lambda one: one.pilot_epsilon)
+        attacks.append(
+            _choose_attack(chains, expected, _ramp_width(distributions, expected, delta, steps), delta, steps)
+        )
+    attack = max(attacks, key=lambda candidate: candidate.pilot_epsilon)
     attack.chains.walk(attack.boost, _BURN_IN * len(attack.chains.rows), "warm-up")
-    seen = attack.chains.walk(attack.boost, steps, "final run")
-    epsilon, error = (float(values[attack.event]) for values in _losses(seen, delta, attack.ramp))
+    probabilities = attack.chains.walk(attack.boost, steps, "final run")
+    epsilon, error = (float(values[attack.event]) for values in _losses(probabilities, delta, attack.ramp))
     if error == math.inf:
         raise NoInterval("too few chains reached the event on both data sets; more steps can help")
-    margin, wide = (-float(scipy.special.stdtrit(_GROUPS - 1, p)) * error for p in ((1 - confidence) / 2, SIGNIFICANCE))
+    margin, wide_margin = (
+        -float(scipy.special.stdtrit(_GROUPS - 1, p)) * error for p in ((1 - confidence) / 2, SIGNIFICANCE)
+    )
     return Estimate(
         epsilon_measured=max(0.0, epsilon),
         epsilon_measured_low=max(0.0, epsilon - margin),
         epsilon_measured_high=max(0.0, epsilon + margin),
         method=UMBRELLA_SAMPLING,
         attack=str(attack),
-        certain=max(0.0, epsilon - wide),
+        certain=max(0.0, epsilon - wide_margin),
     )
 
 
-def _expected(size: int, pool: int | None, rate: float, delta: float) -> tuple[TailEvent, Reals, PoolAttack | None]:
+def _expected_attack_on_resampling(
+    size: int, pool: int | None, rate: float, delta: float
+) -> tuple[TailEvent, Reals, PoolAttack | None]:
     """Returns the best event on correct resampling, its count's distribution on both data sets, and a pool's score."""
     if pool is not None:
         attack = expected_pool_attack(cluster_size=size, pool=pool, flip_probability=rate, delta=delta)
@@ -111,7 +117,7 @@ def _expected(size: int, pool: int | None, rate: float, delta: float) -> tuple[T
     return event, np.array(pair), None
 
 
-def _weak_spots(
+def _find_weak_spots(
     mechanism: Mechanism, size: int, rng: np.random.Generator, *, reporting: float
 ) -> tuple[dict[int, float], int | None]:
     """Returns each label's flip rate, only that of 0 if both are alike, and a member of outstanding influence, if any.
@@ -120,12 +126,14 @@ def _weak_spots(
     ``reporting`` is the share of members that do not abstain.
     """
     rows = max(512, min(2**16, 2**20 // size))
-    tape, members = Tape(mechanism, rows, rng), np.arange(size)
+    tape = Tape(mechanism, rows, rng)
+    members = np.arange(size)
 
     def run(labels: Array, output: int = 1) -> Any:
         return (tape.run(np.tile(labels.astype(np.uint8), (1, rows, 1)))[0] == output).astype(np.int16)
 
-    zeros, ones = run(members * 0), run(members * 0 + 1)
+    zeros = run(members * 0)
+    ones = run(members * 0 + 1)
     if not np.array_equal(zeros, run(members * 0)):
         raise NoInterval("the mechanism has another source of randomness than rng")
     origin = sum(((run(members >> bit & 1) ^ zeros) << bit for bit in range((size - 1).bit_length())), 0 * zeros)
@@ -161,32 +169,41 @@ class _Chains:
         scored: PoolAttack | None,
     ) -> None:
         self.scored = scored
-        self.size, self.rare, self.others, self.suspect = size, 1 - common, others, suspect
+        self.size = size
+        self.rare = 1 - common
+        self.others = others
+        self.suspect = suspect
+
         # Small clusters get more chains, which share the cost of a call. Each needs steps enough to repay its burn-in.
         self.rows = np.arange(_GROUPS * max(1, min(4, 512 // size, 4 * steps // STEPS)))
         members = np.roll(np.arange(size), -(suspect or 0))
         self._victims = members[: size - others if suspect is None else 1]
         self._labels = np.full((2, len(self.rows), size), common, dtype=np.uint8)
         self._labels[:, :, members[size - others :]] = self.rare
-        self._tape, self._rng, self._progress = Tape(mechanism, len(self.rows), rng), rng, progress
+
+        self._tape = Tape(mechanism, len(self.rows), rng)
+        self._rng = rng
+        self._progress = progress
         self._state = self._observe(rng.choice(self._victims, len(self.rows)))
 
     def walk(self, boost: Reals, steps: int, stage: str) -> Reals:
         """Returns probabilities, shape (group, data set, whether the victim reports the rare label, count)."""
-        seen, rows = np.zeros((_GROUPS, 2, 2, self.size + 1)), len(self.rows)
+        weights = np.zeros((_GROUPS, 2, 2, self.size + 1))
+        rows = len(self.rows)
         for step in range(-(-steps // rows)):
             self._progress(f"{stage}: {step * rows:,} of {steps:,} steps done")
             self._tape.redraw(0.5 / math.log(max(self.size, 2)))
             victims = self._victims[self._rng.integers(len(self._victims), size=rows)]
             proposed = self._observe(victims if step % 4 else self._state[4])
-            old, new = boost[self._state[:2]].sum(0), boost[proposed[:2]].sum(0)
+            old_boost = boost[self._state[:2]].sum(0)
+            new_boost = boost[proposed[:2]].sum(0)
             for state in (self._state, proposed):  # rejected proposals count too (waste recycling)
                 cells: Any = (self.rows % _GROUPS, [[0], [1]], state[2:4], state[:2])
-                np.add.at(seen, cells, 1 / (old + new))
-            rejected = self._rng.random(rows) * old > new
+                np.add.at(weights, cells, 1 / (old_boost + new_boost))
+            rejected = self._rng.random(rows) * old_boost > new_boost
             self._tape.undo(rejected)
             self._state = np.where(rejected, self._state, proposed)
-        return np.asarray(seen / seen[:, 0].sum() * _GROUPS)
+        return np.asarray(weights / weights[:, 0].sum() * _GROUPS)
 
     def _observe(self, victims: Array) -> Array:
         """Returns five rows: the count on each data set, the victim's own report on each, and the victim."""
@@ -211,7 +228,9 @@ class _Attack:
     pilot_epsilon: float
 
     def __str__(self) -> str:
-        (upper, condition, threshold), rare, suspect = self.event, self.chains.rare, self.chains.suspect
+        upper, condition, threshold = self.event
+        rare = self.chains.rare
+        suspect = self.chains.suspect
         victim = "a random member" if suspect is None else f"member {suspect}"
         others = f"{self.chains.others or 'none'} of the others with label {rare}"
         own = ("", f", and its own is {1 - rare}", f", and its own is {rare}")[condition]
@@ -222,16 +241,16 @@ class _Attack:
         )
 
 
-def _pilot(chains: _Chains, expected: TailEvent, ramp: int, delta: float, steps: int) -> _Attack:
+def _choose_attack(chains: _Chains, expected: TailEvent, ramp: int, delta: float, steps: int) -> _Attack:
     """Chooses the attack. Its steps are not used again, because the best of many noisy values is too large."""
     boost = np.ones(chains.size + 1)
     for fraction in _PILOT:
-        seen = chains.walk(boost, steps // fraction, "pilot")
-        tails = _tails(seen.sum((0, 1, 2)) / (2 * _GROUPS))
+        probabilities = chains.walk(boost, steps // fraction, "pilot")
+        tails = _tails(probabilities.sum((0, 1, 2)) / (2 * _GROUPS))
         rarity = np.minimum(*tails)
         boost = 1 / np.maximum(rarity, max(rarity[rarity > 0].min(), 4 * delta))
     event: tuple[int, ...] = (int(expected.direction is Direction.REMOVE), 0, expected.threshold)
-    epsilon, error = _losses(seen, delta, ramp)
+    epsilon, error = _losses(probabilities, delta, ramp)
     pilot_epsilon = expected.expected_epsilon_lower
     if not (epsilon - _CLEARLY * error).max() <= pilot_epsilon <= epsilon[event] + _CLEARLY * error[event]:
         event = tuple(map(int, np.unravel_index(np.argmax(epsilon - 3 * error), epsilon.shape)))
@@ -243,17 +262,19 @@ def _pilot(chains: _Chains, expected: TailEvent, ramp: int, delta: float, steps:
     return _Attack(chains=chains, event=event, ramp=ramp, boost=boost, pilot_epsilon=pilot_epsilon)
 
 
-def _ramp(distributions: Reals, expected: TailEvent, delta: float, steps: int) -> int:
+def _ramp_width(distributions: Reals, expected: TailEvent, delta: float, steps: int) -> int:
     """Returns over how many counts the threshold is spread. This lowers the variance, but also epsilon.
 
     On correct resampling the loss is at most 0.3 % at the default steps, which is a fifth of a standard error.
     """
-    upper, size = expected.direction is Direction.REMOVE, distributions.shape[1] - 1
+    upper = expected.direction is Direction.REMOVE
+    size = distributions.shape[1] - 1
     tails = _tails(distributions[::-1] if upper else distributions)[upper]
-    least, at = expected.expected_epsilon_lower * (1 - 0.003 * math.sqrt(STEPS / steps)), expected.threshold
-    for half in range(1, min(at, size - at) + 1):
-        p, q = tails[:, at - half : at + half + 1].mean(1)
-        if p - delta < math.exp(least) * q:
+    minimum_epsilon = expected.expected_epsilon_lower * (1 - 0.003 * math.sqrt(STEPS / steps))
+    threshold = expected.threshold
+    for half in range(1, min(threshold, size - threshold) + 1):
+        p, q = tails[:, threshold - half : threshold + half + 1].mean(1)
+        if p - delta < math.exp(minimum_epsilon) * q:
             return 2 * half - 1
     return 1
 
