@@ -75,7 +75,7 @@ def read(file: str, *, field: str) -> tuple[list[float] | dict[str, Any], str]:
     with refusing_path(file, "read", field=field):
         data = Path(file).read_bytes()
     try:
-        content = _parsed(data)
+        content = _parse_example(data)
         return _features(content["features"]), _label(content["label"])
     except _Invalid as why:
         raise ConfigurationError(f"{file!r} is not an example: {why}", field=field) from None
@@ -89,9 +89,10 @@ def class_named(label: str, classes: Sequence[str]) -> str | None:
     if label in classes:
         return label
     value = _value(label)
-    same = [one for one in classes if value is not None and _value(one) == value]
-    same = same or [one for one in classes if _without_typography(one) == _without_typography(label)]
-    return same[0] if len(same) == 1 else None
+    matches = [name for name in classes if value is not None and _value(name) == value]
+    if not matches:
+        matches = [name for name in classes if _without_typography(name) == _without_typography(label)]
+    return matches[0] if len(matches) == 1 else None
 
 
 def _without_typography(text: str) -> str:
@@ -106,7 +107,7 @@ def _value(text: str) -> Decimal | None:
     return number if number.is_finite() else None
 
 
-def _parsed(data: bytes) -> dict[str, Any]:
+def _parse_example(data: bytes) -> dict[str, Any]:
     for start, kind in _DOCUMENTS.items():
         if re.match(start, data):
             raise _Invalid(f"it is {kind}")
@@ -132,10 +133,10 @@ def _json_in(text: str) -> Any:
     # Curly quotes are replaced last, because a text can have them on purpose.
     for attempt in (text, _with_plain_syntax(text)):
         with suppress(ValueError, RecursionError):
-            return _loaded(attempt)
+            return _load_json(attempt)
     repaired = _with_plain_syntax(_CURLY_QUOTES.sub('"', text))
     try:
-        return _loaded(repaired)
+        return _load_json(repaired)
     except (ValueError, RecursionError) as exc:
         where = f" in line {exc.lineno}" if isinstance(exc, json.JSONDecodeError) else ""
     remedies = [words for slip, words in _SLIPS.items() if re.search(slip, repaired)]
@@ -145,7 +146,7 @@ def _json_in(text: str) -> Any:
     raise _Invalid(f"its JSON is invalid{where}; {remedies[0]}")
 
 
-def _loaded(text: str) -> Any:
+def _load_json(text: str) -> Any:
     return json.loads(text, object_pairs_hook=_Object, parse_float=_Written)
 
 

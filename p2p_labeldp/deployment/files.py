@@ -71,20 +71,22 @@ def held_out_csv(config: Config) -> str:
     These rows get no peer. A deployed learner has no labels, so only their owner can test the model, with ``predict``.
     """
     assert config.data.csv is not None
-    found = user_tables.look(config.data.csv, label=config.data.label, choices=preparation.choices_of(config.data))
-    table, rows = found.table, found.rows
+    source = user_tables.look(config.data.csv, label=config.data.label, choices=preparation.choices_of(config.data))
+    table = source.table
+    rows = source.rows
     assert table is not None
-    assert found.label is not None
-    assert found.labelled is not None
+    assert source.label is not None
+    assert source.labelled is not None
     # The same split as that of the round, of a table whose only feature is the number of each row.
-    numbered = replace(table, features=np.flatnonzero(found.labelled)[:, None].astype(np.float64))
-    order, share = row_order.sorted_rows(table), config.data.test_share
+    numbered = replace(table, features=np.flatnonzero(source.labelled)[:, None].astype(np.float64))
+    order = row_order.sorted_rows(table)
+    share = config.data.test_share
     split = numbered.split(seed=preparation.PUBLIC_SEED, test_share=share, rows=order)
     file = io.StringIO(newline="")
     writer = csv.writer(file, delimiter=rows.separator.strip(" ") or ",", lineterminator="\n")
     writer.writerow(as_texts(rows.names))
     for row, label in sorted(zip(split.test_features[:, 0].astype(int), split.test_labels, strict=True)):
         cells = {name: column[int(row)] for name, column in zip(rows.names, rows.columns, strict=True)}
-        writer.writerow(as_texts({**cells, found.label: table.label_space.classes[label]}.values()))
+        writer.writerow(as_texts({**cells, source.label: table.label_space.classes[label]}.values()))
     text = file.getvalue()
     return text if text.isascii() else f"\ufeff{text}"  # without the mark, Excel reads a legacy encoding

@@ -23,7 +23,8 @@ def check(image: str | None, *, field: str) -> None:
     """
     if image is None or _VARIABLE.search(image[:1000]):
         return
-    if (found := _IMAGE.fullmatch(image[:1000])) and len(found[1]) <= _LONGEST_NAME:
+    parts = _IMAGE.fullmatch(image[:1000])
+    if parts and len(parts[1]) <= _LONGEST_NAME:
         return
     remedy = "an image such as registry.example:5000/team/p2p-labeldp:1 is needed, with a name in lower case"
     if scheme := _SCHEME.match(image):

@@ -19,11 +19,16 @@ from p2p_labeldp.deployment.plan import SECRET_BYTES as SECRET_BYTES
 from p2p_labeldp.deployment.shard import encoded
 from p2p_labeldp.errors import ConfigurationError
 
-PEERS, LEARNER, READER = "p2p-peers", "p2p-learner", "p2p-result"
+PEERS = "p2p-peers"
+LEARNER = "p2p-learner"
+READER = "p2p-result"
 RESTARTS = 1_000_000  # Kubernetes adds up the restarts of all pods, and by default ends the whole Job after 6
 USER = 10_001  # uid in the container image
 _MILLICORES = 100  # requested by each pod
-_INVALID_INPUT, _NO_REPORTS = [2], [3, 4]  # exit statuses that a new pod would repeat
+
+# Exit statuses that a new pod would repeat.
+_INVALID_INPUT = [2]
+_NO_REPORTS = [3, 4]
 _SEND_SIGUSR1 = ("sh", "-c", "kill -USR1 1")  # the image has no program `kill`
 END_ROUND = ("exec", f"job/{LEARNER}", "--", *_SEND_SIGUSR1)
 """Arguments of ``kubectl`` that end a waiting round."""
@@ -173,7 +178,8 @@ def _keep_state(job: dict[str, Any], access: str, storage_class: str | None, *, 
 
     The exit statuses in ``final`` fail the Job.
     """
-    name, pod = job["metadata"]["name"], job["spec"]["template"]["spec"]
+    name = job["metadata"]["name"]
+    pod = job["spec"]["template"]["spec"]
     pod["volumes"][0] = {"name": "state", "persistentVolumeClaim": {"claimName": name}}
     pod["restartPolicy"] = "Never"  # a podFailurePolicy requires it
     job["spec"]["podFailurePolicy"] = {

@@ -9,12 +9,15 @@ from pathlib import Path
 SHARDS = 8
 """Default number of shards. They fit the memory of a laptop."""
 
-SHARD_MIB, PEER_MIB, LEARNER_MIB = 50, 1.0, 250
+SHARD_MIB = 50
+PEER_MIB = 1.0
+LEARNER_MIB = 250
 """Memory of a shard without its peers, of one peer in it, and of a learner without its reports. The figure of a
 shard leaves out the libraries, which all shards of a computer share."""
 SCIPY_MIB = 25
 """Memory that a shard of private updates needs in addition, because it imports SciPy."""
-REPORT_MIB, FEATURE_MIB = 0.05, 0.00015
+REPORT_MIB = 0.05
+FEATURE_MIB = 0.00015
 """Memory that the learner needs for each peer, and in addition for each feature of each peer."""
 USUAL_FEATURES = 30
 """Number of features that is assumed where it is not known."""

@@ -25,39 +25,46 @@ def of_round(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> Sha
     without some peers that never start. Masked counts tolerate a number of ``colluders``, and the peers insist on it,
     so that a learner gains nothing by serving only a few of them.
     """
-    chosen, policy = prepared.config, prepared.config.policy
+    config = prepared.config
+    policy = config.policy
     # A curious roster has its epsilon only for peers that trust the learner; the others would refuse it.
-    limited = (chosen.mechanism.target_epsilon, policy.epsilon, policy.colluder_epsilon) != (None, None, None)
-    epsilon = chosen.mechanism.target_epsilon if policy.epsilon is None else policy.epsilon
-    local = policy.local_epsilon
-    if local is None and math.isfinite(planned := _largest_local_epsilon(prepared, sizes, colluders)):
-        local = math.ceil(planned * 1e6) / 1e6  # another computer may round differently
+    has_epsilon_limit = (config.mechanism.target_epsilon, policy.epsilon, policy.colluder_epsilon) != (None, None, None)
+    epsilon = config.mechanism.target_epsilon if policy.epsilon is None else policy.epsilon
+    local_limit = policy.local_epsilon
+    if local_limit is None:
+        planned = _largest_local_epsilon(prepared, sizes, colluders)
+        if math.isfinite(planned):
+            local_limit = math.ceil(planned * 1e6) / 1e6  # another computer may round differently
     insists = colluders > 0 and policy.colluders is None
     return ShardLimits(
         max_epsilon=epsilon,
-        max_local_epsilon=local,
+        max_local_epsilon=local_limit,
         colluders=colluders if insists else policy.colluders,
         max_colluder_epsilon=epsilon if insists else policy.colluder_epsilon,
         minimum_size=prepared.study.terms.minimum_size,
-        trust_learner=chosen.exchange.adversary == "curious" and limited,
-        mechanism=chosen.mechanism.kind,
+        trust_learner=config.exchange.adversary == "curious" and has_epsilon_limit,
+        mechanism=config.mechanism.kind,
     )
 
 
 def _largest_local_epsilon(prepared: PreparedRun, sizes: Sequence[int], colluders: int) -> float:
     """Returns the largest local epsilon that an honest learner's rosters can have."""
-    parameters, mechanism = prepared.deployed_terms, prepared.mechanism
-    least = parameters.minimum_size
+    parameters = prepared.deployed_terms
+    mechanism = prepared.mechanism
+    minimum_size = parameters.minimum_size
     if isinstance(mechanism, MaskedCounts):  # the more members share the noise, the less each one adds
         summing = replace(mechanism, colluders=colluders)
-        most = sum(sizes) if summing.is_one_group(parameters.quorum) else max(sizes)
-        groups = [summing.group(most)]
+        largest_size = sum(sizes) if summing.is_one_group(parameters.quorum) else max(sizes)
+        groups = [summing.group(largest_size)]
         with suppress(ConfigurationError):  # smaller groups can have too few honest members for any sum
-            groups.extend(summing.group(size) for size in range(most - 1, max(most - _MISSING, least) - 1, -1))
+            groups.extend(
+                summing.group(size)
+                for size in range(largest_size - 1, max(largest_size - _MISSING, minimum_size) - 1, -1)
+            )
         return max(masked_sums.local_epsilon(summing, group) for group in groups)
     # At a very small or very large epsilon, the smallest rosters are the ones with the fewest flips.
-    tried = {*sizes, *range(max(sizes) - _MISSING, max(sizes)), *range(least, least + _MISSING)}
-    possible = [size for size in tried if least <= size <= max(least, *sizes)]
-    roster.plan_together(possible, parameters)
-    flip = min(roster.plan_for(size, parameters).flip_probability for size in possible)
+    candidates = {*sizes, *range(max(sizes) - _MISSING, max(sizes)), *range(minimum_size, minimum_size + _MISSING)}
+    possible_sizes = [size for size in candidates if minimum_size <= size <= max(minimum_size, *sizes)]
+    roster.plan_together(possible_sizes, parameters)
+    flip = min(roster.plan_for(size, parameters).flip_probability for size in possible_sizes)
     return local_epsilon(flip, len(parameters.classes))

@@ -36,8 +36,14 @@ from p2p_labeldp.protocol.round_parameters import LONGEST_JOIN_SECONDS
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.runtime.address import Address
 
-LEARNER_PORT, FIRST_PORT, OPERATOR_PORT = 7800, 10_000, 7900
-IMAGE, SHARD_IMAGE = "p2p-labeldp", "p2p-labeldp-shard"  # the names that configs/deploy/build-image gives
+LEARNER_PORT = 7800
+FIRST_PORT = 10_000
+OPERATOR_PORT = 7900
+
+# The names that configs/deploy/build-image gives.
+IMAGE = "p2p-labeldp"
+SHARD_IMAGE = "p2p-labeldp-shard"
+
 
 BRIDGE_PORTS = 1023  # ports of a Linux bridge: BR_MAX_PORTS - 1
 COMPOSE_CONTAINERS = 100  # with more containers, Compose stalls
@@ -49,7 +55,8 @@ ALLOWANCE = 2.0
 
 START_SECONDS = 2.0
 """CPU time until the peers of a container listen."""
-_EXCHANGE_SECONDS, _EXCHANGE_TIMES = 10.0, 2.0
+_EXCHANGE_SECONDS = 10.0
+_EXCHANGE_TIMES = 2.0
 """The exchange phase has a constant part and a multiple of a local run's length, because the peers of a container wait
 for its disk in turn. Against a malicious learner the local length already has the time for all calls, and it is not
 multiplied: if a container is lost, the others wait for the whole phase."""
@@ -216,29 +223,31 @@ def make(
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))
     prepared = public_round.prepare_deployed(chosen)
-    local, parameters = prepared.study, prepared.study.terms
-    least = int(prepared.sizes.min())
-    if least < parameters.minimum_size:
+    study = prepared.study
+    parameters = study.terms
+    smallest_cluster = int(prepared.sizes.min())
+    if smallest_cluster < parameters.minimum_size:
         raise ConfigurationError(
-            f"{peers} given; a cluster would have {least} members, and {parameters.minimum_size} are needed",
+            f"{peers} given; a cluster would have {smallest_cluster} members, and {parameters.minimum_size} are needed",
             field="--peers",
         )
     if examples is None:
         examples = [
             ShardContent(features=row.tolist(), label=parameters.classes[int(label)])
-            for row, label in zip(local.features, local.labels, strict=True)
+            for row, label in zip(study.features, study.labels, strict=True)
         ]
-    examples = check_examples(examples, classes=parameters.classes, dimension=local.features.shape[1])
+    examples = check_examples(examples, classes=parameters.classes, dimension=study.features.shape[1])
     # A peer's host and port are public and give its index, so the index must not show the order of the examples.
     examples = sorted(examples, key=lambda example: (example.features, example.label))
     random.SystemRandom().shuffle(examples)
     learner_key = secure().to_hex()
-    at_learner = Address(id_of(learner_key), learner, LEARNER_PORT)
+    learner_address = Address(id_of(learner_key), learner, LEARNER_PORT)
     keys = [secure().to_hex() for _ in range(peers)]
     # The peers are dealt to the shards in turn, one cluster after the other. So each shard gets the same number of a
     # cluster's members, up to one. Clusters depend on features only, and the order within a cluster stays random.
     with renaming_field({"features": "--examples"}):
-        clusters = Clustering.from_payload(parameters.clustering).assign([one.features for one in examples]).tolist()
+        clustering = Clustering.from_payload(parameters.clustering)
+        clusters = clustering.assign([example.features for example in examples]).tolist()
     dealt = sorted(range(peers), key=clusters.__getitem__)
     addresses = {
         i: Address(id_of(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
@@ -246,16 +255,17 @@ def make(
     }
     colluders = tolerated_colluders.for_known_peers(prepared)
     sizes = tuple(sorted(Counter(clusters).values()))
-    limits, office = peer_limits.of_round(prepared, sizes, colluders), Keys(secure().identity())
+    limits = peer_limits.of_round(prepared, sizes, colluders)
+    office = Keys(secure().identity())
 
     def member(i: int) -> Member:
-        contacts = [str(addresses[j]) for j in local.neighbours[i]]
+        contacts = [str(addresses[j]) for j in study.neighbours[i]]
         enrolment = admission.enrol(addresses[i].peer_id, office).hex()
         return Member(key=keys[i], port=addresses[i].port, example=examples[i], contacts=contacts, enrolment=enrolment)
 
     shards = tuple(
         Shard(
-            learner=str(at_learner),
+            learner=str(learner_address),
             classes=list(parameters.classes),
             host=host,
             limits=limits,
@@ -263,19 +273,20 @@ def make(
         )
         for shard, host in enumerate(hosts)
     )
-    timing, longest = _timing(prepared, start_seconds=START_SECONDS * len(hosts) / max(cores, 1.0))
-    closed = f'policy.enrolment_key="{office.peer_id.hex()}"'  # in quotes, because an id could be read as a number
-    fixed = (*timing, *[f"mechanism.colluders={colluders}"] * (colluders > 0), closed)
+    timing, longest_seconds = _timing(prepared, start_seconds=START_SECONDS * len(hosts) / max(cores, 1.0))
+    colluder_settings = [f"mechanism.colluders={colluders}"] if colluders > 0 else []
+    # The key is in quotes, because an id could be read as a number.
+    fixed_settings = (*timing, *colluder_settings, f'policy.enrolment_key="{office.peer_id.hex()}"')
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None
     return Plan(
-        settings=_last_of_each((*settings, f"data.peers={peers}", *fixed)) if in_image else fixed,
+        settings=_last_of_each((*settings, f"data.peers={peers}", *fixed_settings)) if in_image else fixed_settings,
         learner_key=learner_key,
         shards=shards,
         public_round=None if in_image else public_round.of(prepared).to_json(),
-        smallest_cluster=least,
+        smallest_cluster=smallest_cluster,
         cluster_sizes=sizes,
         tolerated_loss=prepared.deployed_terms.tolerated_loss,
-        longest_seconds=longest,
+        longest_seconds=longest_seconds,
     )
 
 
@@ -285,19 +296,25 @@ def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[
     A value of the configuration is kept. The learner's own defaults would depend on its cores, and it may have to
     resume its round on another computer.
     """
-    pace, given = prepared.pace, prepared.config.exchange.deadlines
-    times = 1.0 if prepared.config.exchange.adversary == "malicious" else _EXCHANGE_TIMES
+    pace = prepared.pace
+    configured = prepared.config.exchange.deadlines
+    exchange_factor = 1.0 if prepared.config.exchange.adversary == "malicious" else _EXCHANGE_TIMES
     needed = {
         "join": pace.join + start_seconds,
-        "exchange": _EXCHANGE_SECONDS + times * pace.exchange,
+        "exchange": _EXCHANGE_SECONDS + exchange_factor * pace.exchange,
         "closing": pace.closing,
         "report": pace.report,
     }
-    lengths = {name: getattr(given, name) or round(max(needed[name], least)) for name, least in _LEAST_SECONDS.items()}
-    quorum, patience = prepared.study.terms.quorum, prepared.deployed_terms.patience
+    lengths = {
+        name: getattr(configured, name) or round(max(needed[name], minimum)) for name, minimum in _LEAST_SECONDS.items()
+    }
+    quorum = prepared.study.terms.quorum
+    patience = prepared.deployed_terms.patience
     longest = sum(lengths.values()) + patience
-    if given.join is None and quorum and lengths["join"] < (join := min(patience, LONGEST_JOIN_SECONDS)):
-        longest += join - lengths.pop("join")  # left to the learner, which then ends joining when nobody else comes
+    longest_join = min(patience, LONGEST_JOIN_SECONDS)
+    if configured.join is None and quorum and lengths["join"] < longest_join:
+        # The deadline is left to the learner, which then ends joining when nobody else comes.
+        longest += longest_join - lengths.pop("join")
     deadlines = (f"exchange.deadlines.{name}={seconds}" for name, seconds in lengths.items())
     settings = (
         f"exchange.quorum={quorum}",

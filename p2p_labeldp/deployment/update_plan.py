@@ -37,14 +37,18 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
     Raises:
         ConfigurationError: The deployment is impossible.
     """
-    run, local_run, policy = public_run.of(prepared), prepared.study, prepared.config.policy
+    run = public_run.of(prepared)
+    local_run = prepared.study
+    policy = prepared.config.policy
     unused_keys.refuse(prepared.config, Use("deploy", "updates"))
     classes = list(local_run.terms.classes)
     if examples is None:
         rows = zip(local_run.features.tolist(), local_run.labels.tolist(), strict=True)
         examples = [ShardContent(features=row, label=classes[label]) for row, label in rows]
     examples = check_examples(examples, classes=classes, dimension=len(local_run.terms.shift))
-    limits, office, learner_key = _limits(prepared), Keys(secure().identity()), secure().to_hex()
+    limits = _limits(prepared)
+    office = Keys(secure().identity())
+    learner_key = secure().to_hex()
 
     def member(example: ShardContent) -> Member:
         key = secure().to_hex()
@@ -52,10 +56,15 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
 
     members = list(map(member, examples))
     random.SystemRandom().shuffle(members)  # the learner sees a peer's container, which must not show its row's number
-    at_learner = str(Address(id_of(learner_key), learner, LEARNER_PORT))
+    learner_address = str(Address(id_of(learner_key), learner, LEARNER_PORT))
     shards = tuple(
         Shard(
-            learner=at_learner, classes=classes, host=host, limits=limits, peers=members[i :: len(hosts)], updates=True
+            learner=learner_address,
+            classes=classes,
+            host=host,
+            limits=limits,
+            peers=members[i :: len(hosts)],
+            updates=True,
         )
         for i, host in enumerate(hosts)
     )
@@ -69,25 +78,30 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
 
 def promise(prepared: Prepared, plan: Plan) -> str:
     """Says in one sentence what the planned run guarantees."""
-    chosen, report = prepared.config.updates, prepared.mechanism.epsilon
-    total = min(chosen.rounds * report, chosen.budget or math.inf, plan.shards[0].limits.max_local_epsilon or math.inf)
-    changed = prepared.planned.epsilon_changed_row(sigma=prepared.noise.sigma, delta=chosen.delta)
+    updates = prepared.config.updates
+    report_epsilon = prepared.mechanism.epsilon
+    total = min(
+        updates.rounds * report_epsilon, updates.budget or math.inf, plan.shards[0].limits.max_local_epsilon or math.inf
+    )
+    changed = prepared.planned.epsilon_changed_row(sigma=prepared.noise.sigma, delta=updates.delta)
     return (
-        f"private updates in {chosen.rounds:,} rounds: central epsilon {places_up(prepared.noise.stated.epsilon)} at"
-        f" delta {chosen.delta:g} against {CENTRAL_ADVERSARY} ({compared_rows(changed)}); local epsilon at most"
+        f"private updates in {updates.rounds:,} rounds: central epsilon {places_up(prepared.noise.stated.epsilon)} at"
+        f" delta {updates.delta:g} against {CENTRAL_ADVERSARY} ({compared_rows(changed)}); local epsilon at most"
         f" {places_up(total)} against {LOCAL_ADVERSARY}"
     )
 
 
 def _limits(prepared: Prepared) -> ShardLimits:
     """Returns the limits of the policy, and otherwise what the run needs, so that its learner cannot ask for more."""
-    policy, chosen, report = prepared.config.policy, prepared.config.updates, prepared.mechanism.epsilon
+    policy = prepared.config.policy
+    updates = prepared.config.updates
+    report_epsilon = prepared.mechanism.epsilon
     for name, limit in (("epsilon", policy.epsilon), ("local_epsilon", policy.local_epsilon)):
-        if exceeds(report, limit):
+        if exceeds(report_epsilon, limit):
             raise ConfigurationError(
-                f"{limit:g} given, but one report has an epsilon of {report:g}, so all peers would refuse the run;"
-                " lower updates.epsilon_direction or updates.epsilon_magnitude",
+                f"{limit:g} given, but one report has an epsilon of {report_epsilon:g}, so all peers would refuse"
+                " the run; lower updates.epsilon_direction or updates.epsilon_magnitude",
                 field=f"policy.{name}",
             )
-    total = policy.local_epsilon or chosen.budget or chosen.rounds * report
-    return ShardLimits(max_epsilon=policy.epsilon or report, max_local_epsilon=total)
+    total = policy.local_epsilon or updates.budget or updates.rounds * report_epsilon
+    return ShardLimits(max_epsilon=policy.epsilon or report_epsilon, max_local_epsilon=total)
