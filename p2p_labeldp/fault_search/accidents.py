@@ -34,17 +34,22 @@ class Accidents:
         machines: Mapping[int, StateMachine],
         restart: Callable[[int, float, bool], None],
     ) -> None:
-        self._network, self._ids, self._machines, self._restart = network, ids, machines, restart
+        self._network = network
+        self._ids = ids
+        self._machines = machines
+        self._restart = restart
         self._parties = {peer_id: party for party, peer_id in ids.items()}
         network.needs_addresses = True
         network.taps.append(self._unless_exited)
 
     def schedule(self, fault: Accident) -> None:
         """Lets the accident happen at its time, if the party runs then."""
-        self._network.at(fault.start, self._happen, fault)
+        self._network.at(fault.start, self._apply_fault, fault)
 
-    def _happen(self, fault: Accident) -> None:
-        network, peer_id, machine = self._network, self._ids[fault.party], self._machines.get(fault.party)
+    def _apply_fault(self, fault: Accident) -> None:
+        network = self._network
+        peer_id = self._ids[fault.party]
+        machine = self._machines.get(fault.party)
         if machine is None or machine.over or not network.alive(peer_id):
             return
         match fault:

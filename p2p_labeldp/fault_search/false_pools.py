@@ -36,20 +36,25 @@ class FalsePools:
     def __init__(
         self, roster: OpenedRoster, lies: Collection[str], *, keys: KeyRing, rng: random.Random, now: float
     ) -> None:
-        self._roster, self._size, self._keys = roster, len(roster.members), keys
+        self._roster = roster
+        self._size = len(roster.members)
+        self._keys = keys
         self._forgery = next((how for how in FORGERIES if how in lies), None)
         self._from = now + rng.choice(WAITS)
-        size, everyone = self._size, pool.everyone(self._size)
+
+        size = self._size
+        everyone = pool.everyone(size)
         pools = [everyone, everyone]
         if any(how in lies for how in LIES):
             without_one = everyone & ~(1 << rng.randrange(size))
             pools[rng.randrange(2)] = without_one if rng.random() < 0.8 else without_one & rng.getrandbits(size)
         self._pools = [pool.bitmap(members, size) for members in pools]
+
         on_the_second_side = rng.choice((size // 2, size // 2, pool.majority(size), size - 1))
         self._second_side = set(rng.sample(roster.members, on_the_second_side))
         self._endorsed = {pool.Endorsement(roster.digest, hashlib.sha256(bits).digest()): bits for bits in self._pools}
         self._votes: dict[bytes, dict[bytes, bytes]] = {bits: {} for bits in self._pools}  # by pool and member
-        self._forged = Counter[bytes]()
+        self._forgeries_sent = Counter[bytes]()
 
     def reply(self, poll: GetPool, member: bytes, now: float) -> PoolReply:
         """Returns a pool that the member has not endorsed, and a certificate for the one that it has."""
@@ -70,12 +75,13 @@ class FalsePools:
         return self._endorsed.get(msgspec.msgpack.decode(signed.payload, type=pool.Endorsement))
 
     def _certificate(self, bits: bytes, other: bytes, member: bytes) -> list[bytes]:
-        votes, needed = list(self._votes[bits].values()), pool.majority(self._size)
+        votes = list(self._votes[bits].values())
+        needed = pool.majority(self._size)
         real = votes[:needed] if len(votes) >= needed else []
-        if real and self._forged[member] >= FORGED_FIRST:
+        if real and self._forgeries_sent[member] >= FORGED_FIRST:
             return real
         forged = self._forge(votes[: needed - 1], bits, other)
-        self._forged[member] += bool(forged)
+        self._forgeries_sent[member] += bool(forged)
         return forged or real
 
     def _forge(self, votes: list[bytes], bits: bytes, other: bytes) -> list[bytes]:

@@ -22,7 +22,8 @@ PRESET = "letters"
 MAIL_SECONDS = 60  # the shortest patience of ``pauses`` has room for ten times as many
 _SHARES_WITHOUT_PORT = 0.3, 0.6, 1.0, 1.0
 _SHARES_OF_VISITORS = 0.0, 0.5, 1.0
-_TAMPERING_SHARE, _CRASH_SHARE = 0.2, 0.3
+_TAMPERING_SHARE = 0.2
+_CRASH_SHARE = 0.3
 
 
 def draw(
@@ -37,15 +38,19 @@ def draw(
         raise ConfigurationError("letters need the adversary malicious; leave it out", field="--adversary")
     if local.seed is not None and local.seed % 2:
         return visit_faults.draw(local, rng)
-    conditions, visitors = Conditions(without_port=rng.choice(_SHARES_WITHOUT_PORT)), rng.choice(_SHARES_OF_VISITORS)
+    conditions = Conditions(without_port=rng.choice(_SHARES_WITHOUT_PORT))
+    visitors = rng.choice(_SHARES_OF_VISITORS)
     local = replace(local, terms=structs.replace(local.terms, mail=MAIL_SECONDS), conditions=conditions)
-    local, drawn = pauses.draw(local, rng, lasts=lasts + MAIL_SECONDS * bool(visitors), faults_of=faults_of)
+    if visitors:
+        lasts += MAIL_SECONDS
+    local, drawn = pauses.draw(local, rng, lasts=lasts, faults_of=faults_of)
     faults = list(drawn)
     for peer in range(len(local)):
         if not conditions.has_port(peer) and rng.random() < visitors:
             faults.append(Visits(party=peer, away=round(rng.uniform(0.1, 0.9) * MAIL_SECONDS, 3)))
     if rng.random() < _CRASH_SHARE:
-        effect, before = rng.randrange(3 * len(local)), rng.random() < 0.5
+        effect = rng.randrange(3 * len(local))
+        before = rng.random() < 0.5
         faults.append(Crash(party=LEARNER, effect=effect, about="Posted", before=before, away=1.0, moved=False))
     if rng.random() < _TAMPERING_SHARE:
         faults.append(Tampering(probability=rng.choice((0.05, 0.3))))

@@ -57,7 +57,8 @@ class LetterScenarioRun(ScenarioRun):
         super().__init__(scenario)
         self._witness = LetterWitness(self.cast, self._name)
         self._visits = {fault.party: fault.away for fault in scenario.faults if isinstance(fault, Visits)}
-        self._tampering = max((one.probability for one in scenario.faults if isinstance(one, Tampering)), default=0.0)
+        tampering = [fault.probability for fault in scenario.faults if isinstance(fault, Tampering)]
+        self._tampering = max(tampering, default=0.0)
         self._rng: random.Random = generator(scenario.seed + 1, LIARS)
         self._carried: defaultdict[bool, list[bytes]] = defaultdict(list)  # all letters so far, by "is a call"
         self._between_visits: set[int] = set()
@@ -121,21 +122,24 @@ class LetterScenarioRun(ScenarioRun):
         if not isinstance(message, Mail) or to not in self._witness.rosters:
             return message
         size = len(self._witness.rosters[to].members)
-        calls = self._changed(letters.unpack(message.calls, size), size, are_calls=True)
-        answers = self._changed(letters.unpack(message.answers, size), size, are_calls=False)
+        calls = self._tamper_with_letters(letters.unpack(message.calls, size), size, are_calls=True)
+        answers = self._tamper_with_letters(letters.unpack(message.answers, size), size, are_calls=False)
         return structs.replace(message, calls=letters.pack(calls), answers=letters.pack(answers))
 
-    def _changed(self, found: dict[int, bytes], size: int, *, are_calls: bool) -> dict[int, bytes]:
+    def _tamper_with_letters(self, letters: dict[int, bytes], size: int, *, are_calls: bool) -> dict[int, bytes]:
         """Withholds some letters, names another sender, flips a bit, or delivers any earlier letter instead."""
-        rng, earlier = self._rng, self._carried[are_calls]
-        earlier.extend(found.values())
-        for place in [place for place in found if rng.random() < self._tampering]:
-            letter = found.pop(place, None)
+        rng = self._rng
+        earlier = self._carried[are_calls]
+        earlier.extend(letters.values())
+        for place in [place for place in letters if rng.random() < self._tampering]:
+            letter = letters.pop(place, None)
             match rng.choice(("withholds", "another sender", "flips", "replays")):
                 case "another sender" if letter:
-                    found[rng.randrange(size)] = letter
+                    letters[rng.randrange(size)] = letter
                 case "flips" if letter:
-                    found[place] = (int.from_bytes(letter) ^ 1 << rng.randrange(8 * len(letter))).to_bytes(len(letter))
+                    letters[place] = (int.from_bytes(letter) ^ 1 << rng.randrange(8 * len(letter))).to_bytes(
+                        len(letter)
+                    )
                 case "replays":
-                    found[place] = rng.choice(earlier)
-        return found
+                    letters[place] = rng.choice(earlier)
+        return letters

@@ -33,8 +33,12 @@ from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.runtime.virtual.faults import LEARNER, AnyFault, Lie
 
-MADE_UP_MEMBERS, OPENS_THE_ROUND = LIES = "made_up_members", "opens_the_round"
-MEMBERS, OPEN = PRESETS = "members", "open"
+MADE_UP_MEMBERS = "made_up_members"
+OPENS_THE_ROUND = "opens_the_round"
+LIES = (MADE_UP_MEMBERS, OPENS_THE_ROUND)
+MEMBERS = "members"
+OPEN = "open"
+PRESETS = (MEMBERS, OPEN)
 MIXED_SHARE = 0.5  # of the scenarios of ``members``
 _OPENING_SHARE = 0.25  # of these learners
 OFFICE = transparent_keys(b"office")
@@ -57,7 +61,7 @@ def is_such_a_lie(fault: AnyFault) -> TypeGuard[Lie]:
 
 def closed(local: LocalRound) -> LocalRound:
     """Returns the round with a manifest that admits only the peers that ``OFFICE`` has enrolled."""
-    return _admitting(local, OFFICE.peer_id)
+    return _with_enrolment_key(local, OFFICE.peer_id)
 
 
 def enrolled(setup: PeerSetup) -> PeerSetup:
@@ -70,10 +74,10 @@ def as_opened(local: LocalRound, lies: Sequence[str], seed: int) -> LocalRound:
     """Returns the round with the admission that a learner with these lies chooses."""
     if OPENS_THE_ROUND not in lies:
         return local
-    return _admitting(local, KEYS[0].peer_id if seed % 2 else None)
+    return _with_enrolment_key(local, KEYS[0].peer_id if seed % 2 else None)
 
 
-def _admitting(local: LocalRound, enrolment_key: bytes | None) -> LocalRound:
+def _with_enrolment_key(local: LocalRound, enrolment_key: bytes | None) -> LocalRound:
     return replace(local, terms=msgspec.structs.replace(local.terms, enrolment_key=enrolment_key))
 
 
@@ -85,7 +89,9 @@ def arrange(run: VisibleRound, lies: Sequence[str], seed: int) -> None:
 
 class _InventingLearner:
     def __init__(self, run: VisibleRound, rng: random.Random) -> None:
-        self._run, self._keys, self._opened = run, run.cast.learner_keys, run.cast.opened
+        self._run = run
+        self._keys = run.cast.learner_keys
+        self._opened = run.cast.opened
         real = run.cast.rings
         self._victims = {ring.peer_id: ring for ring in rng.sample(real, rng.choice((1, 2, len(real))))}
         self._members = KEYS[: rng.randint(1, len(KEYS))]
@@ -102,28 +108,33 @@ class _InventingLearner:
         change_replies(self._run, self._keys.peer_id, self._keep_waiting)
 
     def _record(self, keys: KeyRing, ordinal: int, enrolment: bytes) -> tuple[KeyRing, PeerRecord]:
-        ends, round_id = self._opened.manifest.deadlines, self._opened.round_id
+        ends = self._opened.manifest.deadlines
+        round_id = self._opened.round_id
         return keys, PeerRecord(round_id, 0, "learner", 2, keys.sealing_public, 0, ends.report, ordinal, enrolment)
 
     def _with_own_members(self, sender: bytes, to: bytes, message: AnyMessage) -> AnyMessage:
         """Replaces a victim's roster by one with the made-up members, and sends their records along."""
         if sender != self._keys.peer_id or to not in self._victims or not isinstance(message, RosterReply):
             return message
-        true = rosters.reopen(message.roster, keys=self._keys)
-        cluster, states = true.roster.cluster, true.roster.states
+        honest = rosters.reopen(message.roster, keys=self._keys)
+        cluster = honest.roster.cluster
+        states = honest.roster.states
         envelope, _ = rosters.make(
             self._opened,
             cluster=cluster,
-            members=[*true.members, *(keys.peer_id for keys in self._members)],
+            members=[*honest.members, *(keys.peer_id for keys in self._members)],
             keys=self._keys,
-            adversary=true.roster.adversary,
+            adversary=honest.roster.adversary,
             states=states and states + bytes(STATE_BYTES * len(self._members)),
         )
-        roster, network = rosters.reopen(envelope, keys=self._keys), self._run.network
+        roster = rosters.reopen(envelope, keys=self._keys)
+        network = self._run.network
         self._signed.add(roster.digest)
         for seconds in _CALL_SECONDS:
             network.at(network.now + seconds, network.inject, KEYS[0].peer_id, to, self._request(roster, to))
-        records = (sign_record(msgspec.structs.replace(one, cluster=cluster), keys) for keys, one in self._records)
+        records = (
+            sign_record(msgspec.structs.replace(record, cluster=cluster), keys) for keys, record in self._records
+        )
         return msgspec.structs.replace(message, roster=envelope, records=(*message.records, *records))
 
     def _request(self, roster: OpenedRoster, victim: bytes) -> AnyMessage:

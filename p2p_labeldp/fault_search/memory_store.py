@@ -52,12 +52,12 @@ class MemoryStore:
                 if self.ledger().enter(fact):
                     self._releases.append(fact)
                 return
-            case JoinedAs() if self._joined() != fact.round_id:
+            case JoinedAs() if self._last_joined_round_id() != fact.round_id:
                 self._log.clear()
             case OpenedWith():
                 self._log.clear()
             case EndedIn() | Abandoned():
-                if self._joined() != fact.round_id:
+                if self._last_joined_round_id() != fact.round_id:
                     return
                 self._log = [*stored_events.after_round(self._log)]
             case LeftRound():
@@ -73,5 +73,5 @@ class MemoryStore:
                 ]
         self._log.append(fact)
 
-    def _joined(self) -> bytes | None:
+    def _last_joined_round_id(self) -> bytes | None:
         return next((event.round_id for event in reversed(self._log) if isinstance(event, JoinedAs)), None)

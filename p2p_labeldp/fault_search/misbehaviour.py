@@ -117,15 +117,17 @@ def change_replies(run: VisibleRound, party: bytes, tamper: Tamper) -> None:
 
 class _MaliciousPeer:
     def __init__(self, run: VisibleRound, party: int, rng: random.Random) -> None:
-        self.run, self.rng = run, rng
+        self.run = run
+        self.rng = rng
         self.keys = run.cast.stranger if party == STRANGER else run.cast.rings[party]
         self.party = party
         self.ends = run.cast.opened.manifest.deadlines
         self.round_id = run.cast.opened.round_id
         self.pooled = run.study.terms.adversary is not None
         # When lies about the members' readiness, and reports, can have an effect. A pool can be fixed at any time.
-        self.closing = (0.5 if self.pooled else self.ends.exchange), self.ends.closing
-        self.reporting = (0.5 if self.pooled else self.ends.exchange), self.ends.report
+        start = 0.5 if self.pooled else self.ends.exchange
+        self.closing = (start, self.ends.closing)
+        self.reporting = (start, self.ends.report)
 
     def _schedule(self, count: int, start: float, end: float, action: Callable[[], None]) -> None:
         for _ in range(count):
@@ -306,7 +308,7 @@ def _false_receipts(run: VisibleRound, message: AnyMessage, sender: bytes, reply
     return Receipt(report.sign_receipt(other, sender, keys=run.cast.learner_keys))
 
 
-def _altered(run: VisibleRound, reply: Message | None, **changes: object) -> Message | None:
+def _alter_roster_reply(run: VisibleRound, reply: Message | None, **changes: object) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     roster = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster
@@ -317,8 +319,8 @@ def _altered(run: VisibleRound, reply: Message | None, **changes: object) -> Mes
 def _weak_roster(run: VisibleRound, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     fixed = run.study.terms.flip_probability
     if fixed is None:  # masked counts
-        return _altered(run, reply, holding_minimum=1)
-    return _altered(run, reply, flip_probability=fixed / 2)
+        return _alter_roster_reply(run, reply, holding_minimum=1)
+    return _alter_roster_reply(run, reply, flip_probability=fixed / 2)
 
 
 def _short_roster(run: VisibleRound, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
@@ -327,7 +329,7 @@ def _short_roster(run: VisibleRound, _message: AnyMessage, _sender: bytes, reply
     members = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster.members[DIGEST_BYTES:]
     size = max(len(members) // DIGEST_BYTES, 2)  # there is no plan for one member; the plan for two is used instead
     plan = rosters.plan_for(size, run.study.terms)
-    return _altered(run, reply, members=members, delta=plan.delta, holding_minimum=plan.holding_minimum)
+    return _alter_roster_reply(run, reply, members=members, delta=plan.delta, holding_minimum=plan.holding_minimum)
 
 
 _LEARNER = {"false_receipts": _false_receipts, "weak_roster": _weak_roster, "short_roster": _short_roster}

@@ -18,8 +18,11 @@ from typing import Any
 SHORTEST_PERIOD = 0.1  # as a share of the time that is left at its start
 EARLIEST_CRASH = 0.005  # as a share of the period
 EARLY_SHARE = 0.6  # of the periods that begin at 0
-MOST_CRASHES, MOST_STOPS, MOST_PARTITIONS = 60, 3, 3
-BRIDGE_SHARE, KIND_SHARE = 0.5, 0.25  # of the seeds that have a bridge, and that have each further kind of fault
+MOST_CRASHES = 60
+MOST_STOPS = 3
+MOST_PARTITIONS = 3
+BRIDGE_SHARE = 0.5  # of the seeds, those that have a bridge
+KIND_SHARE = 0.25  # of the seeds, those that have each further kind of fault
 
 
 def draw(rng: random.Random, nodes: int, seconds: float) -> list[dict[str, Any]]:
@@ -47,35 +50,36 @@ class _Period:
 
     def __init__(self, rng: random.Random, seconds: float) -> None:
         usable = 0.97 * seconds  # rounding cannot move the end of a fault beyond `seconds`
-        self._rng, self._start = rng, 0.0 if rng.random() < EARLY_SHARE else rng.uniform(0.0, 0.9 * usable)
+        self._rng = rng
+        self._start = 0.0 if rng.random() < EARLY_SHARE else rng.uniform(0.0, 0.9 * usable)
         self._length = (usable - self._start) * _log_uniform(rng, SHORTEST_PERIOD, 1.0)
 
     def seconds(self, least: float, most: float) -> float:
         """Draws a time between two shares of the period."""
-        return _rounded(self._length * _log_uniform(self._rng, least, most), 3)
+        return _round_to_digits(self._length * _log_uniform(self._rng, least, most), 3)
 
     def part(self, least: float, most: float) -> dict[str, float]:
         """Draws the start and the length of a fault, whose length is between two shares of the period."""
         seconds = self.seconds(least, most)
         start = self._start + self._rng.random() * max(self._length - seconds, 0.0)
-        return {"start": _rounded(start, 5), "seconds": seconds}
+        return {"start": _round_to_digits(start, 5), "seconds": seconds}
 
     def early_part(self, longest: float) -> dict[str, float]:
         """Draws a start on a logarithmic scale, and a length of up to ``longest`` times the time until then."""
         share = _log_uniform(self._rng, longest / 10, longest)
         after = self._length * _log_uniform(self._rng, EARLIEST_CRASH, 1 / (1 + share))
-        return {"start": _rounded(self._start + after, 5), "seconds": _rounded(share * after, 2)}
+        return {"start": _round_to_digits(self._start + after, 5), "seconds": _round_to_digits(share * after, 2)}
 
     def whole(self) -> dict[str, float]:
         """Returns the start and the length of a fault that lasts for the whole period."""
-        return {"start": _rounded(self._start, 5), "seconds": _rounded(self._length, 3)}
+        return {"start": _round_to_digits(self._start, 5), "seconds": _round_to_digits(self._length, 3)}
 
 
 def _log_uniform(rng: random.Random, least: float, most: float) -> float:
     return float(least * (most / least) ** rng.random())
 
 
-def _rounded(number: float, digits: int) -> float:
+def _round_to_digits(number: float, digits: int) -> float:
     """Keeps so many significant digits, because a person will read the faults of a failure."""
     return float(f"{number:.{digits}g}")
 
@@ -94,7 +98,8 @@ def _stops(rng: random.Random, nodes: int, period: _Period) -> list[dict[str, An
 def _partitions(rng: random.Random, nodes: int, period: _Period) -> list[dict[str, Any]]:
     faults = []
     for _ in range(rng.randint(1, MOST_PARTITIONS) if nodes > 1 else 0):
-        order, first = rng.sample(range(nodes), nodes), rng.randrange(1, nodes)
+        order = rng.sample(range(nodes), nodes)
+        first = rng.randrange(1, nodes)
         faults.append(_partition(period.part(0.1, 1.0), order[:first], order[first:], one_way=rng.random() < 0.4))
     return faults
 

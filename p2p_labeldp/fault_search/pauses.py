@@ -30,12 +30,17 @@ from p2p_labeldp.runtime.virtual.faults import (
 )
 
 PRESET = "pauses"
-_PATIENCE_SECONDS, _SHORT_PATIENCE_SECONDS = 21_600, 600
+_PATIENCE_SECONDS = 21_600
+_SHORT_PATIENCE_SECONDS = 600
 _SHORTEST_SECONDS = 60.0
 _LONG_JOIN_SECONDS = 300.0  # of a round that misses its quorum; the usual two hours would only cost time to simulate
 _LONGEST_SHARE = 0.4  # of the patience; with six hours, that is longer than joining can last
-_ANY_SHARE, _LOSSY_SHARE = 0.25, 0.3
-_NO_CONTACTS_SHARE, _NO_QUORUM_SHARE, _DURING_SHARE, _MOVED_SHARE = 0.4, 0.15, 0.5, 0.4
+_ANY_SHARE = 0.25
+_LOSSY_SHARE = 0.3
+_NO_CONTACTS_SHARE = 0.4
+_NO_QUORUM_SHARE = 0.15
+_DURING_SHARE = 0.5
+_MOVED_SHARE = 0.4
 _EVENTS_OF_PEERS = ("JoinedAs", "GatheredThese", "CommittedTo", "Flipped", "AskedFor", "TookPool", "ReportedAs")
 _EVENTS_OF_THE_LEARNER = ("Heard", "Introduced", "Recorded", "Rostered", "Pooled", "Certified", "AcceptedFrom")
 
@@ -55,7 +60,7 @@ def draw(
         share = rng.random() ** 3  # most pauses are short, because a long one costs more time to simulate
         seconds = round(_SHORTEST_SECONDS * (_LONGEST_SHARE * patience / _SHORTEST_SECONDS) ** share)
         start = round(rng.uniform(0.5, longest if rng.random() < _DURING_SHARE else lasts), 3)
-        faults += _pause(rng, len(local), start, seconds)
+        faults += _draw_pause(rng, len(local), start, seconds)
         longest = max(longest, seconds)
     if has_any:
         faults += faults_of(presets.ANY)
@@ -69,7 +74,7 @@ def draw(
     return replace(local, terms=local.terms.patient(patience, keep_join=has_any)), tuple(faults)
 
 
-def _pause(rng: random.Random, peers: int, start: float, seconds: float) -> list[AnyFault]:
+def _draw_pause(rng: random.Random, peers: int, start: float, seconds: float) -> list[AnyFault]:
     """Draws a pause of the learner or of several peers, as if they shared a computer."""
     parties = [LEARNER] if rng.random() < 0.3 else sorted(rng.sample(range(peers), rng.randint(1, peers)))
     of_peers = parties != [LEARNER]
@@ -80,14 +85,16 @@ def _pause(rng: random.Random, peers: int, start: float, seconds: float) -> list
         case "sleep":
             return [Sleep(party=party, start=start, seconds=seconds) for party in parties]
         case "crash":
-            about, before = rng.choice(_EVENTS_OF_PEERS if of_peers else _EVENTS_OF_THE_LEARNER), rng.random() < 0.4
+            about = rng.choice(_EVENTS_OF_PEERS if of_peers else _EVENTS_OF_THE_LEARNER)
+            before = rng.random() < 0.4
             return [
-                Crash(party=one, effect=0, about=about, before=before, away=seconds, moved=moved) for one in parties
+                Crash(party=party, effect=0, about=about, before=before, away=seconds, moved=moved) for party in parties
             ]
         case "restart":
             away = rng.choice((1, seconds))
-            parties += [LEARNER] * (of_peers and rng.random() < 0.3)
-            return [Restart(party=one, start=start, away=away, moved=moved and one != LEARNER) for one in parties]
+            if of_peers and rng.random() < 0.3:
+                parties.append(LEARNER)
+            return [Restart(party=party, start=start, away=away, moved=moved and party != LEARNER) for party in parties]
         case "leave":
             return [Leave(party=party, start=start, away=seconds) for party in parties]
         case _:

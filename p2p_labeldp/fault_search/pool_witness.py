@@ -21,7 +21,8 @@ class PoolWitness:
 
     def __init__(self, cast: Cast, name_of: Callable[[bytes], Name]) -> None:
         self.conduct: dict[Name, Conduct] = defaultdict(Conduct)
-        self._cast, self._name_of = cast, name_of
+        self._cast = cast
+        self._name_of = name_of
         self._with_pool: set[bytes] = set()
 
     def _of(self, party: bytes) -> Conduct:
@@ -64,9 +65,11 @@ class PoolWitness:
         return SeenEndorsement(self._name_of(signed.peer_id), *msgspec.msgpack.decode(signed.payload))
 
     def _label(self, message: Report, reporter: bytes) -> int | None:
-        keys, opened = self._cast.round_keys, self._cast.opened
+        keys = self._cast.round_keys
+        opened = self._cast.opened
         try:
-            dimension, classes = opened.clustering.dimension, len(opened.label_space)
+            dimension = opened.clustering.dimension
+            classes = len(opened.label_space)
             return report.open_report(message, reporter, keys=keys, dimension=dimension, num_classes=classes).label
         except ProtocolError:
             return None

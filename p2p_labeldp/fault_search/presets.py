@@ -53,36 +53,40 @@ EFFECTS = 60  # about the number of effects of a peer in a round
 NEVER = 0.15  # share of crashes without a restart
 
 
-def _slow(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
+def _draw_latency(rng: random.Random, _peers: int, _deadlines: Deadlines) -> list[AnyFault]:
     distribution = rng.choice(("uniform", "exponential", "pareto"))
     seconds = rng.choice((0.05, 0.2, 0.5)) * (0.2 if distribution == "pareto" else 1.0)
     return [Latency(law=distribution, seconds=round(seconds, 3))]
 
 
-def _lossy(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
+def _draw_loss(rng: random.Random, _peers: int, _deadlines: Deadlines) -> list[AnyFault]:
     return [Loss(probability=rng.choice((0.01, 0.05, 0.2)))]
 
 
-def _doubled(rng: random.Random, _peers: int, d: Deadlines) -> list[AnyFault]:
-    return [Duplication(probability=rng.choice((0.05, 0.3)), seconds=round(rng.choice((0.1, 3.0, d.report)), 3))]
+def _draw_duplication(rng: random.Random, _peers: int, deadlines: Deadlines) -> list[AnyFault]:
+    return [
+        Duplication(probability=rng.choice((0.05, 0.3)), seconds=round(rng.choice((0.1, 3.0, deadlines.report)), 3))
+    ]
 
 
-def _reordered(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
+def _draw_reordering(rng: random.Random, _peers: int, _deadlines: Deadlines) -> list[AnyFault]:
     return [Reordering(probability=rng.choice((0.05, 0.3)), seconds=round(rng.choice((0.5, 2.0, 6.0)), 3))]
 
 
-def _partitioned(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:
+def _draw_partition(rng: random.Random, peers: int, deadlines: Deadlines) -> list[AnyFault]:
     """Draws a network partition between two random groups. It can leave some parties out, and can be one-way."""
     parties = list(range(LEARNER, peers))
     rng.shuffle(parties)
     half = rng.randint(1, len(parties) - 1)
-    sources, targets = parties[:half], parties[half:]
+    sources = parties[:half]
+    targets = parties[half:]
     if rng.random() < 0.5:
-        sources, targets = sources[: rng.randint(1, len(sources))], targets[: rng.randint(1, len(targets))]
+        sources = sources[: rng.randint(1, len(sources))]
+        targets = targets[: rng.randint(1, len(targets))]
     return [
         Partition(
-            start=round(rng.uniform(0.0, d.report), 3),
-            seconds=round(rng.uniform(0.5, d.report / 2), 3),
+            start=round(rng.uniform(0.0, deadlines.report), 3),
+            seconds=round(rng.uniform(0.5, deadlines.report / 2), 3),
             sources=tuple(sorted(sources)),
             targets=tuple(sorted(targets)),
             one_way=rng.random() < 0.4,
@@ -90,13 +94,15 @@ def _partitioned(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]
     ]
 
 
-def _crashing(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:
+def _draw_crashes(rng: random.Random, peers: int, deadlines: Deadlines) -> list[AnyFault]:
     crashes: list[AnyFault] = []
     for _ in range(rng.choice((1, 1, 2, 3))):
         party = LEARNER if rng.random() < 0.15 else rng.randrange(peers)
         events = FACTS_OF_THE_LEARNER if party == LEARNER else FACTS_OF_PEERS
         about = rng.choice(events) if rng.random() < 0.7 else ""
-        away = None if rng.random() < NEVER else round(rng.choice((0.1, 0.3, 1.0, d.report)) * rng.uniform(0.5, 1.0), 3)
+        away = None
+        if rng.random() >= NEVER:
+            away = round(rng.choice((0.1, 0.3, 1.0, deadlines.report)) * rng.uniform(0.5, 1.0), 3)
         crashes.append(
             Crash(
                 party=party,
@@ -110,36 +116,37 @@ def _crashing(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:
     return crashes
 
 
-def _stopping(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:
-    seconds = rng.choice((0.3, 1.0, 3.0, d.report)) * rng.uniform(0.5, 1.0)
-    party, start = rng.randrange(LEARNER, peers), rng.uniform(0.5, d.report)
+def _draw_stop(rng: random.Random, peers: int, deadlines: Deadlines) -> list[AnyFault]:
+    seconds = rng.choice((0.3, 1.0, 3.0, deadlines.report)) * rng.uniform(0.5, 1.0)
+    party = rng.randrange(LEARNER, peers)
+    start = rng.uniform(0.5, deadlines.report)
     return [Stop(party=party, start=round(start, 3), seconds=round(seconds, 3))]
 
 
-def _skewed(rng: random.Random, peers: int, _d: Deadlines) -> list[AnyFault]:
+def _draw_skews(rng: random.Random, peers: int, _deadlines: Deadlines) -> list[AnyFault]:
     return [
         Skew(party=rng.randrange(LEARNER, peers), seconds=round(rng.choice((-1, 1)) * rng.choice((0.05, 0.5, 3.0)), 3))
         for _ in range(rng.choice((1, 2)))
     ]
 
 
-def _slow_disks(rng: random.Random, peers: int, _d: Deadlines) -> list[AnyFault]:
+def _draw_slow_disks(rng: random.Random, peers: int, _deadlines: Deadlines) -> list[AnyFault]:
     return [
         SlowDisk(party=rng.randrange(LEARNER, peers), seconds=rng.choice((0.01, 0.1, 0.5)))
         for _ in range(rng.choice((1, 2)))
     ]
 
 
-def _malicious_peers(rng: random.Random, peers: int, _d: Deadlines) -> list[AnyFault]:
+def _draw_malicious_peers(rng: random.Random, peers: int, _deadlines: Deadlines) -> list[AnyFault]:
     kinds = misbehaviour.OF_PEERS
     return [Lie(party=rng.randrange(peers), how=rng.choice(kinds)) for _ in range(rng.choice((1, 1, 2)))]
 
 
-def _malicious_stranger(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
+def _draw_malicious_stranger(rng: random.Random, _peers: int, _deadlines: Deadlines) -> list[AnyFault]:
     return [Lie(party=STRANGER, how=rng.choice(misbehaviour.OF_STRANGERS))]
 
 
-def _malicious_learner(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
+def _draw_malicious_learner(rng: random.Random, _peers: int, _deadlines: Deadlines) -> list[AnyFault]:
     return [Lie(party=LEARNER, how=rng.choice(misbehaviour.OF_THE_LEARNER))]
 
 
@@ -150,11 +157,13 @@ def _at_a_pool_event(fault: AnyFault, rng: random.Random) -> AnyFault:
     return msgspec.structs.replace(fault, about=about, effect=fault.effect if about in _REPEATED_EVENTS else 0)
 
 
-def _splitting_learner(rng: random.Random, adversary: Adversary | None) -> list[AnyFault]:
+def _draw_splitting_learner(rng: random.Random, adversary: Adversary | None) -> list[AnyFault]:
     """Draws one or two lies. Where there are pools, one more lie about them usually comes on top."""
     lies = rng.sample(splitting.UNDER_EVERY_RULE, rng.randint(1, 2))
     if adversary is not None:
-        lies = lies[: rng.randint(0, 2)] + [splitting.ERASES_STATE] * (rng.random() < ERASING_SHARE)
+        lies = lies[: rng.randint(0, 2)]
+        if rng.random() < ERASING_SHARE:
+            lies.append(splitting.ERASES_STATE)
         if not lies or rng.random() < FALSE_POOL_SHARE:
             lies.append(rng.choice(splitting.ABOUT_POOLS))
     return [Lie(party=LEARNER, how=how) for how in lies]
@@ -162,34 +171,37 @@ def _splitting_learner(rng: random.Random, adversary: Adversary | None) -> list[
 
 _Draw = Callable[[random.Random, int, Deadlines], list[AnyFault]]
 _KINDS: tuple[_Draw, ...] = (
-    _slow,
-    _lossy,
-    _doubled,
-    _reordered,
-    _partitioned,
-    _crashing,
-    _crashing,
-    _stopping,
-    _skewed,
-    _slow_disks,
-    _malicious_peers,
-    _malicious_stranger,
+    _draw_latency,
+    _draw_loss,
+    _draw_duplication,
+    _draw_reordering,
+    _draw_partition,
+    _draw_crashes,
+    _draw_crashes,
+    _draw_stop,
+    _draw_skews,
+    _draw_slow_disks,
+    _draw_malicious_peers,
+    _draw_malicious_stranger,
 )
 PRESETS: dict[str, tuple[_Draw, ...]] = {
     "none": (),
-    "network": (_slow, _lossy, _doubled, _reordered),
-    "partitions": (_partitioned, _partitioned),
-    "crashes": (_crashing, _crashing, _doubled),
-    "stops": (_stopping, _skewed, _slow_disks),
-    "byzantine": (_malicious_peers, _malicious_peers, _malicious_stranger),
-    "learner": (_malicious_learner, _crashing),
+    "network": (_draw_latency, _draw_loss, _draw_duplication, _draw_reordering),
+    "partitions": (_draw_partition, _draw_partition),
+    "crashes": (_draw_crashes, _draw_crashes, _draw_duplication),
+    "stops": (_draw_stop, _draw_skews, _draw_slow_disks),
+    "byzantine": (_draw_malicious_peers, _draw_malicious_peers, _draw_malicious_stranger),
+    "learner": (_draw_malicious_learner, _draw_crashes),
 }
-SPLIT, MIXED, ANY = "split", "mixed", "any"
+SPLIT = "split"
+MIXED = "mixed"
+ANY = "any"
 NAMES = (*PRESETS, SPLIT, MIXED, ANY)
 LARGEST_MIX = 5
 BAD_LEARNER_SHARE = 0.1  # of scenarios; with a malicious learner, few peers report, and there is less to check
 SPLITTING_SHARE = 0.5  # of the scenarios of ``any``
-ERASING_SHARE, FALSE_POOL_SHARE = 0.2, 0.7  # of the splitting learners
+ERASING_SHARE = 0.2  # of the splitting learners
+FALSE_POOL_SHARE = 0.7  # of the splitting learners
 
 
 def draw(
@@ -208,16 +220,16 @@ def draw(
             field="--adversary",
         )
     if preset == SPLIT:
-        return tuple(_splitting_learner(rng, adversary))
+        return tuple(_draw_splitting_learner(rng, adversary))
     if preset in (MIXED, ANY):
         kinds: tuple[_Draw, ...] = tuple(rng.choices(_KINDS, k=rng.randint(1, LARGEST_MIX)))
         if rng.random() < BAD_LEARNER_SHARE:
-            kinds = (*kinds, _malicious_learner)
+            kinds = (*kinds, _draw_malicious_learner)
     else:
         kinds = PRESETS[preset]
     faults = [fault for kind in kinds for fault in kind(rng, peers, deadlines)]
     if adversary is not None:
         faults = [_at_a_pool_event(fault, rng) for fault in faults]
     if preset == ANY and adversary != "curious" and rng.random() < SPLITTING_SHARE:
-        faults += _splitting_learner(rng, adversary)
+        faults += _draw_splitting_learner(rng, adversary)
     return tuple(faults)

@@ -98,7 +98,8 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
         raise ConfigurationError(
             f"{adversary!r} given; it must be one of {', '.join(ADVERSARIES)}", field="--adversary"
         )
-    peers, clusters = rng.randint(*PEERS), rng.choice((1, 2))
+    peers = rng.randint(*PEERS)
+    clusters = rng.choice((1, 2))
     sizes = [peers] if clusters == 1 or peers < 2 * MINIMUM_SIZE else [peers // 2, peers - peers // 2]
     centroids = np.array([[20.0 * i, 0.0] for i in range(len(sizes))])
     features = np.repeat(centroids, sizes, axis=0) + np.array([[rng.gauss(0, 1), 0.0] for _ in range(peers)])
@@ -126,7 +127,12 @@ def draw(seed: int, preset: str, *, early_endings: bool = False, adversary: str 
         neighbours=topology.neighbours("random_regular", peers, degree=rng.choice((2, 3, 4)), seed=seed),
         seed=seed,
     )
-    expected = DEADLINES if not early_endings else _AFTER_GOSSIP if parameters.fan_out else EARLY_ENDS
+    if not early_endings:
+        expected = DEADLINES
+    elif parameters.fan_out:
+        expected = _AFTER_GOSSIP
+    else:
+        expected = EARLY_ENDS
     faults_of = partial(presets.draw, rng=rng, peers=peers, deadlines=expected, adversary=parameters.adversary)
     if preset in (pauses.PRESET, letter_faults.PRESET):
         with_faults = pauses.draw if preset == pauses.PRESET else letter_faults.draw

@@ -184,7 +184,8 @@ class ScenarioRun:
         machine: StateMachine
         late = 0.0
         if party == LEARNER:
-            machine, address = self._restored(), self.cast.learner
+            machine = self._restore_collector()
+            address = self.cast.learner
         else:
             setup = self._peer_setup(party, starts)
             if left := setup.left_behind(self.network.now):
@@ -240,7 +241,7 @@ class ScenarioRun:
             setup = replace(setup, host=f"elsewhere-{party}-{self._moves[party]}", sequence=3)
         return setup
 
-    def _restored(self) -> Collector:
+    def _restore_collector(self) -> Collector:
         return collector_for(self.cast.opened).restore(
             self._disks[LEARNER].facts(),
             envelope=self.cast.envelope,
@@ -282,10 +283,12 @@ class ScenarioRun:
             self._flipped_in.setdefault(self._parties[party], self._starts[self._parties[party]])
         elif isinstance(event, stored_events.JoinedAs):  # a peer that joins again gets a new outcome
             self._events = [
-                one for one in self._events if one.peer != name or type(one) is not stored_events.SteppedOut
+                earlier
+                for earlier in self._events
+                if earlier.peer != name or type(earlier) is not stored_events.SteppedOut
             ]
         elif isinstance(event, stored_events.Departed) and not event.is_back:
-            is_signed = any(isinstance(one, stored_events.Rostered) for one in self._events)
+            is_signed = any(isinstance(earlier, stored_events.Rostered) for earlier in self._events)
             (self._left_roster if is_signed else self._left_joining).add(self._name(event.member))
         elif isinstance(event, stored_events.TookPool):
             self._witness.took_pool(party)
@@ -344,18 +347,19 @@ class ScenarioRun:
 
     def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
         """Returns the fields ``reports``, ``broken`` and ``shifts`` of the ``ScenarioResult``."""
-        seen = self._witnessed()
-        return len(seen.reports), invariants.broken(seen), list(invariants.mate_shifts(seen))
+        witnessed = self._collect_observations()
+        return len(witnessed.reports), invariants.broken(witnessed), list(invariants.mate_shifts(witnessed))
 
     def _final_learner(self) -> Collector:
         learner = self.collector
         if not self.network.alive(self._ids[LEARNER]):
-            learner = self._restored()  # a crashed learner has what its store contains
+            learner = self._restore_collector()  # a crashed learner has what its store contains
             learner.start(self._limit)
         return learner
 
-    def _witnessed(self) -> Witnessed:
-        learner, parameters = self._final_learner(), self.study.terms
+    def _collect_observations(self) -> Witnessed:
+        learner = self._final_learner()
+        parameters = self.study.terms
         assert parameters.flip_probability is not None
         running = {party for party in self._disks if self.network.alive(self._ids[party])}
         names = {party: self._name(self._ids[party]) for party in self._disks}
@@ -373,10 +377,10 @@ class ScenarioRun:
                 adversary=parameters.adversary,
             ),
             facts=self._events,
-            reports={one.peer: one.label for one in collected(learner).reports},
+            reports={accepted.peer: accepted.label for accepted in collected(learner).reports},
             rosters={
-                cluster: self._seen(roster.reopen(one.envelope, keys=self.cast.learner_keys))
-                for cluster, one in learner.rosters.items()
+                cluster: self._roster_as_seen(roster.reopen(signed.envelope, keys=self.cast.learner_keys))
+                for cluster, signed in learner.rosters.items()
             },
             liars=frozenset(name for peer_id in liars for name in (self._name(peer_id), peer_id.hex())),
             honest_learner=LEARNER not in self._malicious,
@@ -388,7 +392,7 @@ class ScenarioRun:
             },
             held_up={self._name(party): times for party, times in self.network.held_up.items()},
             known=self._known,
-            commitments={name: self._seen(accepted) for name, accepted in self._commitments.items()},
+            commitments={name: self._roster_as_seen(accepted) for name, accepted in self._commitments.items()},
             asks=self._asks,
             answers=self._answers,
             sent_reports=self._reports,
@@ -416,10 +420,10 @@ class ScenarioRun:
 
     def _skew(self, party: bytes) -> float:
         number = self._parties[party]
-        own = sum(one.seconds for one in self._scenario.faults if isinstance(one, Skew) and one.party == number)
+        own = sum(fault.seconds for fault in self._scenario.faults if isinstance(fault, Skew) and fault.party == number)
         return own + self._clocks.get(number, 0.0)
 
-    def _seen(self, accepted: OpenedRoster) -> RosterSeen:
+    def _roster_as_seen(self, accepted: OpenedRoster) -> RosterSeen:
         return RosterSeen(
             members=tuple(map(self._name, accepted.members)),
             flip_probability=accepted.roster.flip_probability,

@@ -90,13 +90,13 @@ def drawing(
     """
     if sites is None:
         return partial(draw, preset=preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary)
-    for option, given, allowed, why in (
+    for option, value, allowed, reason in (
         ("--mechanism", mechanism, ("resampling",), "a study runs only resampling"),
         ("--adversary", adversary, (None, "malicious"), "a study always protects against a malicious learner"),
         ("--early-endings", early_endings, (False,), "a study always ends as soon as all sites are done"),
     ):
-        if given not in allowed:
-            raise ConfigurationError(f"given with --sites, but {why}; leave it out", field=option)
+        if value not in allowed:
+            raise ConfigurationError(f"given with --sites, but {reason}; leave it out", field=option)
     return partial(study_scenario.draw, preset=preset, sites=sites)
 
 
@@ -153,11 +153,12 @@ def search(
     shifts: dict[int, dict[int, int]] = defaultdict(Counter)
     failures: list[Failure] = []
     messages = reports = finished = rounds = 0
-    kind = drawing(preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary, sites=sites)
-    seeds, step = range(first_seed, first_seed + count), 1 if dask is None else SCENARIOS_A_TASK
+    draw_scenario = drawing(preset, mechanism=mechanism, early_endings=early_endings, adversary=adversary, sites=sites)
+    seeds = range(first_seed, first_seed + count)
+    step = 1 if dask is None else SCENARIOS_A_TASK
     parts = [seeds[start : start + step] for start in range(0, count, step)]
-    with closing(tasks.results(partial(_play_all, kind), parts, dask=dask, ordered=True)) as played:
-        for verdict in itertools.chain.from_iterable(played):
+    with closing(tasks.results(partial(_play_all, draw_scenario), parts, dask=dask, ordered=True)) as results:
+        for verdict in itertools.chain.from_iterable(results):
             watch(verdict)
             finished += 1
             rounds += verdict.rounds
@@ -167,7 +168,7 @@ def search(
             for size, shift in verdict.shifts:
                 shifts[size][shift] += 1
             if verdict.broken:
-                failures.append(failure(kind(verdict.seed), verdict))
+                failures.append(failure(draw_scenario(verdict.seed), verdict))
                 if len(failures) >= enough:
                     break
     return Summary(

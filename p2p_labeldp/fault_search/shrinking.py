@@ -17,5 +17,6 @@ def needed_faults(count: int, fails: Callable[[list[int]], bool]) -> list[int]:
         for candidate in list(needed):
             fewer = [index for index in needed if index != candidate]
             if fails(fewer):
-                needed, shrunk = fewer, True
+                needed = fewer
+                shrunk = True
     return needed

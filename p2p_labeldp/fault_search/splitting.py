@@ -53,7 +53,9 @@ UNDER_EVERY_RULE = ("wrong_clocks", "blocks", "echoes", "restarts", "other_roste
 ERASES_STATE = "erases_state"  # only a roster against a malicious learner lists the ids of the members' states
 ABOUT_POOLS = false_pools.LIES
 
-_CALLS, _ANSWERS, _GOSSIP = (Call, Ask, Probe), (CallReply, Answer, Done), (Digest, Offer, Push)
+_CALLS = (Call, Ask, Probe)
+_ANSWERS = (CallReply, Answer, Done)
+_GOSSIP = (Digest, Offer, Push)
 _BLOCKED_KINDS = (_CALLS, _ANSWERS, _GOSSIP, (GetPool, PoolReply), (RosterReply, Begin), (Report, Receipt), (Message,))
 _ECHOED_SHARE = 0.1
 _SHORT_CLOSING_SECONDS = 1.5
@@ -83,8 +85,11 @@ def arrange(run: VisibleRound, lies: Sequence[str], seed: int) -> None:
 
 class _SplittingLearner:
     def __init__(self, run: VisibleRound, lies: Sequence[str], seed: int) -> None:
-        self._run, self._lies, self._seed = run, lies, seed
-        self._network, self._keys = run.network, run.cast.learner_keys
+        self._run = run
+        self._lies = lies
+        self._seed = seed
+        self._network = run.network
+        self._keys = run.cast.learner_keys
         self._peers = [ring.peer_id for ring in run.cast.rings]
         self._ends = run.cast.opened.manifest.deadlines
         self._rosters: dict[bytes, OpenedRoster] = {}  # all that it has sent, by their digests
@@ -115,8 +120,8 @@ class _SplittingLearner:
         """Replies in place of the state machine if it lies about pools, or if only it knows the roster."""
         if not isinstance(message, GetPool) or (roster := self._rosters.get(message.roster)) is None:
             return reply
-        known = any(one.digest == roster.digest for one in self._run.collector.rosters.values())
-        if known and not any(how in ABOUT_POOLS for how in self._lies):
+        collector_knows_roster = any(signed.digest == roster.digest for signed in self._run.collector.rosters.values())
+        if collector_knows_roster and not any(how in ABOUT_POOLS for how in self._lies):
             return reply
         if roster.digest not in self._pools:
             rng = self._generator(f"pools {roster.roster.cluster}")
@@ -138,7 +143,8 @@ class _SplittingLearner:
     def blocks(self, rng: random.Random) -> None:
         for _ in range(rng.randint(1, 3)):
             parties = [self._keys.peer_id, *self._peers]
-            few, others = self._some_peers(rng), rng.choice((parties, [self._keys.peer_id, *self._some_peers(rng)]))
+            few = self._some_peers(rng)
+            others = rng.choice((parties, [self._keys.peer_id, *self._some_peers(rng)]))
             senders, recipients = rng.sample((few, others), 2)
             start = rng.choice((0.0, rng.uniform(0.0, self._ends.closing)))
             end = rng.choice((math.inf, start + rng.uniform(0.5, self._ends.exchange)))
@@ -176,7 +182,8 @@ class _SplittingLearner:
 
     def _restart_some(self, rng: random.Random, *, erase: bool) -> None:
         def restart(peer: bytes) -> None:
-            number, away = self._peers.index(peer), rng.choice((0.05, 0.3, 1.0))
+            number = self._peers.index(peer)
+            away = rng.choice((0.05, 0.3, 1.0))
             if erase:
                 self._run.set_clock(number, min(0.0, self._ends.join - _REJOIN_SECONDS - self._network.now))
             self._run.restart(number, away=away, erase=erase)

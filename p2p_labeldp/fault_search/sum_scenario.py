@@ -49,8 +49,10 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
         masking=Masking(colluding_share=0.1, one_group=seed % 2 == 0),
     )
     faults = tuple(
-        msgspec.structs.replace(one, about=CRASHES_AT.get(one.about, one.about)) if isinstance(one, Crash) else one
-        for one in drawn.faults
+        msgspec.structs.replace(fault, about=CRASHES_AT.get(fault.about, fault.about))
+        if isinstance(fault, Crash)
+        else fault
+        for fault in drawn.faults
     )
     return replace(drawn, study=replace(drawn.study, terms=parameters), faults=faults)
 
@@ -82,7 +84,9 @@ class SumScenarioRun(ScenarioRun):
         self._once[f"{type(reply).__name__} of peer {peer}"].add(reply)
         if isinstance(reply, Answer) or self._parties[to] != LEARNER:
             self._broken.append(f"peer {peer} sent {type(reply).__name__} to {self._name(to)}")
-        if isinstance(reply, Report) and not any(isinstance(one, Summed) and one.peer == peer for one in self._events):
+        if isinstance(reply, Report) and not any(
+            isinstance(event, Summed) and event.peer == peer for event in self._events
+        ):
             self._broken.append(f"peer {peer} sent its vector before its label was spent")
 
     def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
@@ -110,12 +114,15 @@ class SumScenarioRun(ScenarioRun):
         left = self._left_joining | self._left_roster
         for group, roster in learner.rosters.items():
             is_large = len(roster.members) >= self.study.terms.minimum_size
-            if is_large and not any(one in learner.reports or self._name(one) in left for one in roster.members):
+            if is_large and not any(
+                member in learner.reports or self._name(member) in left for member in roster.members
+            ):
                 yield f"group {group} got no sum, although all parties came back in time"
 
     def _wrong_sums(self, learner: SumCollector) -> Iterator[str]:
         """Recomputes each group's sum without masks, and yields a message wherever the learner's sum is wrong."""
-        opened, mechanism = self.cast.opened, counts.mechanism_of(self.cast.opened)
+        opened = self.cast.opened
+        mechanism = counts.mechanism_of(opened)
         for group, roster in learner.rosters.items():
             summed = [learner.reports[member] for member in roster.members if member in learner.reports]
             if not summed or group not in learner.ended:  # the learner can be gone after some of its reports

@@ -42,5 +42,7 @@ class TurnoutScenarioRun(LetterScenarioRun):
 
     def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
         reports, broken, shifts = super()._check_invariants()
-        further = turnout_invariants.violations(self._witnessed(), willing=self._willing, started_at=self._started_at)
+        further = turnout_invariants.violations(
+            self._collect_observations(), willing=self._willing, started_at=self._started_at
+        )
         return reports, [*broken, *further], shifts

@@ -20,14 +20,21 @@ HOUR = 3600
 MAIL_SECONDS = 5400, 9000  # with the second, one visit may fail
 _LONG_JOIN_HOURS = 8
 _VISITS_AFTER_ROSTER = 5
-_LONG_JOIN_SHARE, _STAGGERED_SHARE, _NIGHT_SHARE, _VANISHING_SHARE, _RESTART_SHARE = 0.4, 0.3, 0.3, 0.3, 0.3
-_OUTAGES, _OUTAGE_HOURS = (0, 1, 1, 2), (1, 1, 1, 2, 5)
+_LONG_JOIN_SHARE = 0.4
+_STAGGERED_SHARE = 0.3
+_NIGHT_SHARE = 0.3
+_VANISHING_SHARE = 0.3
+_RESTART_SHARE = 0.3
+_OUTAGES = (0, 1, 1, 2)
+_OUTAGE_HOURS = (1, 1, 1, 2, 5)
 _NIGHT_HOURS = 8, 23
 
 
 def draw(local: LocalRound, rng: random.Random) -> tuple[LocalRound, tuple[AnyFault, ...]]:
     """Returns the round with the default times of a deployed learner, or with longer joining, and its faults."""
-    mail, peers, is_long = rng.choice(MAIL_SECONDS), range(len(local)), rng.random() < _LONG_JOIN_SHARE
+    mail = rng.choice(MAIL_SECONDS)
+    peers = range(len(local))
+    is_long = rng.random() < _LONG_JOIN_SHARE
     terms = structs.replace(local.terms, mail=mail)
     if is_long:
         terms = terms.slowed(1.0, joining=_LONG_JOIN_HOURS * HOUR / terms.deadlines.join)
@@ -41,14 +48,17 @@ def draw(local: LocalRound, rng: random.Random) -> tuple[LocalRound, tuple[AnyFa
         """Returns a time shortly before one of the round's full hours."""
         return rng.randint(max(signed - 2, 1), signed + _VISITS_AFTER_ROSTER) * HOUR - 60
 
-    faults: list[AnyFault] = [Staggering(seconds=HOUR)] * (rng.random() < _STAGGERED_SHARE)
+    faults: list[AnyFault] = []
+    if rng.random() < _STAGGERED_SHARE:
+        faults.append(Staggering(seconds=HOUR))
     if is_long:
         faults += [Absence(party=peer, start=0, seconds=rng.randrange(4, _LONG_JOIN_HOURS) * HOUR) for peer in group()]
     if rng.random() < _VANISHING_SHARE:
         start = rng.choice((HOUR, any_hour()))
         faults += [Absence(party=peer, start=start, seconds=None) for peer in group()]
     if rng.random() < _NIGHT_SHARE:
-        start, seconds = rng.choice(((signed + 1) * HOUR, any_hour())), rng.randint(*_NIGHT_HOURS) * HOUR
+        start = rng.choice(((signed + 1) * HOUR, any_hour()))
+        seconds = rng.randint(*_NIGHT_HOURS) * HOUR
         faults += [Absence(party=peer, start=start, seconds=seconds) for peer in group()]
     for _ in range(rng.choice(_OUTAGES)):
         seconds = rng.choice(_OUTAGE_HOURS) * HOUR

@@ -35,7 +35,7 @@ class VisitScenarioRun(LetterScenarioRun):
             return
         for hour in range(0, int(self._limit) + 2 * HOUR, HOUR):
             at = self.network.now + hour + self._offsets[party] + self._rng.uniform(0.0, _JITTER_SECONDS)
-            if not any(one.party == party and one.start <= at < _end_of(one) for one in self._absences):
+            if not any(absence.party == party and absence.start <= at < _end_of(absence) for absence in self._absences):
                 self.network.at(at, self._visit, party)
 
     def _visit(self, peer: int) -> None:
@@ -72,7 +72,7 @@ class VisitScenarioRun(LetterScenarioRun):
 
     def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
         reports, broken, shifts = super()._check_invariants()
-        wasted = visit_invariants.violations(self._witnessed(), self._made, mail=self.study.terms.mail)
+        wasted = visit_invariants.violations(self._collect_observations(), self._made, mail=self.study.terms.mail)
         return reports, [*broken, *wasted], shifts
 
 

@@ -49,7 +49,8 @@ from p2p_labeldp.sites.protocol.rosters import SiteRosters
 
 _TAKES_OVER = (*ABOUT_VOTES, "other_encodings", "erases_state")  # lies with which the learner answers all polls itself
 _PATIENCE_SECONDS = 5.0  # for which it waits until a site has reached its pool
-_REPLAYED_SHARE, _ALTERED_SHARE = 0.3, 0.2
+_REPLAYED_SHARE = 0.3
+_ALTERED_SHARE = 0.2
 
 
 class RunningStudy(Protocol):
@@ -73,26 +74,34 @@ class Lies:
     """Arranges the lies with these ``names`` in a study of so many ``sites``."""
 
     def __init__(self, study: RunningStudy, names: Collection[str], rng: random.Random, *, sites: int) -> None:
-        self._study, self._names, self._rng, self._sites = study, names, rng, range(sites)
+        self._study = study
+        self._names = names
+        self._rng = rng
+        self._sites = range(sites)
         self._numbers = {id_of(site): site for site in self._sites}
         self._order = rng.sample(self._sites, sites)
         self._votes: dict[int, dict[bytes, None]] = defaultdict(dict)  # by round
-        self._changed: set[tuple[int, int]] = set()  # rounds and sites that get the other pool now
+        self._given_other_pool: set[tuple[int, int]] = set()  # rounds and sites that get the other pool now
         self._replies: list[SiteCallReply] = []
+
         network = study.network
         if "wrong_clocks" in names:
             study.clocks = {site: rng.choice((0, 0, 1, 4, -1, 20)) * PHASE_SECONDS for site in self._sites}
         if "other_encodings" in names:
             kinds = rng.choice((2, sites))
             study.encodings = {site: rng.randrange(kinds) for site in self._sites}
-        for site in self._some() if {"restarts", "other_encodings"} & {*names} else ():
-            network.at(self._soon(), self._restart, site)
+        if "restarts" in names or "other_encodings" in names:
+            for site in self._some():
+                network.at(self._soon(), self._restart, site)
         if "second_round" in names:
             network.at(self._soon(), lambda: study.open_round(for_all=True))
         for name in ("blocks", "drops"):
             if name in names:
                 self._block(among_sites=name == "drops")
-        network.taps += [tap for name, tap in (("replays", self._replay), ("alters", self._alter)) if name in names]
+        if "replays" in names:
+            network.taps.append(self._replay)
+        if "alters" in names:
+            network.taps.append(self._alter)
 
     def _some(self) -> list[int]:
         return self._rng.sample(self._sites, self._rng.randint(1, len(self._sites) // 2 + 1))
@@ -108,11 +117,14 @@ class Lies:
     # -- the network -----------------------------------------------------------------------------------------------
 
     def _block(self, *, among_sites: bool) -> None:
-        rng, network = self._rng, self._study.network
-        senders, recipients = ({id_of(one) for one in self._some()} for _ in range(2))
+        rng = self._rng
+        network = self._study.network
+        senders, recipients = ({id_of(site) for site in self._some()} for _ in range(2))
         kinds: tuple[type, ...] = rng.choice(((SiteCall,), (SiteCallReply,), (SiteCall, SiteCallReply)))
         if not among_sites and rng.random() < 0.5:
-            senders, recipients, kinds = senders | {id_of(LEARNER)}, recipients | {id_of(LEARNER)}, (Message,)
+            senders = senders | {id_of(LEARNER)}
+            recipients = recipients | {id_of(LEARNER)}
+            kinds = (Message,)
         until = rng.choice((0.5, 2.0, 4.0, STUDY_SECONDS)) * PHASE_SECONDS
 
         def tap(sender: bytes, to: bytes, message: AnyMessage) -> AnyMessage | None:
@@ -122,7 +134,8 @@ class Lies:
         network.taps.append(tap)
 
     def _replay(self, sender: bytes, to: bytes, message: AnyMessage) -> AnyMessage:
-        rng, network = self._rng, self._study.network
+        rng = self._rng
+        network = self._study.network
         if isinstance(message, SiteCall) and rng.random() < _REPLAYED_SHARE:
             recipient = rng.choice((to, to, id_of(rng.choice(self._sites))))
             network.at(network.now + rng.choice((0.1, 1.0, 40.0)), network.inject, sender, recipient, message)
@@ -150,42 +163,48 @@ class Lies:
             return SiteReceipts(()) if isinstance(honest, Refusal) else honest
         if not isinstance(message, GetPool):
             return honest
-        site, (one, rosters) = self._numbers[sender], self._study.round_of(self._numbers[sender])
+        site = self._numbers[sender]
+        current, rosters = self._study.round_of(site)
         if message.endorsement:
-            self._votes[one.number][message.endorsement] = None
-            self._after_its_vote(one, site)
-        sites, reach = self._pool_for(one, rosters, site), int.from_bytes(message.reach, "little")
-        if sites & ~reach and self._study.network.now < one.opened_at + _PATIENCE_SECONDS:
+            self._votes[current.number][message.endorsement] = None
+            self._after_its_vote(current, site)
+        sites = self._pool_for(current, rosters, site)
+        reach = int.from_bytes(message.reach, "little")
+        if sites & ~reach and self._study.network.now < current.opened_at + _PATIENCE_SECONDS:
             return PoolReply(0.0)
-        shown = [*self._forged(one, rosters, sites), *self._votes[one.number]]
+        shown_votes = [*self._forge_votes(current, rosters, sites), *self._votes[current.number]]
         if self._rng.random() < 0.5:  # a site ignores a reply with an invalid vote, so half of the replies have none
-            named = {vote: pool.open_endorsement(vote, verify=one.keys.verify)[1] for vote in self._votes[one.number]}
-            shown = [vote for vote, content in named.items() if content.roster == message.roster]
-        return PoolReply(0.0, pool.bitmap(sites, len(rosters.sites)), tuple(shown))
+            named = {
+                vote: pool.open_endorsement(vote, verify=current.keys.verify)[1] for vote in self._votes[current.number]
+            }
+            shown_votes = [vote for vote, content in named.items() if content.roster == message.roster]
+        return PoolReply(0.0, pool.bitmap(sites, len(rosters.sites)), tuple(shown_votes))
 
-    def _after_its_vote(self, one: SimulatedRound, site: int) -> None:
-        erase, network = "erases_state" in self._names, self._study.network
-        chosen = site in self._order[::2] and (one.number, site) not in self._changed
+    def _after_its_vote(self, current: SimulatedRound, site: int) -> None:
+        erase = "erases_state" in self._names
+        network = self._study.network
+        chosen = site in self._order[::2] and (current.number, site) not in self._given_other_pool
         if chosen and (erase or "changes_the_pool" in self._names):
-            self._changed.add((one.number, site))
+            self._given_other_pool.add((current.number, site))
             network.at(network.now, lambda: self._study.restart(site, erase=erase))
 
-    def _pool_for(self, one: SimulatedRound, rosters: SiteRosters, site: int) -> int:
+    def _pool_for(self, current: SimulatedRound, rosters: SiteRosters, site: int) -> int:
         """Returns all sites, all but the smallest, or none."""
-        order, size = [other for other in self._order if other in one.sites], len(rosters.sites)
+        order = [other for other in self._order if other in current.sites]
+        size = len(rosters.sites)
         smallest = min(range(size), key=lambda place: len(rosters.rows[place]))
         if "false_void" in self._names and site in order[: (size - 1) // 2]:
             return 0
         halved = bool({"two_pools", "forged_votes"} & {*self._names}) and site in order[: size // 2]
-        other = halved != ((one.number, site) in self._changed)
+        other = halved != ((current.number, site) in self._given_other_pool)
         return pool.everyone(size) & ~(other << smallest)
 
-    def _forged(self, one: SimulatedRound, rosters: SiteRosters, sites: int) -> list[bytes]:
+    def _forge_votes(self, current: SimulatedRound, rosters: SiteRosters, sites: int) -> list[bytes]:
         if not {"forged_votes", "false_void"} & {*self._names}:
             return []
         outsiders = [votes.sign(rosters, sites, keys=keys_of(party)) for party in (LEARNER, STRANGER)]
-        earlier = [vote for number, cast in self._votes.items() if number != one.number for vote in cast]
+        earlier = [vote for number, cast in self._votes.items() if number != current.number for vote in cast]
         wanted = pool.digest_of(pool.bitmap(sites, len(rosters.sites)))
-        cast = self._votes[one.number]
-        repeated = [vote for vote in cast if pool.open_endorsement(vote, verify=one.keys.verify)[1].pool == wanted]
+        cast = self._votes[current.number]
+        repeated = [vote for vote in cast if pool.open_endorsement(vote, verify=current.keys.verify)[1].pool == wanted]
         return self._rng.choice((outsiders, earlier, repeated[:1] * 2))

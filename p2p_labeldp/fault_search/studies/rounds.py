@@ -48,13 +48,16 @@ class SimulatedRound:
     """
 
     def __init__(self, study: StudyScenario, number: int, states: Mapping[int, bytes], now: float) -> None:
-        self.number, self.opened_at = number, now
-        self.keys, self.learner_keys = keys_of(f"round {number}"), keys_of(LEARNER)
+        self.number = number
+        self.opened_at = now
+        self.keys = keys_of(f"round {number}")
+        self.learner_keys = keys_of(LEARNER)
         rows = [(site, row) for site in states for row in range(len(study.clusters[site]))]
-        found = {
-            one: sorted((row for row in rows if study.clusters[row[0]][row[1]] == one), key=id_of) for one in (0, 1)
+        by_cluster = {
+            cluster: sorted((row for row in rows if study.clusters[row[0]][row[1]] == cluster), key=id_of)
+            for cluster in (0, 1)
         }
-        self.members = {cluster: members for cluster, members in found.items() if len(members) >= LEAST_SITES}
+        self.members = {cluster: members for cluster, members in by_cluster.items() if len(members) >= LEAST_SITES}
         self.sites = sorted({site for members in self.members.values() for site, _ in members})
         self.envelope = manifests.sign(self._manifest(study, now), self.learner_keys)
         self.opened = manifests.open_manifest(self.envelope, keys=self.keys, learner=self.learner_keys.peer_id)
@@ -98,17 +101,17 @@ class SimulatedRound:
     def signed(self, encoding: int = 0) -> SiteRosters:
         """Returns the round with signed rosters. Another ``encoding`` gives the last roster other bytes."""
         if encoding not in self._encodings:
-            found = {}
+            by_cluster = {}
             for roster in self.rosters:
                 fields = list(msgspec.to_builtins(roster, builtin_types=(bytes,)).items())
                 turn = encoding % len(fields) if roster is self.rosters[-1] else 0
                 envelope = self.learner_keys.sign(
                     rosters.KIND, msgspec.msgpack.encode(dict(fields[turn:] + fields[:turn]))
                 )
-                found[roster.cluster] = rosters.reopen(envelope, keys=self.keys)
+                by_cluster[roster.cluster] = rosters.reopen(envelope, keys=self.keys)
             self._encodings[encoding] = SiteRosters(
                 self.opened,
-                found,
+                by_cluster,
                 site_of={id_of(row): id_of(row[0]) for members in self.members.values() for row in members},
                 sealing_keys={id_of(site): keys_of(site).sealing_public for site in self.sites},
             )

@@ -48,22 +48,23 @@ class _SeededSecret(Secret):
 def play(scenario: StudyScenario) -> ScenarioResult:
     """Simulates a study, and again with other labels and selections, up to the first certificate."""
     run = StudyRun(scenario, secrets=0).run(STUDY_SECONDS + 2 * GRACE_SECONDS)
-    seen, broken = run.witness, run.raised
+    witness = run.witness
+    broken = run.raised
     if not broken:
-        twin = StudyRun(scenario, secrets=1).run(seen.certified_at or run.network.now)
-        broken = site_invariants.broken(seen.rounds, seen.releases) + twin.raised
-        broken += site_invariants.differences(seen.view, twin.witness.view)
-    if seen.readable:
+        twin = StudyRun(scenario, secrets=1).run(witness.certified_at or run.network.now)
+        broken = site_invariants.broken(witness.rounds, witness.releases) + twin.raised
+        broken += site_invariants.differences(witness.view, twin.witness.view)
+    if witness.readable:
         broken.append("whoever carries the calls can read their boxes")
     ends = {event.peer: event for event in run.network.facts if isinstance(event, Ended)}
     outcomes = Counter(outcome_name(end.outcome, end.reason) for end in ends.values())
-    members = sum(len(rows) for rows, _ in seen.rounds[0].rosters)
-    if not scenario.faults and (outcomes[Outcome.REPORTED], len(seen.rounds)) != (members, 1):
+    members = sum(len(rows) for rows, _ in witness.rounds[0].rosters)
+    if not scenario.faults and (outcomes[Outcome.REPORTED], len(witness.rounds)) != (members, 1):
         broken.append("without a fault, not all rows have reported in the first round")
     return ScenarioResult(
         seed=scenario.seed,
         peers=sum(map(len, scenario.clusters)),
-        clusters=len(seen.rounds[0].rosters),
+        clusters=len(witness.rounds[0].rosters),
         faults=scenario.faults,
         trace_hash=run.network.trace_hash,
         messages=run.network.messages,
@@ -72,14 +73,14 @@ def play(scenario: StudyScenario) -> ScenarioResult:
         broken=broken,
         shifts=[
             (len(rows), (rows.index(member) - rows.index(row)) % len(rows))
-            for one in seen.rounds
-            for rows, _ in one.rosters
+            for witnessed in witness.rounds
+            for rows, _ in witnessed.rosters
             for row in rows
-            for member in one.sites[row[0]].selected.get(row, set()) & {*rows}
+            for member in witnessed.sites[row[0]].selected.get(row, set()) & {*rows}
         ],
         adversary="malicious",
         sites=len(scenario.clusters),
-        rounds=len(seen.rounds),
+        rounds=len(witness.rounds),
     )
 
 
@@ -87,10 +88,12 @@ class StudyRun:
     """One run of a scenario, and the network's ``FaultWatcher``. ``secrets`` chooses the labels and selections."""
 
     def __init__(self, scenario: StudyScenario, *, secrets: int) -> None:
-        self._scenario, self._secrets = scenario, secrets
+        self._scenario = scenario
+        self._secrets = secrets
         self._sites = range(len(scenario.clusters))
         ids = {party: id_of(party) for party in (LEARNER, *self._sites)}
         self._parties = {party_id: party for party, party_id in ids.items()}
+
         self.network = VirtualNetwork(
             rng=generator(scenario.seed, NETWORK), faults=scenario.faults, places=ids, watcher=self
         )
@@ -99,6 +102,7 @@ class StudyRun:
         self.raised: list[str] = []
         self.clocks: dict[int, float] = {}  # seconds by which the learner sets each site's clock ahead
         self.encodings: dict[int, int] = {}  # of the rosters that the learner gives to each site
+
         self._rng = generator(scenario.seed, LIARS)
         self._crashes = [(fault, itertools.count()) for fault in scenario.faults if isinstance(fault, Crash)]
         self._files: dict[str, MemoryStore] = {}  # of the learner, the sites and the rows, by their names in events
@@ -106,10 +110,12 @@ class StudyRun:
         self._starts = Counter[int]()
         self._erased: set[int] = set()
         self._away: dict[int, float | None] = {}  # seconds until a crashed party starts again
+
         self._rounds: list[SimulatedRound] = []
         self._void: dict[bytes, tuple[bytes, ...]] = {}  # proofs that the learner has, by the digest of the rosters
         self._entered: dict[int, tuple[SimulatedRound, SiteRosters]] = {}
         self._machines: dict[int, SiteMachine] = {}
+
         lies = [fault.how for fault in scenario.faults if isinstance(fault, Lie)]
         self._lying = any(isinstance(fault, Lie) and fault.party == LEARNER for fault in scenario.faults)
         self._lies = Lies(self, lies, self._rng, sites=len(self._sites))
@@ -153,22 +159,22 @@ class StudyRun:
         """Opens a round for the waiting sites, or also for those that are in a round, if there are enough."""
         present = (site for site in self._sites if site not in self._erased and (for_all or self._waits(site)))
         states = {site: self._state_id(site) for site in present}
-        one = SimulatedRound(self._scenario, len(self._rounds), states, self.network.now)
-        if len(one.sites) < LEAST_SITES:
+        new_round = SimulatedRound(self._scenario, len(self._rounds), states, self.network.now)
+        if len(new_round.sites) < LEAST_SITES:
             return
         if self._rounds and self.collector.decision is False:
             self._void[self.collector.sites.digest] = tuple(self.collector.votes.signed.values())
-        self._rounds.append(one)
-        self.witness.opened(one)
-        rosters = one.signed().rosters.items()
+        self._rounds.append(new_round)
+        self.witness.opened(new_round)
+        rosters = new_round.signed().rosters.items()
         signed = tuple(
-            SignedRoster(cluster, found.envelope, (0,) * len(found.members), ()) for cluster, found in rosters
+            SignedRoster(cluster, roster.envelope, (0,) * len(roster.members), ()) for cluster, roster in rosters
         )
-        self._file("learner")(OpenedWith(peer="learner", manifest=one.envelope, round_secret=b""))
+        self._file("learner")(OpenedWith(peer="learner", manifest=new_round.envelope, round_secret=b""))
         self._file("learner")(Rostered(peer="learner", rosters=signed))
         self._start(LEARNER)
-        for site in one.sites:
-            self.network.at(self.network.now + PULSE_SECONDS * self._rng.random(), self._offer, site, one)
+        for site in new_round.sites:
+            self.network.at(self.network.now + PULSE_SECONDS * self._rng.random(), self._offer, site, new_round)
 
     def _reply_of_the_learner(self, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
         if isinstance(message, GetPool) and message.roster in self._void:
@@ -200,21 +206,21 @@ class StudyRun:
         if party != LEARNER:
             self._offer(party, self._entered[party][0])
             return
-        one = self._rounds[-1]
+        current = self._rounds[-1]
         self.collector = SiteCollector(
-            sites=one.signed(),
+            sites=current.signed(),
             last_attempt=len(self._rounds) >= self._scenario.attempts,
-            envelope=one.envelope,
-            keys=one.learner_keys,
-            round_keys=one.keys,
+            envelope=current.envelope,
+            keys=current.learner_keys,
+            round_keys=current.keys,
             rng=random.Random(0),  # noqa: S311  not used
             log=self._file("learner").facts(),
         )
-        self._begin(LEARNER, self.collector, one)
+        self._begin(LEARNER, self.collector, current)
 
-    def _offer(self, site: int, one: SimulatedRound) -> None:
+    def _offer(self, site: int, offered_round: SimulatedRound) -> None:
         """Starts a site with a round of the learner's choice. If it refuses, it goes on with its own round."""
-        offered = one, one.signed(self.encodings.get(site, 0))
+        offered = offered_round, offered_round.signed(self.encodings.get(site, 0))
         for entered in (offered, self._entered.get(site, offered)):
             self._starts[site] += 1
             rows = [self._row((site, row)) for row in range(len(self._scenario.clusters[site]))]
@@ -223,13 +229,15 @@ class StudyRun:
             self.witness.started(site, *entered)
             self._begin(site, machine, entered[0])
             if machine.objection is None:
-                self._entered[site], self._machines[site] = entered, machine
+                self._entered[site] = entered
+                self._machines[site] = machine
                 return
 
     def _row(self, row: Row) -> RowSetup:
         """Returns a row. Each start changes its randomness, so that it repeats only the choices that it has stored."""
         name = repr((self._scenario.seed, self._secrets, row)).encode()
-        cluster, label = self._scenario.clusters[row[0]][row[1]], hashlib.sha256(name).digest()[0] % 2
+        cluster = self._scenario.clusters[row[0]][row[1]]
+        label = hashlib.sha256(name).digest()[0] % 2
         return RowSetup(
             example=Example(features=(float(cluster),), label=label),
             keys=self._keys_of(row),
@@ -237,14 +245,14 @@ class StudyRun:
             ledger=self._file(id_of(row).hex()).ledger(),
         )
 
-    def _begin(self, party: int, machine: SiteMachine | SiteCollector, one: SimulatedRound) -> None:
+    def _begin(self, party: int, machine: SiteMachine | SiteCollector, current: SimulatedRound) -> None:
         own = [fault for fault in self._scenario.faults if isinstance(fault, Skew | SlowDisk) and fault.party == party]
         ahead = self.clocks.get(party, 0.0) + sum(fault.seconds for fault in own if isinstance(fault, Skew))
         self.network.begin(
             machine,
             address_of(id_of(party)),
             store=lambda event: self._file("learner" if party == LEARNER else str(event.peer))(event),
-            skew=ahead - one.opened_at,
+            skew=ahead - current.opened_at,
             disk_seconds=sum(fault.seconds for fault in own if isinstance(fault, SlowDisk)),
         )
 

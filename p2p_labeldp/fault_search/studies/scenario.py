@@ -12,8 +12,10 @@ from p2p_labeldp.fault_search.scenario import WORLD, generator
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime.virtual.faults import LEARNER, RELAY, AnyFault, Crash, Lie, Partition, Stop
 
-LEAST_SITES, MOST_SITES = 3, 64
-PHASE_SECONDS, STUDY_SECONDS = 10.0, 160.0
+LEAST_SITES = 3
+MOST_SITES = 64
+PHASE_SECONDS = 10.0
+STUDY_SECONDS = 160.0
 ROWS = (1, 1, 2, 3, 5, 12)  # of a site; one site can have more rows than all others together
 
 ABOUT_VOTES = ("two_pools", "changes_the_pool", "forged_votes", "false_void")

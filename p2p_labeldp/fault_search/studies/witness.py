@@ -46,8 +46,8 @@ class StudyWitness:
         self._now_in[id_of(site)] = one, rosters
 
     def _conduct(self, site: bytes) -> SiteConduct:
-        one, rosters = self._now_in[site]
-        conduct = self.rounds[one.number].sites[self._sites[site]]
+        current, rosters = self._now_in[site]
+        conduct = self.rounds[current.number].sites[self._sites[site]]
         conduct.rosters.add(tuple(roster.envelope for roster in rosters.rosters.values()))
         return conduct
 
@@ -73,19 +73,19 @@ class StudyWitness:
     def sent(self, party: bytes, to: bytes, message: AnyMessage) -> None:
         """Notes a request, whether it arrives or not."""
         self._see(party, to, len(wire.encode(message)) if isinstance(message, SiteCall) else message)
-        one, rosters = self._now_in[party]
+        current, rosters = self._now_in[party]
         conduct = self._conduct(party)
         if isinstance(message, SiteCall):
-            self._callers[message.nonce] = one.number
+            self._callers[message.nonce] = current.number
         elif isinstance(message, GetPool) and message.endorsement:
-            bits = self._pools.get(pool.open_endorsement(message.endorsement, verify=one.keys.verify)[1].pool, b"")
+            bits = self._pools.get(pool.open_endorsement(message.endorsement, verify=current.keys.verify)[1].pool, b"")
             conduct.votes.add(frozenset(map(self._sites.__getitem__, rosters.ids(int.from_bytes(bits, "little")))))
-            if self.certified_at is None and self.rounds[one.number].certified:
+            if self.certified_at is None and self.rounds[current.number].certified:
                 self.certified_at = self._clock()
         elif isinstance(message, SiteReports) and (party, *message.sealed) not in self._reports:
             self._reports.add((party, *message.sealed))
             rows = zip(rosters.rows[rosters.places[party]], message.sealed, strict=True)
-            conduct.reports.append({self._rows[row]: _read(one, rosters, row, sealed) for row, sealed in rows})
+            conduct.reports.append({self._rows[row]: _read(current, rosters, row, sealed) for row, sealed in rows})
 
     def replied(self, party: bytes, to: bytes, request: AnyMessage, reply: AnyMessage) -> None:
         """Notes a reply, whether it arrives or not."""
@@ -93,10 +93,10 @@ class StudyWitness:
         if isinstance(reply, PoolReply):
             self._pools[pool.digest_of(reply.pool)] = reply.pool
         elif isinstance(reply, SiteCallReply) and isinstance(request, SiteCall):
-            one = self._now_in[party][0]
+            current = self._now_in[party][0]
             # With simulated keys, each sealed label begins with the public key.
-            self.readable |= one.keys.sealing_public in reply.sealed_labels
-            if self._callers.get(request.nonce) == one.number:
+            self.readable |= current.keys.sealing_public in reply.sealed_labels
+            if self._callers.get(request.nonce) == current.number:
                 self._conduct(party).answered.add(self._sites[to])
             else:  # no site has made this call in this round
                 self._conduct(party).rosters.add(())
@@ -109,11 +109,11 @@ class StudyWitness:
         return message
 
 
-def _read(one: SimulatedRound, rosters: SiteRosters, row: bytes, sealed: bytes) -> int | str:
+def _read(current: SimulatedRound, rosters: SiteRosters, row: bytes, sealed: bytes) -> int | str:
     if not sealed:
         return ABSTAINS
-    message = Report(one.opened.round_id, rosters.roster_of[row].digest, sealed)
+    message = Report(current.opened.round_id, rosters.roster_of[row].digest, sealed)
     try:
-        return report.open_report(message, row, keys=one.keys, dimension=1, num_classes=2).label
+        return report.open_report(message, row, keys=current.keys, dimension=1, num_classes=2).label
     except ProtocolError:
         return UNREADABLE
