@@ -58,12 +58,12 @@ def rosters(long: bool, rule: Rule) -> None:
         plans, planned = timed(planning.plan_rosters, sizes, 1.0, loss, **options)
         size, flip = plans[-1].size, plans[-1].flip_probability
         question = (size, plans[-1].holding_minimum, flip, 1.0)
-        planning._by_case.cache_clear()  # a peer starts with an empty cache
+        planning._make_calculators.cache_clear()  # a peer starts with an empty cache
         _, fits = timed(planning.roster_fits, *question, 1 / size**2, **options)
         name = f"{len(sizes)} up to {size}" if len(sizes) > 1 else size
         row = f"{name:>14} {num_classes:>7} {loss:>5} {flip:>10} {planned:>9.3f} {fits:>9.3f}"
         if long or size < 200:
-            planning._by_case.cache_clear()
+            planning._make_calculators.cache_clear()
             row += f" {timed(planning.roster_profile, *question, **options)[1]:>9.3f}"
         print(row, flush=True)
 
@@ -75,7 +75,7 @@ def largest_rosters() -> None:
     for num_classes, epsilon, loss in product((3, 10, 256), (0.1, 1.0), (0.25, 0.99)):
         options = {"num_classes": num_classes, "rule": Rule.CURIOUS}
         plan = planning.plan_roster(MAX_CLUSTER_SIZE, epsilon, loss, **options)
-        planning._by_case.cache_clear()
+        planning._make_calculators.cache_clear()
         question = (plan.size, plan.holding_minimum, plan.flip_probability, epsilon, plan.delta)
         seconds = timed(planning.roster_fits, *question, **options)[1]
         print(f"{num_classes:>7} {epsilon:>5} {loss:>5} {plan.flip_probability:>10} {seconds:>9.3f}", flush=True)

@@ -29,5 +29,6 @@ def doubled(holds: Callable[[float], bool], most: float = math.inf) -> tuple[flo
     """Finds ``low`` and ``high`` among 0, 1, 2, 4, ... ``high`` is infinite if no value up to ``most`` holds."""
     low, high = 0.0, 1.0
     while high < math.inf and not holds(high):
-        low, high = high, 2 * high if 2 * high <= most else math.inf
+        low = high
+        high = 2 * high if 2 * high <= most else math.inf
     return low, high

@@ -117,14 +117,14 @@ def delta(coalition: Coalition, epsilon: float) -> float:
     if local == 0:
         return 0.0
     if coalition.colluders == 0:
-        return _resampled(coalition, coalition.cluster_size, coalition.reports, point)
+        return _resampling_delta(coalition, coalition.cluster_size, coalition.reports, point)
     if coalition.hit == 1:
         return local
     if is_exact(coalition):
         unseen = _unseen_exactly(coalition, point)
     else:  # this bound holds with or without query logs
         pool, reports, tail_mass = not_hit(coalition)
-        unseen = _resampled(coalition, pool, reports, point) + tail_mass
+        unseen = _resampling_delta(coalition, pool, reports, point) + tail_mass
     return min(local, coalition.hit * local + (1 - coalition.hit) * unseen)
 
 
@@ -174,16 +174,26 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
         remaining_delta = (target - first) / (1 - coalition.hit) - tail_mass
         return inverse(remaining_delta) if remaining_delta > 0 else local
 
-    low, high, point, width = 0.0, local, 0.0, math.inf
+    low = 0.0
+    high = local
+    point = 0.0
+    width = math.inf
     last_point = last_gap = math.nan
     while high - low > PRECISION * high:
         needed_epsilon = needed(point)
         gap = needed_epsilon - point
-        low, high = (point, min(high, needed_epsilon)) if gap > 0 else (max(low, needed_epsilon), point)
+        if gap > 0:
+            low = point
+            high = min(high, needed_epsilon)
+        else:
+            low = max(low, needed_epsilon)
+            high = point
         secant = point - gap * (point - last_point) / (gap - last_gap) if gap != last_gap else math.nan
-        slow = high - low > 0.5 * width
-        last_point, last_gap, width = point, gap, high - low
-        if slow:
+        shrinks_slowly = high - low > 0.5 * width
+        last_point = point
+        last_gap = gap
+        width = high - low
+        if shrinks_slowly:
             point = (low + high) / 2
         elif low < secant < high:
             point = secant
@@ -229,7 +239,8 @@ def _unseen_exactly(coalition: Coalition, epsilon: float) -> float:
 
     Delta is maximised over all true labels, which by symmetry covers both directions.
     """
-    f, h = coalition.flip_probability, coalition.honest - 1
+    f = coalition.flip_probability
+    h = coalition.honest - 1
     total = coalition.honest if coalition.query_logs else coalition.cluster_size
     outside = 0 if coalition.query_logs else coalition.colluders
     colluder_ones = laws_within(outside, f)  # row: true ones, column: flipped ones
@@ -261,7 +272,8 @@ def _report_counts(coalition: Coalition) -> list[tuple[int, float]]:
     if not coalition.query_logs:
         return [(coalition.reports, 1.0)]
     distribution = pmf(coalition.reports, 1 - coalition.colluders / coalition.cluster_size, 0, coalition.reports)
-    counts, carried = [], 0.0
+    counts = []
+    carried = 0.0
     for n, weight in enumerate(distribution):
         carried += float(weight)
         if carried > LEAST_WEIGHT or n == coalition.reports:
@@ -314,7 +326,8 @@ def _most_hit(coalition: Coalition) -> tuple[int, float]:
     For many draws it uses Bernstein's inequality. This is valid because the events "member i is selected" are
     negatively associated (Dubhashi, Ranjan, "Balls and bins", 1998).
     """
-    cells, marked = coalition.cluster_size - 1, coalition.honest - 1
+    cells = coalition.cluster_size - 1
+    marked = coalition.honest - 1
     if coalition.draws > MANY_DRAWS:
         occupied = -math.expm1(coalition.draws * math.log1p(-1 / cells))
         return min(likely_range(marked, occupied, 1e-12)[1], coalition.draws), 1e-12
@@ -323,7 +336,7 @@ def _most_hit(coalition: Coalition) -> tuple[int, float]:
     return u, float(beyond[u + 1])
 
 
-def _resampled(coalition: Coalition, pool: int, reports: int, epsilon: float) -> float:
+def _resampling_delta(coalition: Coalition, pool: int, reports: int, epsilon: float) -> float:
     if coalition.num_classes > 2:
         return multiclass.delta(coalition.members(pool, reports), epsilon)
     return exact_loss.loss_at_epsilon(_cluster(coalition, pool, reports), epsilon).delta

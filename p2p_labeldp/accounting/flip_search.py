@@ -26,7 +26,8 @@ from p2p_labeldp.accounting.rule_arguments import takes_flags
 FAR = 9  # number of sizes that are solved from a rough guess; the others start from an interpolation
 WIDE = np.linspace(0.3, 1.0, 12)  # first pools tried for those sizes: 0 is the smallest pool, 1 is all members
 FIRST_SLOPE = -10.0  # initial guess for the slope of ln delta against ln flip
-STEEPEST, FLATTEST = -60.0, -4.0  # plausible slopes
+STEEPEST = -60.0  # plausible slopes lie between this and FLATTEST
+FLATTEST = -4.0
 LONGEST = 0.7  # largest secant step, in ln flip
 _LATE_GUESS = 1.02  # factor by which late members usually raise a flip probability
 BISECT = 12  # secant steps for one pool, after which the search bisects
@@ -46,7 +47,12 @@ def least_flips(
 
     ``size`` ascends. ``most`` limits the search: its flip probabilities are known to meet the target.
     """
-    case = Case.POOL if rule.pool else Case.EARLIER if rule is Rule.VERSION_0_1 else Case.MISSING
+    if rule.pool:
+        case = Case.POOL
+    elif rule is Rule.VERSION_0_1:
+        case = Case.EARLIER
+    else:
+        case = Case.MISSING
     search = _Search(size, holding, delta, epsilon, most, case)
     indices = np.arange(len(size))
     anchors = np.unique(np.linspace(0, len(indices) - 1, FAR).astype(np.int64))
@@ -65,12 +71,19 @@ class _Search:
     """State of the search: for each size, the grid indices of a failing and of a sufficient flip probability."""
 
     def __init__(self, size: Ints, holding: Ints, delta: Floats, epsilon: float, most: Floats, case: Case) -> None:
-        self._size, self._holding, self._delta, self._epsilon = size, holding, delta, epsilon
-        self._case, self._late, self._agreed = case, case is Case.LATE, case is Case.POOL
+        self._size = size
+        self._holding = holding
+        self._delta = delta
+        self._epsilon = epsilon
+        self._case = case
+        self._late = case is Case.LATE
+        self._agreed = case is Case.POOL
         self._lowest = holding if self._agreed else roster_blocks.lowest_pools(size, holding, delta)
+
         self.holds = steps(most)
         self._most = self.holds.copy()
         self.fails = np.full_like(self.holds, step_of(1e-12) - 1)
+
         self._guess = np.log(np.minimum(0.3, 0.3 / np.sqrt(size) / max(epsilon, 0.1)))
         self._slope = np.full(len(size), FIRST_SLOPE)
         self._pool = (holding if self._agreed else size).copy()
@@ -89,8 +102,9 @@ class _Search:
         self.holds = least.copy()
         chosen = np.flatnonzero(self._holding < self._size)
         if len(chosen):
-            chosen = chosen[self._check(chosen)]
-            self.fails[chosen], self.holds[chosen] = least[chosen], self._most[chosen]
+            chosen = chosen[self._find_failures(chosen)]
+            self.fails[chosen] = least[chosen]
+            self.holds[chosen] = self._most[chosen]
             self._guess = np.log(numbers(least) * _LATE_GUESS)
             self.solve(chosen, wide=False)
 
@@ -100,26 +114,29 @@ class _Search:
         while len(chosen):
             previous = self.holds[chosen].copy()
             self._solve_hardest(chosen, reach, wide=wide)
-            failed = self._check(chosen)
+            failed = self._find_failures(chosen)
             chosen = chosen[failed]
             self.fails[chosen] = self.holds[chosen]
             self.holds[chosen] = previous[failed]
-            wide, reach = False, np.ones_like(reach)
+            wide = False
+            reach = np.ones_like(reach)
 
-    def _check(self, chosen: Ints) -> npt.NDArray[np.bool_]:
+    def _find_failures(self, chosen: Ints) -> npt.NDArray[np.bool_]:
         """Returns which of the ``chosen`` rosters miss the target at ``holds``, and stores where they miss it."""
         flip = numbers(self.holds[chosen])
-        room = np.maximum(self._delta[chosen] - self._added(chosen, flip), 1e-300)
+        room = np.maximum(self._delta[chosen] - self._added_deltas(chosen, flip), 1e-300)
         pools, unlike = roster_blocks.first_failures(self._rosters(chosen, flip, room))
         failed = (pools > 0) & (self.holds[chosen] < self._most[chosen])  # ``most`` is known to hold
-        self._pool[chosen[failed]], self._unlike[chosen[failed]] = pools[failed], np.maximum(1, unlike[failed])
+        self._pool[chosen[failed]] = pools[failed]
+        self._unlike[chosen[failed]] = np.maximum(1, unlike[failed])
         return failed
 
     def _rosters(self, chosen: Ints, flip: Floats, room: Floats) -> Rosters:
-        size, holding = self._size[chosen], self._holding[chosen]
+        size = self._size[chosen]
+        holding = self._holding[chosen]
         return Rosters(size, holding, flip, room, self._epsilon, late=self._late, agreed=self._agreed)
 
-    def _added(self, chosen: Ints, flip: Floats) -> Floats:
+    def _added_deltas(self, chosen: Ints, flip: Floats) -> Floats:
         rosters = zip(self._size[chosen].tolist(), self._holding[chosen].tolist(), flip.tolist(), strict=True)
         return np.array([added_delta(*roster, self._epsilon, case=self._case) for roster in rosters])
 
@@ -146,7 +163,8 @@ class _Search:
             plausible = (slope > STEEPEST) & (slope < FLATTEST) & (np.abs(log - last_log[chosen]) > 1e-4)
             self._slope[chosen] = np.where(plausible, slope, self._slope[chosen])
             self._guess[chosen] = log - np.clip(gap / self._slope[chosen], -LONGEST, LONGEST)
-            last_log[chosen], last_gap[chosen] = log, gap
+            last_log[chosen] = log
+            last_gap[chosen] = gap
             reach[chosen] = np.maximum(1, reach[chosen] // 2)
             iteration += 1
             chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
@@ -157,7 +175,8 @@ class _Search:
         The worst number is stored for the next call. The candidates are within ``reach`` of the stored number, or
         spread widely if ``wide`` is set.
         """
-        lowest, size = self._lowest[chosen, None], self._size[chosen, None]
+        lowest = self._lowest[chosen, None]
+        size = self._size[chosen, None]
         if self._late:
             pools = self._holding[chosen, None]
         elif self._agreed:
@@ -167,10 +186,11 @@ class _Search:
         else:
             pools = np.clip(self._pool[chosen, None] + reach[:, None] * np.array([0, -1, 1]), lowest, size)
         roster = np.repeat(np.arange(len(chosen)), pools.shape[1])
-        rosters, unlike = self._rosters(chosen, flip, self._delta[chosen]), self._unlike[chosen][roster]
+        rosters = self._rosters(chosen, flip, self._delta[chosen])
+        unlike = self._unlike[chosen][roster]
         deltas = roster_blocks.deltas_of_pools(rosters, roster, pools.ravel(), unlike).reshape(pools.shape)
         best = deltas.argmax(axis=1)[:, None]
         self._pool[chosen] = np.take_along_axis(pools, best, axis=1)[:, 0]
-        worst = np.take_along_axis(deltas, best, axis=1)[:, 0] + self._added(chosen, flip)
+        worst = np.take_along_axis(deltas, best, axis=1)[:, 0] + self._added_deltas(chosen, flip)
         gap: Floats = np.log(np.maximum(worst, 1e-300) / self._delta[chosen])
         return gap

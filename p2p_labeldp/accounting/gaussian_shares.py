@@ -38,7 +38,8 @@ def variance_for(needed: float, *, honest: int) -> int:
 
 def delta(at: float, *, squared_norm: int, honest: int, share_variance: int, numbers: int) -> float:
     """Bounds a noisy sum's delta at the epsilon ``at``. ``squared_norm`` is the sum's squared L2 sensitivity."""
-    sigma, tau = deviation(honest=honest, share_variance=share_variance), numbers * SLACK
+    sigma = deviation(honest=honest, share_variance=share_variance)
+    tau = numbers * SLACK
     if sigma == 0 or at < 2 * tau:
         return 1.0
     return min(1.0, math.exp(tau) * float(gaussian.delta(math.sqrt(squared_norm) / sigma, at - 2 * tau)))
@@ -46,7 +47,8 @@ def delta(at: float, *, squared_norm: int, honest: int, share_variance: int, num
 
 def epsilon(at: float, *, squared_norm: int, honest: int, share_variance: int, numbers: int) -> float:
     """Bounds a noisy sum's epsilon at the delta ``at``. ``squared_norm`` is the sum's squared L2 sensitivity."""
-    sigma, tau = deviation(honest=honest, share_variance=share_variance), numbers * SLACK
+    sigma = deviation(honest=honest, share_variance=share_variance)
+    tau = numbers * SLACK
     return gaussian.epsilon(math.sqrt(squared_norm) / sigma, at * math.exp(-tau)) + 2 * tau if sigma else math.inf
 
 

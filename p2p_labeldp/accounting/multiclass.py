@@ -109,7 +109,7 @@ def inverse(classes: Classes) -> Callable[[float], float]:
     """Returns ``epsilon`` as a function of delta. It computes the distributions only once."""
     of_shuffle = shuffled(classes).inverse()  # first, because it refuses a cluster that is too large
     of_bound = resampled_bound(classes).inverse()
-    return lambda delta: _tightened(min(of_bound(delta), of_shuffle(delta)), classes, delta, shuffler=False)
+    return lambda delta: _tighten_epsilon(min(of_bound(delta), of_shuffle(delta)), classes, delta, shuffler=False)
 
 
 def shuffled_delta(classes: Classes, epsilon: float) -> float:
@@ -119,7 +119,7 @@ def shuffled_delta(classes: Classes, epsilon: float) -> float:
 
 def shuffled_epsilon(classes: Classes, delta: float) -> float:
     """Returns an upper bound on epsilon if a trusted shuffler reports every flipped label once."""
-    return _tightened(shuffled(classes).epsilon(delta), classes, delta, shuffler=True)
+    return _tighten_epsilon(shuffled(classes).epsilon(delta), classes, delta, shuffler=True)
 
 
 def pool_delta(classes: Classes, epsilon: float, *, shuffler: bool = False) -> float:
@@ -129,7 +129,7 @@ def pool_delta(classes: Classes, epsilon: float, *, shuffler: bool = False) -> f
     return bound.delta(size, selections=None if shuffler else classes.reports or size)
 
 
-def _tightened(epsilon: float, classes: Classes, delta: float, *, shuffler: bool) -> float:
+def _tighten_epsilon(epsilon: float, classes: Classes, delta: float, *, shuffler: bool) -> float:
     """Returns the smallest of ``epsilon``, the local epsilon, and the epsilon at which ``pool_delta`` is ``delta``."""
     known = min(epsilon, local_epsilon(classes.flip_probability, classes.num_classes))
     if classes.num_classes == 2 or classes.flip_probability == 0 or known == 0 or delta == 0:
@@ -176,7 +176,9 @@ def resampled_bound(classes: Classes) -> Pair:
     They are built from one table for each interval of the number of members that output a fair bit. If a table would be
     too large, the distributions of a shuffle are returned instead.
     """
-    s, q, flip = classes.cluster_size, classes.other, classes.pair_flip
+    s = classes.cluster_size
+    q = classes.other
+    flip = classes.pair_flip
     r = s if classes.reports is None else classes.reports
     parts = []
     hiding = min(1.0, 2 * q)

@@ -64,7 +64,8 @@ class PoolBound:
     def __init__(
         self, num_classes: int, flip_probability: float, epsilon: float, *, pools: tuple[int, int], selectable: int
     ) -> None:
-        other, factor = flip_probability / (num_classes - 1), factor_of(epsilon)
+        other = flip_probability / (num_classes - 1)
+        factor = factor_of(epsilon)
         self.local = max(0.0, 1 - flip_probability - factor * other)
         self._keep = self.local * (1 + ROUNDING) + _LAST_DIGIT
         self._lose = max(0.0, (factor * (1 - flip_probability - _LAST_DIGIT) - other) * (1 - ROUNDING))
@@ -97,13 +98,16 @@ class PoolBound:
         return [bit_sums(n) for n in self._low.tolist()]
 
     @cached_property
-    def _unlimited(self) -> Ints:
+    def _unlimited_columns(self) -> Ints:
         """For each cell, the column of unlimited draws, which follows the columns of its tabulated N."""
         return np.array([tables.tops.size for tables in self._tables])
 
     @cached_property
     def _terms(self) -> _Terms:
-        cells, columns, excesses, sums = [], [], [], []
+        cells = []
+        columns = []
+        excesses = []
+        sums = []
         for cell, tables in enumerate(self._tables):
             unlimited = tables.sums[0][None], tables.sums[1][None]
             for first, (with_a, with_b) in ((0, tables.reported), (tables.tops.size, unlimited)):
@@ -113,11 +117,12 @@ class PoolBound:
                 cells.append(np.full(columns[-1].size, cell))
                 excesses.append(excess[kept])
                 sums.append(with_a[kept] + with_b[kept])
-        cell_of_term, excess = np.concatenate(cells), np.concatenate(excesses)
+        cell_of_term = np.concatenate(cells)
+        excess = np.concatenate(excesses)
         cost = self._doubt * np.concatenate(sums) / (self._high + 1)[cell_of_term]
         with np.errstate(all="ignore"):  # j costs nothing at epsilon 0, or without flips
             last = np.minimum(excess / cost, 2.0**62).astype(np.int64)
-        place = cell_of_term * (self._unlimited.max() + 1) + np.concatenate(columns)
+        place = cell_of_term * (self._unlimited_columns.max() + 1) + np.concatenate(columns)
         return _Terms(cell_of_term, place, excess, cost, last)
 
     def _divergences(self, pool: int) -> Floats:
@@ -126,7 +131,8 @@ class PoolBound:
         Let a term be positive up to j = k. Its mean is its value at k times P(j <= k), plus its cost times the mean of
         (k - j)_+. So two cumulative sums for each cell give the means of all its terms.
         """
-        terms, trials = self._terms, np.maximum(pool - 1 - self._high, 0)
+        terms = self._terms
+        trials = np.maximum(pool - 1 - self._high, 0)
         start, probabilities = _binomials(trials, np.full(trials.size, self._third))
         width = probabilities.shape[1] + 1  # the first column stands for all k below the start, where a term is 0
         at_most, short_by = np.zeros((2, trials.size, width))
@@ -137,20 +143,24 @@ class PoolBound:
         index = terms.cell * width + column
         means = np.maximum(terms.excess - terms.cost * (before + column), 0.0) * at_most.take(index)
         means += terms.cost * short_by.take(index)
-        table = np.bincount(terms.place, means, trials.size * (self._unlimited.max() + 1)).reshape(trials.size, -1)
+        table = np.bincount(terms.place, means, trials.size * (self._unlimited_columns.max() + 1)).reshape(
+            trials.size, -1
+        )
         weighted: Floats = table * self._probabilities_of_cells(pool - 1)[:, None]
         return weighted
 
     def _probabilities_of_cells(self, others: int) -> Floats:
         bottom, top = int(self._low[0]), int(self._high[-1])
-        probabilities, reach = np.zeros(top - bottom + 1), min(others, top)
+        probabilities = np.zeros(top - bottom + 1)
+        reach = min(others, top)
         probabilities[: reach - bottom + 1] = pmf(others, self._fair, bottom, reach)
         return np.add.reduceat(probabilities, self._low - bottom)
 
     def _draws(self, selections: int | None) -> Floats:
         """Returns the table of the probability that N is rounded up to the number of draws of each column."""
-        unlimited = self._unlimited
-        table, tabulated = np.zeros((unlimited.size, unlimited.max() + 1)), np.count_nonzero(unlimited)
+        unlimited = self._unlimited_columns
+        table = np.zeros((unlimited.size, unlimited.max() + 1))
+        tabulated = np.count_nonzero(unlimited)
         if selections is None or selections > _MOST_DRAWS * self._selectable or not tabulated:
             table[np.arange(unlimited.size), unlimited] = 1.0
             return table
@@ -166,8 +176,11 @@ class PoolBound:
     def _places_of_draws(self) -> Ints:
         """For each cell with tables and each N, the index in a flattened table. The last N is beyond all tables."""
         tops = [tables.tops for tables in self._tables if tables.tops.size]
-        draws, columns = np.arange(tops[-1][-1] + 2), self._unlimited.max() + 1
-        return np.array([cell * columns + np.searchsorted(one, draws) for cell, one in enumerate(tops)])
+        draws = np.arange(tops[-1][-1] + 2)
+        columns = self._unlimited_columns.max() + 1
+        return np.array(
+            [cell * columns + np.searchsorted(tops_of_cell, draws) for cell, tops_of_cell in enumerate(tops)]
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,7 +199,8 @@ class _Terms:
 
 def _cells(pools: tuple[int, int], fair: float) -> tuple[Ints, Ints]:
     """Groups the values of n that are likely in any of the pools. Returns the smallest and largest n of each cell."""
-    bottom, top = likely_range(pools[0] - 1, fair, TAIL)[0], likely_range(pools[1] - 1, fair, TAIL)[1]
+    bottom = likely_range(pools[0] - 1, fair, TAIL)[0]
+    top = likely_range(pools[1] - 1, fair, TAIL)[1]
     points = grid()
     first, end = np.searchsorted(points, (bottom, top), side="right")
     low = points[first - 1 : end]

@@ -42,10 +42,15 @@ class ClassRoster:
         case: Case = Case.MISSING,
         rule: Rule = Rule.VERSION_0_2,
     ) -> None:
-        self.size, self.holding, self.colluders, self.num_classes = size, holding, colluders, num_classes
+        self.size = size
+        self.holding = holding
+        self.colluders = colluders
+        self.num_classes = num_classes
         self.case = case
         rest = remainder(size, holding, colluders, case, rule)
-        self.members, self.least, self.known = rest.members, rest.least, rest.known
+        self.members = rest.members
+        self.least = rest.least
+        self.known = rest.known
         self.hit = rest.hit
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:

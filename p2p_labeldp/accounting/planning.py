@@ -41,6 +41,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import lru_cache, partial
+from typing import NamedTuple
 
 import numpy as np
 
@@ -69,9 +70,21 @@ from p2p_labeldp.plain_values import plain_arguments
 MARGIN = 1e-9  # share of delta left unused, so that a peer whose libm differs in the last digit accepts the plan
 KEPT_PLANS = 10_000  # size of the cache in each process; a plan takes a few hundred bytes
 
-_Key = tuple[int, int, float, int, tuple[Case, ...]]
-"""Size, holding minimum, target epsilon, number of classes and the cases of the rule: all that decides a plan."""
-_plans: dict[_Key, float] = {}
+_Calculator = TwoClassRoster | ClassRoster
+"""Computes the delta of one case of a roster."""
+
+
+class _PlanKey(NamedTuple):
+    """All that decides the flip probability of a plan."""
+
+    size: int
+    holding_minimum: int
+    target_epsilon: float
+    num_classes: int
+    cases: tuple[Case, ...]
+
+
+_plans: dict[_PlanKey, float] = {}  # the flip probabilities that this process has planned
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -113,12 +126,16 @@ class RosterPlan:
     def under(self, rule: Rule) -> RosterPlan:
         """Returns the same parameters under ``rule``."""
         return replace(
-            self, pool=rule.pool, calls_all=rule is Rule.MALICIOUS, late_members=rule is not Rule.VERSION_0_1
+            self,
+            pool=rule.pool,
+            calls_all=rule is Rule.MALICIOUS,
+            late_members=rule is not Rule.VERSION_0_1,
         )
 
     def __repr__(self) -> str:
-        names = "size", "delta", "holding_minimum", "flip_probability", "num_classes", "rule"
-        return f"RosterPlan({', '.join(f'{name}={getattr(self, name)!r}' for name in names)})"
+        names = ("size", "delta", "holding_minimum", "flip_probability", "num_classes", "rule")
+        arguments = ", ".join(f"{name}={getattr(self, name)!r}" for name in names)
+        return f"RosterPlan({arguments})"
 
 
 def roster_delta(size: int) -> float:
@@ -141,25 +158,26 @@ def holding_minimum(size: int, tolerated_loss: float) -> int:
     """
     check_count(size, "cluster_size")
     check_number(tolerated_loss, "tolerated_loss", least=0, below=1)
-    return max(1, math.ceil((1 - Fraction(repr(float(tolerated_loss)))) * size))
+    decimal_loss = Fraction(repr(float(tolerated_loss)))
+    return max(1, math.ceil((1 - decimal_loss) * size))
 
 
 @lru_cache(maxsize=1024, typed=True)
-def _by_case(
+def _make_calculators(
     size: int,
     holding: int,
     colluders: int,
     num_classes: int,
     rule: Rule,
-) -> tuple[TwoClassRoster | ClassRoster, ...]:
+) -> tuple[_Calculator, ...]:
     """Returns the calculator of each case of a roster."""
     check_count(size, "cluster_size")
     check_integer(holding, "holding_minimum", least=1, most=size)
     check_integer(colluders, "colluders", least=0, most=size - 1)
-    needed = cases(size, holding, rule=rule)
+    needed_cases = cases(size, holding, rule=rule)
     if check_classes(num_classes) == 2:
-        return tuple(TwoClassRoster(size, holding, colluders, case, rule) for case in needed)
-    return tuple(ClassRoster(size, holding, colluders, num_classes, case, rule) for case in needed)
+        return tuple(TwoClassRoster(size, holding, colluders, case, rule) for case in needed_cases)
+    return tuple(ClassRoster(size, holding, colluders, num_classes, case, rule) for case in needed_cases)
 
 
 @takes_flags("late_members", "pool", "calls_all")
@@ -179,8 +197,10 @@ def roster_profile(
     20,000. Larger rosters, and those with more than two classes, get a looser bound. A call takes about 20 ms for 100
     members and 13 s for 1000; ``roster_fits`` is faster. ``roster_epsilon`` explains the arguments.
     """
-    f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    return max(case.delta(f, point) for case in _by_case(size, holding_minimum, colluders, num_classes, rule))
+    flip = check_flip(flip_probability, num_classes)
+    epsilon = check_epsilon(epsilon)
+    calculators = _make_calculators(size, holding_minimum, colluders, num_classes, rule)
+    return max(calculator.delta(flip, epsilon) for calculator in calculators)
 
 
 @takes_flags("late_members", "pool", "calls_all")
@@ -199,9 +219,11 @@ def roster_fits(
 
     Takes about 10 ms for two classes, and 0.1 s above 20,000 members. ``roster_epsilon`` explains the arguments.
     """
-    f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    by_case = _by_case(size, holding_minimum, colluders, num_classes, rule)
-    return all(case.fits(f, point, check_delta(delta)) for case in by_case)
+    flip = check_flip(flip_probability, num_classes)
+    epsilon = check_epsilon(epsilon)
+    calculators = _make_calculators(size, holding_minimum, colluders, num_classes, rule)
+    delta = check_delta(delta)
+    return all(calculator.fits(flip, epsilon, delta) for calculator in calculators)
 
 
 @takes_flags("late_members", keyword="without_pool")
@@ -218,25 +240,37 @@ def rosters_fit(
     A plan with an agreed pool is checked under its own rule, and any other under ``without_pool``. Two-class rosters
     are checked in one fast batch.
     """
-    rosters = [(plan.size, plan.holding_minimum, plan.flip_probability) for plan in plans]
     rules = [plan.rule if plan.pool else without_pool for plan in plans]
-    pending = [  # the search has already checked its own results
-        i for i, plan in enumerate(plans) if colluders or not _is_planned(plan, epsilon, deltas[i], rules[i])
-    ]
-    fits = np.ones(len(plans), dtype=bool)
+    # The search has already checked its own results, but only against the learner alone.
+    unchecked = [i for i, plan in enumerate(plans) if colluders or not _is_planned(plan, epsilon, deltas[i], rules[i])]
+    fits = [True] * len(plans)
+
     if plans and plans[0].num_classes == 2:
-        needed = {i: cases(*rosters[i][:2], rule=rules[i]) for i in pending}
+        needed_cases = {i: cases(plans[i].size, plans[i].holding_minimum, rule=rules[i]) for i in unchecked}
         for case in Case:
-            chosen = [i for i in pending if fits[i] and case in needed[i]]
-            batch = [TwoClassRoster(*rosters[i][:2], colluders, case, rules[i]) for i in chosen]
-            flips = [plans[i].flip_probability for i in chosen]
-            fits[chosen] = fit_together(batch, flips, epsilon, [deltas[i] for i in chosen])
-    else:
-        for i in pending:
-            fits[i] = roster_fits(
-                *rosters[i], epsilon, deltas[i], colluders, num_classes=plans[i].num_classes, rule=rules[i]
-            )
-    return [bool(holds) for holds in fits]
+            batch = [i for i in unchecked if fits[i] and case in needed_cases[i]]
+            rosters = [
+                TwoClassRoster(plans[i].size, plans[i].holding_minimum, colluders, case, rules[i]) for i in batch
+            ]
+            flips = [plans[i].flip_probability for i in batch]
+            verdicts = fit_together(rosters, flips, epsilon, [deltas[i] for i in batch])
+            for i, verdict in zip(batch, verdicts, strict=True):
+                fits[i] = bool(verdict)
+        return fits
+
+    for i in unchecked:
+        plan = plans[i]
+        fits[i] = roster_fits(
+            plan.size,
+            plan.holding_minimum,
+            plan.flip_probability,
+            epsilon,
+            deltas[i],
+            colluders,
+            num_classes=plan.num_classes,
+            rule=rules[i],
+        )
+    return fits
 
 
 @plain_arguments
@@ -276,23 +310,26 @@ def roster_epsilon(
         >>> round(roster_epsilon(25, holding_minimum=19, flip_probability=0.057887, delta=0.0016, rule="malicious"), 2)
         1.0
     """
-    f, target = check_flip(flip_probability, num_classes), check_delta(delta)
+    flip = check_flip(flip_probability, num_classes)
+    delta = check_delta(delta)
     epsilon = 0.0
-    for case in _by_case(size, holding_minimum, colluders, num_classes, Rule(rule)):
-        if epsilon < math.inf and not case.fits(f, epsilon, target):
-            epsilon = max(epsilon, _least_epsilon(case, f, target, num_classes))
+    for calculator in _make_calculators(size, holding_minimum, colluders, num_classes, Rule(rule)):
+        if epsilon < math.inf and not calculator.fits(flip, epsilon, delta):
+            epsilon = max(epsilon, _least_epsilon(calculator, flip, delta, num_classes))
     return epsilon
 
 
 @lru_cache(maxsize=1024)  # a round, its statement and its report ask the same questions
-def _least_epsilon(roster: TwoClassRoster | ClassRoster, f: float, target: float, num_classes: int) -> float:
-    """Returns the smallest eps at which one case of a roster meets the delta ``target``. It must miss it at eps = 0."""
-    local = local_epsilon(f, num_classes)
-    if isinstance(roster, ClassRoster) and local < math.inf:
-        return pool_search.least_epsilon(roster, f, target)
-    holds = partial(roster.fits, f, delta=target)
-    low, high = (0.0, local) if local < math.inf else doubled(holds, most=2048)  # without flips, it can be infinite
-    return smallest(holds, low, high, precision=1e-6)
+def _least_epsilon(calculator: _Calculator, flip: float, delta: float, num_classes: int) -> float:
+    """Returns the smallest eps at which one case of a roster meets ``delta``. It must miss it at eps = 0."""
+    upper_bound = local_epsilon(flip, num_classes)
+    meets_delta = partial(calculator.fits, flip, delta=delta)
+    if upper_bound == math.inf:  # without flips, the result can be infinite too
+        low, high = doubled(meets_delta, most=2048)
+        return smallest(meets_delta, low, high, precision=1e-6)
+    if isinstance(calculator, ClassRoster):
+        return pool_search.least_epsilon(calculator, flip, delta)
+    return smallest(meets_delta, 0.0, upper_bound, precision=1e-6)
 
 
 @plain_arguments
@@ -329,7 +366,8 @@ def plan_roster(
         >>> plan_roster(100, target_epsilon=1.0, tolerated_loss=0.25, rule="malicious").flip_probability
         0.027279
     """
-    return plan_rosters([size], target_epsilon, tolerated_loss, num_classes=num_classes, rule=Rule(rule))[0]
+    plans = plan_rosters([size], target_epsilon, tolerated_loss, num_classes=num_classes, rule=Rule(rule))
+    return plans[0]
 
 
 @takes_flags("late_members", "pool")
@@ -345,26 +383,40 @@ def plan_rosters(
 
     Planning many sizes together is much faster: 166 sizes of 21 to 711 members take about 1.5 s. Plans are cached.
     """
-    target, classes = check_target(target_epsilon), check_classes(num_classes)
-    keys = {size: _key(size, holding_minimum(size, tolerated_loss), target, classes, rule) for size in sizes}
+    epsilon = check_target(target_epsilon)
+    num_classes = check_classes(num_classes)
+    keys = {size: _make_key(size, holding_minimum(size, tolerated_loss), epsilon, num_classes, rule) for size in sizes}
     deltas = {size: roster_delta(size) for size in keys}
-    flips = {key: flip for key in keys.values() if (flip := _plans.get(key)) is not None}
+
+    flips: dict[_PlanKey, float] = {}
+    for key in keys.values():
+        cached_flip = _plans.get(key)
+        if cached_flip is not None:
+            flips[key] = cached_flip
     missing = [keys[size] for size in sorted(keys) if keys[size] not in flips]
-    if batch := [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]:
-        flips.update(zip(batch, _flips_of_two_classes(batch, target, rule), strict=True))
+
+    # Two-class rosters are planned in one batch, unless they are very large. All others are planned one by one.
+    batch = [key for key in missing if num_classes == 2 and key.size <= LARGEST_BLOCKS]
+    if batch:
+        batch_flips = _search_two_class_flips(batch, epsilon, rule)
+        flips.update(zip(batch, batch_flips, strict=True))
     for size, key in keys.items():
         if key not in flips:
-            flips[key] = least_roster_flip(size, key[1], target, deltas[size], num_classes=classes, rule=rule)
+            flips[key] = least_roster_flip(
+                size, key.holding_minimum, epsilon, deltas[size], num_classes=num_classes, rule=rule
+            )
+
     if len(_plans) + len(missing) > KEPT_PLANS:
         _plans.clear()
     _plans.update(flips)
+
     return [
         RosterPlan(
             size=size,
             delta=deltas[size],
-            holding_minimum=keys[size][1],
+            holding_minimum=keys[size].holding_minimum,
             flip_probability=flips[keys[size]],
-            num_classes=classes,
+            num_classes=num_classes,
         ).under(rule)
         for size in sizes
     ]
@@ -372,26 +424,34 @@ def plan_rosters(
 
 def remember(plan: RosterPlan, target_epsilon: float) -> None:
     """Makes ``plan_rosters`` return this plan, which another process has computed for ``target_epsilon``."""
-    _plans[_key(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes, plan.rule)] = plan.flip_probability
+    key = _make_key(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes, plan.rule)
+    _plans[key] = plan.flip_probability
 
 
-def _key(size: int, holding: int, epsilon: float, num_classes: int, rule: Rule) -> _Key:
-    return size, holding, epsilon, num_classes, cases(size, holding, rule=rule)
+def _make_key(size: int, holding: int, epsilon: float, num_classes: int, rule: Rule) -> _PlanKey:
+    return _PlanKey(size, holding, epsilon, num_classes, cases(size, holding, rule=rule))
 
 
 def _is_planned(plan: RosterPlan, epsilon: float, delta: float, rule: Rule) -> bool:
     """Returns whether ``plan_rosters`` has found this plan for (``epsilon``, ``delta``)."""
-    flip = _plans.get(_key(plan.size, plan.holding_minimum, epsilon, plan.num_classes, rule))
-    return flip == plan.flip_probability and delta == roster_delta(plan.size)
+    key = _make_key(plan.size, plan.holding_minimum, epsilon, plan.num_classes, rule)
+    return _plans.get(key) == plan.flip_probability and delta == roster_delta(plan.size)
 
 
-def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float, rule: Rule) -> list[float]:
-    size, holding = np.array([key[:2] for key in keys], dtype=np.int64).T
-    delta = (1 - MARGIN) / size.astype(np.float64) ** 2
-    # At this flip the local epsilon is enough, so it never needs to be larger.
-    local = np.maximum((1 - delta) / (1 + factor_of(epsilon)), LEAST_FLIP)  # a smaller one would count as no flip
-    most = np.array([next_flip(f) for f in local.tolist()])
-    flips = flip_search.least_flips(size, holding, delta=delta, epsilon=epsilon, most=most, rule=rule)
+def _search_two_class_flips(keys: Sequence[_PlanKey], epsilon: float, rule: Rule) -> list[float]:
+    """Returns the smallest flip probability of each roster. The sizes must ascend."""
+    sizes = np.array([key.size for key in keys], dtype=np.int64)
+    holding_minimums = np.array([key.holding_minimum for key in keys], dtype=np.int64)
+    deltas = (1 - MARGIN) / sizes.astype(np.float64) ** 2
+
+    # At these flips the local epsilon is enough, so they never need to be larger.
+    sufficient_flips = (1 - deltas) / (1 + factor_of(epsilon))
+    sufficient_flips = np.maximum(sufficient_flips, LEAST_FLIP)  # a smaller one would count as no flip
+    upper_bounds = np.array([next_flip(flip) for flip in sufficient_flips.tolist()])
+
+    flips = flip_search.least_flips(
+        sizes, holding_minimums, delta=deltas, epsilon=epsilon, most=upper_bounds, rule=rule
+    )
     return [float(flip) for flip in flips]
 
 
@@ -410,16 +470,20 @@ def least_roster_flip(
 
     Both must be above 0. The share ``MARGIN`` of delta is left unused, to allow for rounding errors.
     """
-    first, *others = _by_case(size, holding_minimum, colluders, num_classes, rule)
-    allowed = delta * (1 - MARGIN)
+    first_calculator, *other_calculators = _make_calculators(size, holding_minimum, colluders, num_classes, rule)
+    allowed_delta = delta * (1 - MARGIN)
+    first_flip = _least_flip_of_case(first_calculator, epsilon, allowed_delta)
+    flips = [first_flip]
+    for calculator in other_calculators:
+        if not calculator.fits(first_flip, epsilon, allowed_delta):
+            flips.append(_least_flip_of_case(calculator, epsilon, allowed_delta))
+    return max(flips)
 
-    def least(case: TwoClassRoster | ClassRoster) -> float:
-        if isinstance(case, ClassRoster):
-            return pool_search.least_flip(case, epsilon, allowed)
-        return least_flip(lambda f: case.fits(f, epsilon, allowed))
 
-    flip = least(first)
-    return max([flip, *(least(case) for case in others if not case.fits(flip, epsilon, allowed))])
+def _least_flip_of_case(calculator: _Calculator, epsilon: float, delta: float) -> float:
+    if isinstance(calculator, ClassRoster):
+        return pool_search.least_flip(calculator, epsilon, delta)
+    return least_flip(lambda flip: calculator.fits(flip, epsilon, delta))
 
 
 def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:
@@ -427,11 +491,14 @@ def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:
 
     The search bisects, so ``holds`` must be monotone. It is not called for (K-1)/K, where a flip reveals nothing.
     """
-    most = largest_flip(num_classes)
-    step = smallest_integer(lambda step: holds(number(step)), step_of(1e-12) - 1, step_of(most))
-    if step == step_of(most) and number(step) < most and not holds(number(step)):  # the last step is rounded down
-        return most
-    return min(most, number(step))
+    upper_bound = largest_flip(num_classes)
+    last_step = step_of(upper_bound)
+    step = smallest_integer(lambda candidate: holds(number(candidate)), step_of(1e-12) - 1, last_step)
+    flip = number(step)
+    is_rounded_down = step == last_step and flip < upper_bound
+    if is_rounded_down and not holds(flip):  # the bisection has not tried the last step
+        return upper_bound
+    return min(upper_bound, flip)
 
 
 def flip_for_local_epsilon(epsilon: float, num_classes: int = 2) -> float:
@@ -441,4 +508,6 @@ def flip_for_local_epsilon(epsilon: float, num_classes: int = 2) -> float:
 
 def next_flip(flip_probability: float, num_classes: int = 2) -> float:
     """Returns the next larger flip probability with five significant digits, at most (K-1)/K for K classes."""
-    return min(largest_flip(num_classes), number(step_of(flip_probability) + 1))
+    upper_bound = largest_flip(num_classes)
+    next_step = step_of(flip_probability) + 1
+    return min(upper_bound, number(next_step))

@@ -81,8 +81,8 @@ def least_epsilon_of(profile: Callable[[float], float], delta: float, *, most: f
     """
 
     def excess(epsilon: float, _pool: int) -> float:
-        found = profile(epsilon)
-        return math.log(found / delta) if found else -math.inf
+        actual_delta = profile(epsilon)
+        return math.log(actual_delta / delta) if actual_delta else -math.inf
 
     return 0.0 if profile(0.0) <= delta else _least_epsilon(most, excess, lambda _: None, 0)
 
@@ -131,16 +131,23 @@ def _least_step(
     """
     fails, most = between
     while True:
-        holds, slope, iteration = most, FIRST_SLOPE, 0
+        holds = most
+        slope = FIRST_SLOPE
+        iteration = 0
         last_log = last_gap = math.nan
         while holds - fails > 1:
             step = min(max(step_of(guess), fails + 1), holds - 1)
-            log, gap = math.log(value(step)), excess(value(step), pool)
-            fails, holds = (step, holds) if gap > 0 else (fails, step)
+            log = math.log(value(step))
+            gap = excess(value(step), pool)
+            if gap > 0:
+                fails = step
+            else:
+                holds = step
             if log != last_log:
                 secant = (gap - last_gap) / (log - last_log)
                 slope = secant if -math.inf < secant < 0 else slope
-            last_log, last_gap = log, gap
+            last_log = log
+            last_gap = gap
             iteration += 1
             guess = math.exp(log - min(max(gap / slope, -LONGEST), LONGEST))
             if not value(fails) < guess < value(holds) or (iteration > SECANTS and iteration % 2):
@@ -150,4 +157,6 @@ def _least_step(
         failing = failing_pool(value(holds))
         if failing is None:
             return holds
-        pool, fails, guess = failing, holds, value(holds + 1)
+        pool = failing
+        fails = holds
+        guess = value(holds + 1)

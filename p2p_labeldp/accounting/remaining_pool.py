@@ -53,15 +53,17 @@ def tolerated_loss_for(size: int, leaving: float, *, majority: bool = False) -> 
     Raises:
         ConfigurationError: ``leaving`` is outside [0, 1), or too large for a cluster of this size.
     """
-    found = least_tolerated_loss(lambda loss: report_probability(size, loss, leaving, majority=majority))
-    if found is None:
+    tolerated_loss = least_tolerated_loss(lambda loss: report_probability(size, loss, leaving, majority=majority))
+    if tolerated_loss is None:
         remedy = "use larger clusters"
         if majority:
-            remedy = "more than half must remain against a malicious learner" + f", so {remedy}" * (leaving < 0.5)
+            remedy = "more than half must remain against a malicious learner"
+            if leaving < 0.5:
+                remedy += ", so use larger clusters"
         raise ConfigurationError(
             f"{leaving:g} given; no tolerated loss is enough for {size} members; {remedy}", field="leaving"
         )
-    return found
+    return tolerated_loss
 
 
 def _pools(size: int, least: int, leaving: float) -> tuple[Floats, Floats]:

@@ -54,7 +54,8 @@ def fresh_rounds_epsilon(
         ConfigurationError: The losses of so many rounds would not fit in memory.
     """
     cluster = checked_cluster(cluster_size, flip_probability, reports)
-    count, target = check_count(rounds, "rounds"), check_delta(delta)
+    count = check_count(rounds, "rounds")
+    target = check_delta(delta)
     single = loss_at_delta(cluster, target).epsilon
     if count == 1 or single == math.inf:
         return single

@@ -50,11 +50,13 @@ def remainder(size: int, holding_minimum: int, colluders: int, case: Case, rule:
     unseen = (1 - 1 / size) ** colluders
     if case is not Case.POOL:
         return Remainder(1 - unseen, size, holding_minimum, 2 * colluders)
-    members, known = size - colluders, colluders
+    members = size - colluders
+    known = colluders
     if colluders and rule is not Rule.MALICIOUS:
         marked = min(1.0, colluders * (size - 1).bit_length() / (size - 1))
         marks, beyond = _upper_quantile(members, marked, _MANY_MARKS * marked / size)
-        unseen, known = unseen * (1 - marked / size) * (1 - beyond), known + marks
+        unseen = unseen * (1 - marked / size) * (1 - beyond)
+        known += marks
     return Remainder(1 - unseen, members, max(1, holding_minimum - colluders), known)
 
 

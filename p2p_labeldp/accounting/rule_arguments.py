@@ -98,13 +98,17 @@ def takes_flags(*flags: str, keyword: str = "rule") -> Callable[[Callable[P, T]]
 
         @functools.wraps(function)
         def with_rule(*args: P.args, **kwargs: P.kwargs) -> T:
-            given: dict[str, Any] = {flag: kwargs.pop(flag) for flag in flags if flag in kwargs}
-            named = kwargs.get(keyword)
-            if named is not None and given:
-                raise ConfigurationError(f"given together with {', '.join(given)}; give only the rule", field=keyword)
-            rule = kwargs[keyword] = rule_of_flags(**_FLAGS | given) if named is None else Rule.named(named)
+            flag_values: dict[str, Any] = {flag: kwargs.pop(flag) for flag in flags if flag in kwargs}
+            rule_name = kwargs.get(keyword)
+            if rule_name is not None and flag_values:
+                raise ConfigurationError(
+                    f"given together with {', '.join(flag_values)}; give only the rule", field=keyword
+                )
+            rule = rule_of_flags(**_FLAGS | flag_values) if rule_name is None else Rule.named(rule_name)
+            kwargs[keyword] = rule
             result = function(*args, **kwargs)
-            if is_required and named is None and rule is Rule.VERSION_0_2 and "pool" not in given:
+            fell_back_to_default = rule_name is None and rule is Rule.VERSION_0_2 and "pool" not in flag_values
+            if is_required and fell_back_to_default:
                 warn_of_default(function.__name__, rule, "rule='malicious' or rule='curious' (pool=True)")
             return result
 

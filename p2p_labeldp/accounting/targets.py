@@ -19,7 +19,9 @@ from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_r
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
 
-LEARNER, LOCAL, COALITION = "learner", "local", "coalition"
+LEARNER = "learner"
+LOCAL = "local"
+COALITION = "coalition"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -177,7 +179,8 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
     Raises:
         ConfigurationError: Not even ``most`` members meet the target.
     """
-    f, target = check_flip(flip_probability), check_target(target_epsilon)
+    f = check_flip(flip_probability)
+    target = check_target(target_epsilon)
     fixed = None if delta is None else check_delta(delta)
 
     def holds(size: int) -> bool:
@@ -197,5 +200,6 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
         )
     low = high // 2
     while low >= 1 and holds(low):
-        low, high = low // 2, low
+        high = low
+        low //= 2
     return smallest_integer(holds, low, high)

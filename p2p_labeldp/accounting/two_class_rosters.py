@@ -49,9 +49,14 @@ class TwoClassRoster:
     def __init__(
         self, size: int, holding: int, colluders: int, case: Case = Case.MISSING, rule: Rule = Rule.VERSION_0_2
     ) -> None:
-        self.size, self.holding, self.colluders, self.case = size, holding, colluders, case
+        self.size = size
+        self.holding = holding
+        self.colluders = colluders
+        self.case = case
         rest = remainder(size, holding, colluders, case, rule)
-        self.members, self.least, self.known = rest.members, rest.least, rest.known
+        self.members = rest.members
+        self.least = rest.least
+        self.known = rest.known
         self.hit = rest.hit
         """Probability that colluders reveal the victim's flipped label."""
 
@@ -181,7 +186,8 @@ def fit_together(
     rosters: Sequence[TwoClassRoster], flips: Sequence[float], epsilon: float, deltas: Sequence[float]
 ) -> list[bool]:
     """Returns whether each roster meets ``epsilon`` at its delta. All need the same case."""
-    fits, allowed = [False] * len(rosters), [0.0] * len(rosters)
+    fits = [False] * len(rosters)
+    allowed = [0.0] * len(rosters)
     by_known: dict[int, list[int]] = {}  # a batch has one number of known members
     for i, (roster, flip, delta) in enumerate(zip(rosters, flips, deltas, strict=True)):
         local = local_delta(flip, epsilon)
@@ -229,7 +235,10 @@ class _PoolDelta:
         self, unknown: int, first: int, weights: Floats, flip: float, epsilon: float, known: dict[int, Floats]
     ) -> None:
         self._pool = Pool(unknown, flip, TAIL)
-        self._epsilon, self._first, self._weights, self._known = epsilon, first, weights, known
+        self._epsilon = epsilon
+        self._first = first
+        self._weights = weights
+        self._known = known
         self._local = local_delta(flip, epsilon)
         self.upper = float(self._weights.sum()) * self._local * (1 + ROUNDING)
         self.lower = 0.0
@@ -249,17 +258,20 @@ class _PoolDelta:
     def _runs(self) -> Iterable[tuple[int, int, Floats, Floats]]:
         """Yields each range of report counts not yet evaluated: (first, last, lower bounds on delta, upper bounds)."""
         last = self._first + self._weights.size - 1
-        below, start = np.zeros(self._pool.size), self._first
+        below = np.zeros(self._pool.size)
+        start = self._first
         local = np.full(self._pool.size, self._local)
         for known in [*sorted(self._known), last + 1]:
             above = self._known.get(known, local)
             yield start, known - 1, below, above
-            below, start = above, known + 1
+            below = above
+            start = known + 1
 
     def _widest_gap(self) -> int | None:
         if not self._known:
             return self._first + self._weights.size - 1  # the largest r bounds all others
-        best, widest = None, 0.0
+        best = None
+        widest = 0.0
         for start, stop, below, above in self._runs():
             weights = self._weights[start - self._first : stop + 1 - self._first]
             gap = float(weights.sum()) * float((above - below).max())
@@ -270,13 +282,16 @@ class _PoolDelta:
         return best
 
     def _bounds(self) -> tuple[float, float]:
-        lower, upper = np.zeros(self._pool.size), np.zeros(self._pool.size)
+        lower = np.zeros(self._pool.size)
+        upper = np.zeros(self._pool.size)
         for reports, deltas in self._known.items():
             exact = float(self._weights[reports - self._first]) * deltas
-            lower, upper = lower + exact, upper + exact
+            lower += exact
+            upper += exact
         for start, stop, below, above in self._runs():
             mass = float(self._weights[start - self._first : stop + 1 - self._first].sum())
-            lower, upper = lower + mass * below, upper + mass * above
+            lower += mass * below
+            upper += mass * above
         return float(lower.max()), float(upper.max()) * (1 + ROUNDING)
 
 

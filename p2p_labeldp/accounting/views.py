@@ -31,7 +31,8 @@ from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.mechanisms.kinds import MethodCode
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
-RESAMPLE, PERMUTE = "resample", "permute"
+RESAMPLE = "resample"
+PERMUTE = "permute"
 LOCAL_METHOD = "local: randomized response"
 MATES_METHOD = "encryption: boxes only the learner opens"
 
@@ -119,7 +120,10 @@ def roster_views(
         without_pool: The rule to use if the plan has no agreed pool.
         coalition_delta: Delta of these guarantees. Default: that of ``views``.
     """
-    size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
+    size = plan.size
+    holding = plan.holding_minimum
+    f = plan.flip_probability
+    classes = plan.num_classes
     rule = plan.rule if plan.pool else without_pool
     least_epsilon = partial(roster_epsilon, size, holding, f, num_classes=classes, rule=rule)
     if target_epsilon is not None and roster_fits(
@@ -132,7 +136,8 @@ def roster_views(
     for t in _coalitions(colluders, size):
         hit = 1 - (1 - 1 / size) ** t
         delta = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
-        delta = delta if coalition_delta is None else coalition_delta
+        if coalition_delta is not None:
+            delta = coalition_delta
         method = "bound: coalition in the roster"
         coalitions.append(Guarantee(view=f"learner+{t}", epsilon=least_epsilon(delta, t), delta=delta, method=method))
     return all_views(against_learner(plan, alone), coalitions, local_epsilon(f, classes))
@@ -182,11 +187,17 @@ class _Release:
     def __init__(
         self, size: int, flip: float, exchange: str, num_classes: int, reports: int | None, rounds: int, fresh: bool
     ) -> None:
-        self.size, self.flip, self.exchange, self.num_classes = size, flip, exchange, num_classes
-        self.rounds, self.fresh = rounds, fresh
+        self.size = size
+        self.flip = flip
+        self.exchange = exchange
+        self.num_classes = num_classes
+        self.rounds = rounds
+        self.fresh = fresh
+
         per_round = size if reports is None else check_count(reports, "reports")
         self.reports = per_round if fresh else per_round * rounds  # rounds that reuse the flips count as one long round
         self.each = per_round
+
         if exchange == PERMUTE and (fresh or per_round != size):
             raise UnsupportedComposition(
                 "a permutation can be accounted for only with one report per member and without fresh flips"
@@ -195,7 +206,9 @@ class _Release:
             raise UnsupportedComposition("rounds with fresh flips can be accounted for only with two classes")
 
     def learner(self, delta: float) -> Guarantee:
-        size, f, code = self.size, self.flip, self.kind
+        size = self.size
+        f = self.flip
+        code = self.kind
         if self.num_classes > 2:
             classes = Classes(cluster_size=size, num_classes=self.num_classes, flip_probability=f, reports=self.reports)
             if self.exchange == PERMUTE:
@@ -211,7 +224,8 @@ class _Release:
             epsilon = repeated_rounds.fresh_rounds_epsilon(
                 cluster_size=size, flip_probability=f, rounds=self.rounds, delta=delta, reports=self.each
             )
-            code, method = "bound", f"composition: {self.rounds} fresh rounds"
+            code = "bound"
+            method = f"composition: {self.rounds} fresh rounds"
         else:
             epsilon = cluster.epsilon(cluster_size=size, flip_probability=f, delta=delta, reports=self.reports)
             method = f"{code}: resampling"
@@ -243,5 +257,6 @@ class _Release:
         if delta is None:
             delta = min(group.hit * (1 - self.flip) + roster_delta(self.size), math.nextafter(1.0, 0.0))
         code: MethodCode = "exact" if coalition.is_exact(group) else "bound"
-        epsilon, method = coalition.epsilon(group, delta), f"{code}: coalition with query logs"
+        epsilon = coalition.epsilon(group, delta)
+        method = f"{code}: coalition with query logs"
         return Guarantee(view=view, epsilon=epsilon, delta=delta, method=method, method_code=code)

@@ -40,7 +40,7 @@ def test_every_flip_and_selection_with_a_late_member_stays_within_the_late_case(
         )
         lost = max(lost, brute_force.divergence(first, second, ratio), brute_force.divergence(second, first, ratio))
     question = (size, ready, float(flip), math.log(ratio))
-    late = planning._by_case(size, ready, colluders, num_classes, Rule.VERSION_0_2)[-1]
+    late = planning._make_calculators(size, ready, colluders, num_classes, Rule.VERSION_0_2)[-1]
     assert late.case is Case.LATE
     assert (
         lost

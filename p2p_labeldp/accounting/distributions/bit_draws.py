@@ -53,26 +53,29 @@ def bit_sums(n: int) -> BitSums:
     tops = grid()
     tops = tops[(tops >= n + 1 - width) & (tops <= n + 1 + width)]
     heavy = np.flatnonzero(bits > TAIL / (n + 1))
-    zero = _reported(tops, heavy / (n + 1), bits[heavy])
+    zero = _mix_binomials(tops, heavy / (n + 1), bits[heavy])
     # With the victim's bit 1, T is distributed as N - T with its bit 0: all bits are flipped.
     index = tops[:, None] - np.arange(zero.shape[1])
     one = np.where(index >= 0, np.take_along_axis(zero, np.maximum(index, 0), axis=1), 0.0)
     return BitSums(sums, tops, (zero, one))
 
 
-def _reported(tops: Ints, shares: Floats, weights: Floats) -> Floats:
+def _mix_binomials(tops: Ints, shares: Floats, weights: Floats) -> Floats:
     """Returns, for each N in ``tops``, the weighted mixture of T ~ Bin(N, share) over ``shares``, which are below 1.
 
     P(T = t) = C(N, t) sum over shares of weight (share/(1-share))^t (1-share)^N: a product of two matrices, one for t
     and one for N. Each row is scaled by its largest factor at the smallest N, so that no number overflows.
     """
-    least, t = int(tops[0]), np.arange(int(tops[-1]) + 1)
+    smallest_top = int(tops[0])
+    t = np.arange(int(tops[-1]) + 1)
     log_miss = np.log1p(-shares)
     log_hit = np.log(np.maximum(shares, 1e-300))
     log_hit[shares == 0] = LOG_ZERO  # times t = 0 it must be 0
-    exponent = np.multiply.outer(t.astype(np.float64), log_hit) + np.multiply.outer((least - t).astype(float), log_miss)
+    exponent = np.multiply.outer(t.astype(np.float64), log_hit) + np.multiply.outer(
+        (smallest_top - t).astype(float), log_miss
+    )
     scale = exponent.max(axis=1)
-    product = (np.exp(exponent - scale[:, None]) * weights) @ np.exp(np.multiply.outer(log_miss, tops - least))
+    product = (np.exp(exponent - scale[:, None]) * weights) @ np.exp(np.multiply.outer(log_miss, tops - smallest_top))
     logs = log_factorials(int(tops[-1]))
     rest = tops[:, None] - t
     distribution: Floats = np.exp(logs[tops][:, None] - logs[t] - logs[np.maximum(rest, 0)] + scale) * product.T

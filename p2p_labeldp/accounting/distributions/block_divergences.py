@@ -61,7 +61,8 @@ def divergences(
         The deltas if this common label is zero, and if it is one. Both are for the victim's label 0 against 1.
     """
     e = factor_of(epsilon)
-    keep, lose = (1 - flip - e * flip)[:, None], (e * (1 - flip) - flip)[:, None]
+    keep = (1 - flip - e * flip)[:, None]
+    lose = (e * (1 - flip) - flip)[:, None]
     start, distribution = _ones(low, unlike, np.maximum(flip, 1e-300), cut)
     # Ones among all flipped labels, the victim's included. A share of 1 has no odds: then all N reports are ones.
     ones = start[:, None] + np.arange(distribution.shape[1] + 1)
@@ -96,11 +97,12 @@ def _window_of_reports(
     low: Ints, distribution: Floats, ones: Ints, middle: Floats, reports: Ints, cut: Floats
 ) -> tuple[Ints, Ints]:
     """Returns the range of the number of reports with label 1, without tails of probability about ``cut``."""
-    least, most = reports.min(axis=1), reports.max(axis=1)
+    fewest_reports = reports.min(axis=1)
+    most_reports = reports.max(axis=1)
     spread = (distribution * (ones[:, :-1] + 0.5 - (low * middle)[:, None]) ** 2).sum(axis=1) / low**2
-    width = _half_widths(most**2 * spread + most * middle * (1 - middle), cut)
-    first = np.maximum(0, np.floor(least * middle).astype(np.int64) - width)
-    last = np.minimum(most, np.ceil(most * middle).astype(np.int64) + width)
+    width = _half_widths(most_reports**2 * spread + most_reports * middle * (1 - middle), cut)
+    first = np.maximum(0, np.floor(fewest_reports * middle).astype(np.int64) - width)
+    last = np.minimum(most_reports, np.ceil(most_reports * middle).astype(np.int64) + width)
     return first, last
 
 

@@ -120,7 +120,8 @@ def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
     ends = [most]
     mean = float(most)
     while len(ends) < min(MAX_CELLS, most + 1):
-        start, gains = 0, np.zeros(most + 1)
+        start = 0
+        gains = np.zeros(most + 1)
         for end in ends:  # after a split at x, values from ``start`` to x count as x instead of ``end``
             x = np.arange(start, end)
             gains[start:end] = (below[start + 1 : end + 1] - below[start]) * (end - x)
@@ -210,7 +211,9 @@ def worst_count(
 
 def _partition(pool: int) -> Iterator[tuple[int, int]]:
     """Splits 0 .. pool - 1 into ranges (low, high) that widen in proportion to their distance from the nearer end."""
-    low, high, width = 0, pool - 1, 1
+    low = 0
+    high = pool - 1
+    width = 1
     while low <= high:
         end = min(low + width - 1, high)
         yield low, end
@@ -234,9 +237,12 @@ def _climb_from_zero(value: Callable[[int], float], pool: int) -> None:
         if step >= pool // 2:
             break
         steps.append(step)
-    low, high = (steps[-3] if len(steps) > 2 else 0), steps[-1]
+    low = steps[-3] if len(steps) > 2 else 0
+    high = steps[-1]
     while high - low > 2:
-        left, right = low + (high - low) // 3, high - (high - low) // 3
+        third = (high - low) // 3
+        left = low + third
+        right = high - third
         if value(left) >= value(right):
             high = right
         else:
@@ -252,18 +258,19 @@ def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> f
     piecewise linear function of y. So is their weighted sum, and Newton's method from the left ends at its root. For
     eps above the floor, the best c has a likelihood ratio of at least e^floor, so larger c are skipped.
     """
-    least = math.exp(floor)
+    minimum_ratio = math.exp(floor)
     allowed = delta - block.exceeded
     tails = []
     for probability, mixture in block.cells:
-        zero, one, omitted = _cumulated(mixture, tail, least)
+        zero, one, omitted = _cumulative_distributions(mixture, tail, minimum_ratio)
         tails.append((probability * zero, probability * one))
         allowed -= probability * omitted
     if allowed <= 0:
         return math.inf
-    y = least
+    y = minimum_ratio
     for _ in range(100):
-        excess, slope = -allowed, 0.0
+        excess = -allowed
+        slope = 0.0
         for zero, one in tails:
             gains = zero - y * one
             c = int(gains.argmax())
@@ -280,16 +287,18 @@ def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> f
     return math.inf
 
 
-def _cumulated(mixture: Mixture, tail: float, least: float) -> tuple[Floats, Floats, float]:
-    """Returns P0(T <= c) and P1(T <= c) until the likelihood ratio falls below ``least``, and the truncated mass."""
+def _cumulative_distributions(mixture: Mixture, tail: float, minimum_ratio: float) -> tuple[Floats, Floats, float]:
+    """Returns P0(T <= c) and P1(T <= c) down to the likelihood ratio ``minimum_ratio``, and the truncated mass."""
     f = mixture.flip_probability
-    zeros, ones, omitted = [], [], 0.0
+    zeros = []
+    ones = []
+    omitted = 0.0
     for block in walk(mixture, tail):
         zero, one = given_label(block.zero, block.one, f)
         zeros.append(zero)
         ones.append(one)
         omitted = block.omitted
-        if one[-1] > 0 and zero[-1] < least * one[-1]:
+        if one[-1] > 0 and zero[-1] < minimum_ratio * one[-1]:
             break
     scale = math.exp(-2 * LOG_SCALE)
     return np.cumsum(np.concatenate(zeros)) * scale, np.cumsum(np.concatenate(ones)) * scale, omitted
@@ -308,8 +317,10 @@ def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
     for block in walk(mixture, tail):
         allowed = (delta - block.omitted) * math.exp(2 * LOG_SCALE)
         zero, one = given_label(block.zero, block.one, f)
-        zero, one = zero_sum + np.cumsum(zero), one_sum + np.cumsum(one)
-        zero_sum, one_sum = float(zero[-1]), float(one[-1])
+        zero = zero_sum + np.cumsum(zero)
+        one = one_sum + np.cumsum(one)
+        zero_sum = float(zero[-1])
+        one_sum = float(one[-1])
         with np.errstate(divide="ignore", invalid="ignore", over="ignore"):
             quotient = np.where(zero > allowed, (zero - allowed) / one, 0.0)
         top = float(quotient.max())
@@ -322,7 +333,8 @@ def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
 def delta_of(mixture: Mixture, epsilon: float, tail: float) -> float:
     """Returns the mixture's delta at ``epsilon``, by the sum of ``coefficients``, plus a term for truncation."""
     keep, lose = coefficients(mixture.flip_probability, epsilon)
-    total, block = 0.0, None
+    total = 0.0
+    block = None
     with np.errstate(over="ignore"):
         for block in walk(mixture, tail):
             terms = np.maximum(keep * block.zero - lose * block.one, 0.0)

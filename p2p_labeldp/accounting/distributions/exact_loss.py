@@ -22,7 +22,8 @@ from p2p_labeldp.accounting.ranges import check_count, check_flip
 from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
-ADD, REMOVE = "add", "remove"
+ADD = "add"
+REMOVE = "remove"
 TABLE_WORK = 3e8  # most multiplications for trying all label counts: 670 members, well under a tenth of a second
 TABLE_ENTRIES = 5e6  # limits the table for a small cluster with many rounds
 LEAST_TAIL = 1e-305
@@ -112,13 +113,14 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
         delta = fair_bits.deltas(cluster.pool, cluster.flip_probability, np.array([epsilon]))
         return _loss(epsilon, float(delta[0]), cluster.pool, 0, cluster.pool - 1)
     cluster = tractable
-    f, p = cluster.flip_probability, cluster.pool
+    f = cluster.flip_probability
+    p = cluster.pool
     local = local_delta(f, epsilon)
     worst = Worst(value=0.0, first=0, last=p - 1)
     if local > 0:
         if _by_tables(cluster):
             by_count = np.concatenate([reported_ones.deltas(rows, f, epsilon) for rows in _rows(cluster)])
-            worst = _attained(by_count * math.exp(-2 * LOG_SCALE))
+            worst = _worst_of_counts(by_count * math.exp(-2 * LOG_SCALE))
         elif (tail := _tail_for_epsilon(cluster, epsilon)) > LEAST_TAIL or epsilon < _largest_log_ratio(cluster):
             coarse = tail if tail == LEAST_TAIL else 1e4 * tail
             worst = branch_and_bound.worst_count(
@@ -140,12 +142,13 @@ def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
         bound = fair_bits.epsilon(cluster.pool, cluster.flip_probability, delta)
         return _loss(bound, delta, cluster.pool, 0, cluster.pool - 1)
     cluster = tractable
-    f, p = cluster.flip_probability, cluster.pool
+    f = cluster.flip_probability
+    p = cluster.pool
     worst = Worst(value=0.0, first=0, last=p - 1)
     tail = max(delta * 1e-12, LEAST_TAIL)
     if delta > 0 and _by_tables(cluster):
         by_count = np.concatenate([reported_ones.exponentials(rows, f, delta) for rows in _rows(cluster)])
-        worst = _attained(np.log(np.maximum(by_count, 1.0)))
+        worst = _worst_of_counts(np.log(np.maximum(by_count, 1.0)))
     elif delta == 0 or (f < 0.5 and delta < 1e10 * tail):
         # The largest loss covers any delta. It is attained at T = 0; see ``cluster``.
         worst = Worst(value=_largest_log_ratio(cluster), first=p - 1, last=p - 1)
@@ -175,7 +178,7 @@ def _rows(cluster: Cluster) -> Iterator[reported_ones.Rows]:
     return reported_ones.permuted(pool) if cluster.reports is None else reported_ones.resampled(pool, cluster.reports)
 
 
-def _attained(by_count: Floats) -> Worst:
+def _worst_of_counts(by_count: Floats) -> Worst:
     largest = float(by_count.max())
     attained = np.flatnonzero(by_count >= largest * (1 - TIE))
     return Worst(value=largest, first=int(attained[0]), last=int(attained[-1]))
@@ -237,7 +240,8 @@ def _largest_log_ratio(cluster: Cluster) -> float:
     The loss is ln(P0/P1), where P0 and P1 are the probabilities of this outcome if the victim's label is 0 and 1. It is
     computed in logs, because both probabilities can underflow.
     """
-    f, p = cluster.flip_probability, cluster.pool
+    f = cluster.flip_probability
+    p = cluster.pool
     if f == 0 or p == 1 or cluster.reports is None:  # a permutation can show that all flipped labels are zero
         return local_epsilon(f)
     m = np.arange(p)

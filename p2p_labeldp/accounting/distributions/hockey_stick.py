@@ -48,7 +48,9 @@ class Pair:
         left, right = self.left[revealing], self.right[revealing]
         with np.errstate(divide="ignore", over="ignore"):
             order = np.argsort(-left / right, kind="stable")
-        left, right, omitted = np.cumsum(left[order]), np.cumsum(right[order]), self.omitted
+        left = np.cumsum(left[order])
+        right = np.cumsum(right[order])
+        omitted = self.omitted
 
         def epsilon(delta: float) -> float:
             if delta < omitted:

@@ -20,7 +20,8 @@ from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.reported_ones import given_label
 
 TAIL = 1e-18  # mass that is truncated from a full distribution and added to delta
-BLOCK, END_BLOCK = 64, 16  # near 0 and r, (r-t)/(t+1) changes so fast that longer blocks exceed the range of doubles
+BLOCK = 64
+END_BLOCK = 16  # near 0 and r, (r-t)/(t+1) changes so fast that longer blocks exceed the range of doubles
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,7 +89,8 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
         zero = np.concatenate((distribution, [0.0])) * math.exp(LOG_SCALE)
         yield TailBlock(zero=zero, one=np.roll(zero, 1), omitted=6 * tail)
         return
-    r, pool = mixture.reports, mixture.pool
+    r = mixture.reports
+    pool = mixture.pool
     share = np.arange(low, low + distribution.size + 1) / pool  # share of flipped ones, with the victim's 0 or 1
     weights = np.zeros((2, distribution.size + 1))
     weights[0, :-1] = weights[1, 1:] = distribution
@@ -120,7 +122,8 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
         if stop == r + 1:
             distributions[:, -1] += weights @ np.where(share >= 1, math.exp(LOG_SCALE), 0.0)
         yield TailBlock(zero=distributions[0], one=distributions[1], omitted=omitted)
-        start, at_start = stop, at_stop
+        start = stop
+        at_start = at_stop
 
 
 def _relevant_components(
@@ -134,9 +137,9 @@ def _relevant_components(
     if tail <= 0:
         return np.arange(means.size)
     heaviest = weights.max(axis=0)
-    least = tail / (means.size * BLOCK) * math.exp(LOG_SCALE)
+    negligible = tail / (means.size * BLOCK) * math.exp(LOG_SCALE)
     mode_within = (means > counts[0] - 2) & (means < counts[1] + 2)
-    return np.flatnonzero(mode_within | (heaviest * np.maximum(*ends) > least * math.exp(LOG_SCALE)))
+    return np.flatnonzero(mode_within | (heaviest * np.maximum(*ends) > negligible * math.exp(LOG_SCALE)))
 
 
 def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], count: int) -> Floats:
@@ -157,7 +160,8 @@ def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, fl
     if tail <= 0:
         return 0, 0.0
     scale = math.exp(-LOG_SCALE)
-    distribution, q = weights[0, :-1] * scale, share[:-1]
+    distribution = weights[0, :-1] * scale
+    q = share[:-1]
     mass = float(distribution.sum())
     mean = float(distribution @ q) / mass
     variance = r * mean * (1 - mean) + r * r * max(0.0, float(distribution @ (q - mean) ** 2) / mass)
@@ -180,7 +184,8 @@ def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, fl
 def mixture_pair(mixture: Mixture) -> Pair:
     """Returns the distributions of the number of reports with label 1, given the victim's true label 0 and 1."""
     last = _last_count(mixture)
-    blocks, count = [], 0
+    blocks = []
+    count = 0
     for block in walk(mixture, TAIL):
         blocks.append(block)
         count += block.zero.size

@@ -87,7 +87,8 @@ def deltas(rows: Rows, flip_probability: float, epsilon: float) -> Floats:
 def exponentials(rows: Rows, flip_probability: float, delta: float) -> Floats:
     """Returns e^eps = max over c of (P0(T <= c) - delta)/P1(T <= c) for each row. Below 1, eps = 0 suffices."""
     zero, one = given_label(rows.zero, rows.one, flip_probability)
-    surplus, mass = np.cumsum(zero, axis=1) - delta * math.exp(2 * LOG_SCALE), np.cumsum(one, axis=1)
+    surplus = np.cumsum(zero, axis=1) - delta * math.exp(2 * LOG_SCALE)
+    mass = np.cumsum(one, axis=1)
     with np.errstate(divide="ignore", invalid="ignore", over="ignore"):  # no mass left: infinite
         quotients: Floats = np.where(surplus > 0, surplus / mass, 0.0).max(axis=1)
     return quotients
@@ -106,7 +107,8 @@ def deltas_by_count(pool: Pool, reports: int, epsilon: float) -> Floats:
     Small t are skipped if their total probability is at most ``pool.tail`` even at the smallest M. A truncated
     probability x, of M or of t, adds at most (1 - f - e^eps f) x to delta.
     """
-    p, tail = pool.size, pool.tail
+    p = pool.size
+    tail = pool.tail
     keep, lose = coefficients(pool.flip_probability, epsilon)
     if keep <= 0:
         return np.zeros(p)

@@ -82,31 +82,36 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
     Returns two arrays that describe these cases: how many members answer, and how many of them besides the victim have
     the minority label. The first number is 0 if the roster meets its limit in every case.
     """
-    pools, unlike = np.zeros_like(rosters.size), np.zeros_like(rosters.size)
+    pools = np.zeros_like(rosters.size)
+    unlike = np.zeros_like(rosters.size)
     if rosters.agreed:
         blocks = _first_blocks(rosters, rosters.holding, rosters.holding if rosters.smallest_only else rosters.size)
     else:
         blocks = _first_blocks(rosters, *pool_range(rosters.size, rosters.holding, rosters.room, late=rosters.late))
     while blocks.shape[1]:
         holds = _ratios(rosters, blocks) <= 1  # false if an overflow gave NaN
-        roster, first, last, least, most = blocks[:, ~holds]
-        most = np.minimum(most, (np.maximum(1, last - rosters.known) - 1) // 2)
-        single = (first == last) & (least == most)
+        roster, first, last, min_unlike, max_unlike = blocks[:, ~holds]
+        max_unlike = np.minimum(max_unlike, (np.maximum(1, last - rosters.known) - 1) // 2)
+        single = (first == last) & (min_unlike == max_unlike)
         tried = single | _samples(roster) if rosters.agreed else single
         if tried.any():
-            cases = np.array([roster, first, first, least, least])
+            cases = np.array([roster, first, first, min_unlike, min_unlike])
             ratios = _ratios(rosters, cases[:, tried], every=True)
             order = np.argsort(ratios)  # the worst case of a roster is written last, so a search continues with it
             fails = np.flatnonzero(tried)[order[~(ratios[order] <= 1)]]
-            pools[roster[fails]], unlike[roster[fails]] = first[fails], least[fails]
+            pools[roster[fails]] = first[fails]
+            unlike[roster[fails]] = min_unlike[fails]
         undecided = ~single & (pools[roster] == 0)
-        roster, first, last, least, most = (x[undecided] for x in (roster, first, last, least, most))
-        by_pool = last - first >= most - least
-        middle, half = (first + last) // 2, (least + most) // 2
-        lower = (roster, first, np.where(by_pool, middle, last), least, np.where(by_pool, most, half))
-        start = np.where(by_pool, least, half + 1)
+        roster, first, last, min_unlike, max_unlike = (
+            x[undecided] for x in (roster, first, last, min_unlike, max_unlike)
+        )
+        by_pool = last - first >= max_unlike - min_unlike
+        middle = (first + last) // 2
+        half = (min_unlike + max_unlike) // 2
+        lower = (roster, first, np.where(by_pool, middle, last), min_unlike, np.where(by_pool, max_unlike, half))
+        start = np.where(by_pool, min_unlike, half + 1)
         upper_first = np.maximum(np.where(by_pool, middle + 1, first), 2 * start + 1 + rosters.known * (start > 0))
-        upper = np.array((roster, upper_first, last, start, most))
+        upper = np.array((roster, upper_first, last, start, max_unlike))
         blocks = np.concatenate((np.array(lower), upper[:, upper[1] <= upper[2]]), axis=1)
     return pools, unlike
 
@@ -135,7 +140,8 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
     deltas = np.empty(len(roster))
     for start in range(0, len(roster), BATCH // 2):
         part = slice(start, start + BATCH // 2)
-        i, last = np.tile(roster[part], 2), np.tile(pool[part], 2)
+        i = np.tile(roster[part], 2)
+        last = np.tile(pool[part], 2)
         low = np.maximum(1, last - rosters.known)
         counts = np.concatenate(
             (np.zeros_like(unlike[part]), np.minimum(unlike[part], (low[: len(low) // 2] - 1) // 2))
@@ -166,24 +172,32 @@ def lowest_pools(size: Ints, holding: Ints, room: Floats) -> Ints:
         for _ in range(30):
             middle = (low + high) / 2
             rest = (1 - share) * math.log((1 - share) / (1 - middle)) if share < 1 else 0.0
-            low, high = (middle, high) if s * (share * math.log(share / middle) + rest) >= limit else (low, middle)
+            exponent = s * (share * math.log(share / middle) + rest)
+            if exponent >= limit:
+                low = middle
+            else:
+                high = middle
         pools.append(max(1, math.ceil(low * s)))
     return np.array(pools, dtype=np.int64)
 
 
 def _first_blocks(rosters: Rosters, lowest: Ints, highest: Ints) -> Ints:
     blocks = []
-    for least, most, parts in FIRST_BLOCKS:
-        start = np.maximum(lowest, 2 * least + 1 + rosters.known * (least > 0))
+    for min_unlike, max_unlike, parts in FIRST_BLOCKS:
+        start = np.maximum(lowest, 2 * min_unlike + 1 + rosters.known * (min_unlike > 0))
         roster = np.flatnonzero(start <= highest)
         if not len(roster):
             continue
-        start, width = start[roster], highest[roster] + 1 - start[roster]
+        start = start[roster]
+        width = highest[roster] + 1 - start
         edges = start[:, None] + width[:, None] * np.arange(parts + 1) // parts
-        first, last = edges[:, :-1].ravel(), edges[:, 1:].ravel() - 1
+        first = edges[:, :-1].ravel()
+        last = edges[:, 1:].ravel() - 1
         full = first <= last
         same = np.ones(int(full.sum()), dtype=np.int64)
-        blocks.append(np.array((np.repeat(roster, parts)[full], first[full], last[full], least * same, most * same)))
+        blocks.append(
+            np.array((np.repeat(roster, parts)[full], first[full], last[full], min_unlike * same, max_unlike * same))
+        )
     return np.concatenate(blocks, axis=1)
 
 
@@ -193,11 +207,11 @@ def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
     A column of ``blocks`` has the roster's index, the smallest and largest number of members that answer, and the
     smallest and largest number of members with the minority label.
     """
-    roster, first, last, least, most = blocks
+    roster, first, last, min_unlike, max_unlike = blocks
     unknown = np.maximum(1, first - rosters.known)
-    low = unknown - (np.minimum(most, (unknown - 1) // 2) - least)
+    low = unknown - (np.minimum(max_unlike, (unknown - 1) // 2) - min_unlike)
     ratios = np.empty(len(roster))
-    order = np.lexsort((rosters.size[roster], least))
+    order = np.lexsort((rosters.size[roster], min_unlike))
     for start in range(0, len(roster), BATCH):
         part = order[start : start + BATCH]
         i = roster[part]
@@ -207,7 +221,7 @@ def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
             nodes = pool_reports.few_nodes(last[part], low[part] / rosters.size[i])
         else:
             nodes = _nodes(rosters.size[i], rosters.holding[i], low[part], last[part], rosters.epsilon)
-        zeros, ones = _deltas(rosters, i, low[part], last[part], least[part], nodes)
+        zeros, ones = _deltas(rosters, i, low[part], last[part], min_unlike[part], nodes)
         ratios[part] = (np.maximum(zeros.sum(axis=1), ones.sum(axis=1)) + rounding(rosters.size[i])) / rosters.room[i]
     return ratios
 
@@ -238,7 +252,8 @@ def _every_node(rosters: Rosters, roster: Ints, low: Ints, last: Ints) -> Ints:
     If the learner knows the flipped labels of some members, the range starts lower: their answers are not counted. With
     late members it starts more than four standard deviations below ``low``, the expected number.
     """
-    size, known = rosters.size[roster], rosters.known
+    size = rosters.size[roster]
+    known = rosters.known
     if rosters.agreed:
         return pool_reports.many_nodes(last, low / size, MANY_NODES)
     if rosters.late:

@@ -28,8 +28,10 @@ TOLERANCE = 1e-10
 
 def delta(mu: float | Reals, epsilon: float) -> Reals:
     """Returns delta at ``epsilon`` for each ``mu`` > 0, the sensitivity divided by the noise's standard deviation."""
-    means, eps = np.asarray(mu, dtype=np.float64), check_epsilon(epsilon)
-    s, t = means / 2 - eps / means, means / 2 + eps / means
+    means = np.asarray(mu, dtype=np.float64)
+    eps = check_epsilon(epsilon)
+    s = means / 2 - eps / means
+    t = means / 2 + eps / means
     ratio = special.erfcx(t / math.sqrt(2)) / special.erfcx(-s / math.sqrt(2))
     return np.asarray(special.ndtr(s) * np.maximum(0.0, 1.0 - ratio))  # ratio reaches 1 only by rounding
 

@@ -36,7 +36,8 @@ _ROUNDING = 1e-14
 """Upper bound on the error that the rounding of gammaln, divided by the order, causes in a divergence."""
 _LAST_DIGITS = 1e-15
 """Relative allowance for rounding, for moments so large that adding the two absolute allowances has no effect."""
-LEAST_NOISE, MOST_NOISE = 1e-100, 1e100
+LEAST_NOISE = 1e-100
+MOST_NOISE = 1e100
 """Range of noise multipliers that can be evaluated in doubles. Less noise counts as none, and more as the maximum."""
 
 
@@ -56,7 +57,8 @@ def log_moment(order: int, noise_multiplier: float, sampling_probability: float)
 
 def _log_moment_between(order: float, noise_multiplier: float, sampling_probability: float) -> float:
     """Returns (order - 1) times the Renyi divergence of one step, rounded up, by integration; for any order > 1."""
-    z, q = noise_multiplier, sampling_probability
+    z = noise_multiplier
+    q = sampling_probability
     if q == 1.0:
         return order * (order - 1.0) / (2.0 * z**2)
     step = min(z / 16.0, z * z / 4.0)

@@ -26,7 +26,8 @@ INTERVAL = 1e-4
 """Grid spacing if the largest loss of one step is between 1 and ``RANGE``. It shrinks in proportion below 1."""
 RANGE = 12.0
 """Loss above which the grid gets coarser, to limit time and memory. Noise multipliers below 0.9 reach it."""
-POINTS, MOST_POINTS = 60_000, 500_000
+POINTS = 60_000
+MOST_POINTS = 500_000
 """Usual and maximum number of points on each side of the coarser grid.
 
 T steps on a grid with spacing d raise epsilon by up to 3 T d^2. So d is at most ``INTERVAL`` sqrt(FINE_STEPS/T), unless
@@ -42,7 +43,8 @@ Measured against the exact Gaussian mechanism it was up to 4e-17, and deltas bel
 """
 
 PRECISION = 2e-3
-LEAST_NOISE, MOST_NOISE = 0.25, 1000.0
+LEAST_NOISE = 0.25
+MOST_NOISE = 1000.0
 """Search range for the noise multiplier. Below 0.25, which is unusual in training, one step's losses fill the grid."""
 _NARROWEST = 1 + 1e-6
 """Ratio of the two ends of the range at which the search stops."""
@@ -124,9 +126,12 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     check_number(epsilon, "epsilon", above=0)
     aim = epsilon * (1 - PRECISION / 2)
     low, high = LEAST_NOISE, 1.0
-    at_low, at_high = math.inf, spent(high)
+    at_low = math.inf
+    at_high = spent(high)
     while at_high > epsilon:
-        low, at_low, high = high, at_high, min(2 * high, MOST_NOISE)
+        low = high
+        at_low = at_high
+        high = min(2 * high, MOST_NOISE)
         if low >= MOST_NOISE:
             raise ConfigurationError(
                 f"{epsilon} given; the noise cannot be calibrated to it at this delta; choose a larger epsilon or "
@@ -144,9 +149,11 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
             middle = chord if low < chord < high else middle
         at_middle = spent(middle)
         if at_middle <= epsilon:
-            high, at_high = middle, at_middle
+            high = middle
+            at_high = at_middle
         else:
-            low, at_low = middle, at_middle
+            low = middle
+            at_low = at_middle
     return high
 
 

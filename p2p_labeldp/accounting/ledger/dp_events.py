@@ -29,9 +29,11 @@ def releases_of(event: Any, count: int = 1) -> list[NoisySteps | PureRelease]:
         return releases_of(event.event, times * event.count)
     if isinstance(event, dp.ComposedDpEvent):
         return [release for part in event.events for release in releases_of(part, times)]
-    sampling, mechanism = 1.0, event
+    sampling = 1.0
+    mechanism = event
     if isinstance(event, dp.PoissonSampledDpEvent):
-        sampling, mechanism = event.sampling_probability, event.event
+        sampling = event.sampling_probability
+        mechanism = event.event
     if isinstance(mechanism, dp.GaussianDpEvent) and mechanism.noise_multiplier > 0:
         steps = NoisySteps(noise_multiplier=mechanism.noise_multiplier, sampling_probability=sampling, steps=times)
         return [steps]

@@ -114,8 +114,10 @@ def check_peers(peers: Iterable[Hashable]) -> list[Hashable]:
     except TypeError:
         usable = False
     if not usable:
-        given = " ".join(reprlib.repr(peers).split())
-        raise ConfigurationError(f"{given} given; a list with a number or text for each label is needed", field="peers")
+        description = " ".join(reprlib.repr(peers).split())
+        raise ConfigurationError(
+            f"{description} given; a list with a number or text for each label is needed", field="peers"
+        )
     [(peer, times)] = counts.most_common(1)
     if times > 1:
         raise ConfigurationError(

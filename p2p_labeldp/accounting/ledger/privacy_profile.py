@@ -46,7 +46,8 @@ MOST_VARIANCE = 2e4
 """Largest variance of the reported ones at which the whole profile of a cluster is evaluated."""
 _NEGLIGIBLE = 1e-16
 """Delta below which the points of a profile are left out."""
-_STRIDE, _DENSE = 8, 0.005
+_STRIDE = 8
+_DENSE = 0.005
 """With more than two classes, the best bound is evaluated at every eighth epsilon, down to this share of the last."""
 
 
@@ -124,7 +125,8 @@ def _cover(blocks: list[tuple[int, int]], pool: int) -> list[tuple[int, int]]:
     for low, high in sorted(blocks, key=lambda block: (-block[0], block[1])):
         if high + 1 in last and low not in last:
             last[low] = high
-    cover, low = [], 0
+    cover = []
+    low = 0
     while low < pool:
         cover.append((low, last[low]))
         low = last[low] + 1
@@ -160,7 +162,8 @@ def _convex(profile: Floats) -> Floats:
 
     Every exact profile has both properties. So if ``profile`` is an upper bound, the result is an upper bound too.
     """
-    x, profile = np.append(0.0, np.exp(EPSILONS)), np.append(1.0, profile)
+    x = np.append(0.0, np.exp(EPSILONS))
+    profile = np.append(1.0, profile)
     corners = [0]
     for index in range(1, profile.size):
         while len(corners) > 1:
@@ -184,7 +187,8 @@ def losses(profile: Floats) -> PrivacyLossDistribution:
 
     profile = _convex(profile)  # the bounds for rosters have small jumps, so they are not quite convex
     size = min(profile.size, int(np.searchsorted(-profile, -_NEGLIGIBLE)) + 1)
-    steps, deltas = _STEPS[:size], np.minimum(profile[:size], 1.0)
+    steps = _STEPS[:size]
+    deltas = np.minimum(profile[:size], 1.0)
     mirrored = 1 - np.exp(-steps[1:] * INTERVAL) * (1 - deltas[1:])
     falling = np.minimum.accumulate(np.concatenate((mirrored[::-1], deltas)))  # rounding can make a delta rise
     masses = pld_pmf.create_pmf_pessimistic_connect_dots(INTERVAL, np.concatenate((-steps[:0:-1], steps)), falling)

@@ -33,7 +33,9 @@ from p2p_labeldp.mechanisms.masked_counts import Group
 if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
-LEARNER, EVERYBODY, MODELS = "learner", "learner+all", "models"
+LEARNER = "learner"
+EVERYBODY = "learner+all"
+MODELS = "models"
 
 
 def colluders_of(view: str) -> int | None:
@@ -160,9 +162,14 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return self.mechanism == UNIFORM_RR and self.times == 1
 
     def describe(self) -> str:
-        again = f", {self.times} times" if self.times > 1 else ""
-        limits = f", {self.claim}" * bool(self.claim) + ", with a trusted curator" * self.curator
-        return f"{self.mechanism} at epsilon {self.level:.4g}{again}{limits}"
+        parts = [f"{self.mechanism} at epsilon {self.level:.4g}"]
+        if self.times > 1:
+            parts.append(f"{self.times} times")
+        if self.claim:
+            parts.append(self.claim)
+        if self.curator:
+            parts.append("with a trusted curator")
+        return ", ".join(parts)
 
 
 class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
@@ -212,22 +219,22 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
 
 
 class SeenInPart(Release, frozen=True, kw_only=True):
-    """A release of which each adversary sees a different part. Subclasses define ``_seen``."""
+    """A release of which each adversary sees a different part. Subclasses define ``_part_visible_to``."""
 
     def epsilon(self, view: str, delta: float) -> float:
-        return self._seen(view).epsilon(view, delta)
+        return self._part_visible_to(view).epsilon(view, delta)
 
     def delta(self, view: str, epsilon: float) -> float:
-        return self._seen(view).delta(view, epsilon)
+        return self._part_visible_to(view).delta(view, epsilon)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        return self._seen(view).losses(view)
+        return self._part_visible_to(view).losses(view)
 
     def is_exact(self, view: str) -> bool:
         """Returns False: epsilon and delta of this release are only upper bounds."""
         return False
 
-    def _seen(self, view: str) -> Release:
+    def _part_visible_to(self, view: str) -> Release:
         raise NotImplementedError  # abstract; a Struct cannot derive from ABC
 
 
@@ -265,7 +272,7 @@ class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
     def describe(self) -> str:
         return f"masked sums, {self.sums.steps} rounds, for up to {self.colluders} malicious members"
 
-    def _seen(self, view: str) -> Release:
+    def _part_visible_to(self, view: str) -> Release:
         colluders = colluders_of(view)
         return self.own if colluders is None or colluders > self.colluders else self.sums
 
@@ -287,7 +294,7 @@ class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
     def describe(self) -> str:
         return f"updates, {self.models.steps} rounds, up to {self.reports} reports at epsilon {self.report_epsilon:g}"
 
-    def _seen(self, view: str) -> Release:
+    def _part_visible_to(self, view: str) -> Release:
         if view == MODELS:
             return self.models
         return PureRelease(mechanism="updates", level=self.report_epsilon, times=self.reports)

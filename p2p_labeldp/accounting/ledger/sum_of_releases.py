@@ -32,7 +32,8 @@ AnyRelease = TypeVar("AnyRelease", bound=Release)
 
 def epsilon(releases: Counts, view: str, delta: float) -> float:
     """Returns the smallest known bound on epsilon at ``delta`` for all releases together; 0 if nothing was released."""
-    target, count = check_delta(delta), sum(releases.values())
+    target = check_delta(delta)
+    count = sum(releases.values())
     if count <= 1:
         return max((release.epsilon(view, target) for release in releases), default=0.0)
     basic = sum(times * release.epsilon(view, target / count) for release, times in releases.items())
@@ -43,7 +44,8 @@ def epsilon(releases: Counts, view: str, delta: float) -> float:
 
 def delta(releases: Counts, view: str, epsilon: float) -> float:
     """Returns the smallest delta at ``epsilon`` that is known to hold for all releases together."""
-    target, count = check_epsilon(epsilon), sum(releases.values())
+    target = check_epsilon(epsilon)
+    count = sum(releases.values())
     if count <= 1:
         return max((release.delta(view, target) for release in releases), default=0.0)
     return min(1.0, float(losses(releases, view).get_delta_for_epsilon(target)) + CONVOLUTION_ERROR * count)
@@ -57,11 +59,11 @@ def losses(releases: Counts, view: str) -> PrivacyLossDistribution:
     """
     if not releases:
         raise UnsupportedComposition("nothing was released, so there is no privacy loss to compose")
-    return _composed(frozenset(releases.items()), view)
+    return _compose_losses(frozenset(releases.items()), view)
 
 
 @lru_cache(maxsize=64)
-def _composed(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLossDistribution:
+def _compose_losses(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLossDistribution:
     distributions = []
     for release, times in releases:
         once = _losses_of_one(release, view)

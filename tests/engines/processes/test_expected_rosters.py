@@ -31,7 +31,7 @@ def test_another_process_takes_over_plans_and_checks_instead_of_computing_them(r
     expected = msgspec.msgpack.decode(sent, type=ExpectedRosters)
     expected.take_over()
     expected.check()
-    monkeypatch.setattr(planning, "_by_case", None)  # computing anything would fail
+    monkeypatch.setattr(planning, "_make_calculators", None)  # computing anything would fail
     for plan in expected.plans:
         assert roster.plan_for(plan.size, parameters) == plan
         assert roster.fits(plan.size, plan.holding_minimum, plan.flip_probability, 1.0, plan.num_classes, plan.rule)
