@@ -69,8 +69,8 @@ class Data(Section, frozen=True, kw_only=True):
     def __post_init__(self) -> None:
         super().__post_init__()
         if (self.name is None) == (self.csv is None):
-            given = "neither given" if self.name is None else "given together with data.csv"
-            raise ConfigurationError(f"{given}; one of data.name and data.csv is needed", field="data.name")
+            problem = "neither given" if self.name is None else "given together with data.csv"
+            raise ConfigurationError(f"{problem}; one of data.name and data.csv is needed", field="data.name")
         if (self.csv is None) != (self.label is None):
             raise ConfigurationError(
                 "data.csv needs data.label, and data.label needs data.csv; give both or neither", field="data.label"

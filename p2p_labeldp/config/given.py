@@ -14,7 +14,7 @@ from p2p_labeldp.config import reading, text_files, tolerated_loss
 from p2p_labeldp.config.fields import dotted, walk
 from p2p_labeldp.config.sections import Config, Data
 
-KEYS = tuple(key for key, one in walk(Config) if one.section is None)
+KEYS = tuple(key for key, entry in walk(Config) if entry.section is None)
 """Dotted names of all keys."""
 _DEFAULTS = Config(data=Data(name="any"))
 
@@ -57,19 +57,25 @@ class Given:
                 value of None means that the option is not given.
             earlier: The same for options that the ``overrides`` replace.
         """
-        changes = [*_named(earlier), *((text.strip(), *reading.parsed(text)) for text in overrides), *_named(options)]
-        in_file, contradictions = _in_file(config, source), []
+        changes = [
+            *_spell_options(earlier),
+            *((text.strip(), *reading.parsed(text)) for text in overrides),
+            *_spell_options(options),
+        ]
+        in_file = _in_file(config, source)
+        contradictions = []
         typed: dict[str, tuple[str, Any]] = {}
         for spelt, key, value in changes:
             in_file.pop(key, None)  # replacing a value of the file is what overrides are for
             replaced = [typed.pop(key)[0]] if key in typed and typed[key][1] != value else []
             if value is None:
                 continue  # ``none`` takes a value back on purpose
-            if (other := reading.EXCLUSIVE.get(key, "")) in typed:
+            other = reading.EXCLUSIVE.get(key, "")
+            if other in typed:
                 replaced.append(typed.pop(other)[0])
             elif in_file.pop(other, None) is not None:
                 replaced.append(f"{other} of the file")
-            contradictions += [f"{one} has no effect, because {spelt} replaces it; give only one" for one in replaced]
+            contradictions += [f"{old} has no effect, because {spelt} replaces it; give only one" for old in replaced]
             typed[key] = spelt, value
         values = {key: value for key, (_, value) in typed.items()}
         return cls(in_file=in_file, typed=values, contradictions=tuple(contradictions))
@@ -102,11 +108,12 @@ def changed(config: Config) -> dict[str, Any]:
     return {key: value for key, value in values.items() if value is not None}
 
 
-def _named(options: Mapping[str, tuple[str, Any]] | None) -> Iterator[tuple[str, str, Any]]:
+def _spell_options(options: Mapping[str, tuple[str, Any]] | None) -> Iterator[tuple[str, str, Any]]:
     """Yields each given option as the user has written it, with its key and value."""
     for key, (name, value) in (options or {}).items():
         if value is not None:
-            yield f"{name}{' ' if name.startswith('--') else '='}{value}", key, value
+            separator = " " if name.startswith("--") else "="
+            yield f"{name}{separator}{value}", key, value
 
 
 def _in_file(config: Config, source: str | Path | None) -> dict[str, Any]:

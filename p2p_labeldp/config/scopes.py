@@ -56,7 +56,8 @@ class Scope:
 
 
 _RUN, _COMPARE, _MEASURE, _AUDIT = (uses.of(command) for command in ("run", "compare", "measure", "audit"))
-_LEARNER, _DEPLOY = uses.of("learner"), uses.of("deploy")
+_LEARNER = uses.of("learner")
+_DEPLOY = uses.of("deploy")
 _FEDERATE, _UPDATE_LEARNER, _UPDATE_DEPLOY = (
     uses.of(command, pipeline="updates") for command in ("federate", "learner", "deploy")
 )

@@ -30,8 +30,9 @@ def read(file: str | Path, *, field: str, most: int = 1 << 20) -> str:
 
 def toml(text: str) -> dict[str, Any]:
     """Parses TOML in linear time. Raises ``ValueError`` for any fault."""
-    if found := _DEEP.search(text):
-        raise ValueError(f"the key in line {text.count(chr(10), 0, found.start()) + 1} has more than 32 parts")
+    if deep_key := _DEEP.search(text):
+        line = text.count("\n", 0, deep_key.start()) + 1
+        raise ValueError(f"the key in line {line} has more than 32 parts")
     try:
         return tomllib.loads(text)
     except RecursionError:

@@ -32,15 +32,17 @@ def check(config: Config, use: Use, given: Given | None = None) -> list[str]:
         if key in given and not SCOPES[key].includes(config, use):
             if key in given.typed and _must_not_be_typed(key, config, use):
                 raise _error(key, config, use)
-            if (need := SCOPES[key].lacks(config, use)) is None or need.switch not in given:
+            need = SCOPES[key].lacks(config, use)
+            if need is None or need.switch not in given:
                 by_reason.setdefault(_reason(key, config, use), []).append(key)
-    unused = [
-        f"{keys[0]} has no effect " + reason
-        if len(keys) == 1
-        else f"{', '.join(keys[:-1])} and {keys[-1]} have no effect " + _reason(keys[0], config, use, several=True)
-        for reason, keys in by_reason.items()
-    ]
-    return [*given.contradictions, *unused]
+    warnings = list(given.contradictions)
+    for reason, keys in by_reason.items():
+        if len(keys) == 1:
+            warnings.append(f"{keys[0]} has no effect " + reason)
+        else:
+            plural_reason = _reason(keys[0], config, use, several=True)
+            warnings.append(f"{', '.join(keys[:-1])} and {keys[-1]} have no effect " + plural_reason)
+    return warnings
 
 
 def refuse(config: Config, use: Use) -> None:
@@ -66,25 +68,30 @@ def _must_not_be_typed(key: str, config: Config, use: Use) -> bool:
 
 
 def _error(key: str, config: Config, use: Use) -> ConfigurationError:
-    value, reason = reprlib.repr(value_of(config, key)), _reason(key, config, use)
+    value = reprlib.repr(value_of(config, key))
+    reason = _reason(key, config, use)
     return ConfigurationError(f"{value} given, but it has no effect " + reason, field=key)
 
 
 def _reason(key: str, config: Config, use: Use, *, several: bool = False) -> str:
     """Returns the end of a sentence that begins with "has no effect": where, and the remedy."""
-    scope, engines = SCOPES[key], uses.engines_of(SCOPES[key].uses, use.command)
+    scope = SCOPES[key]
+    engines = uses.engines_of(scope.uses, use.command)
     need = scope.lacks(config, use)
     needed = "" if need is None else need.text.replace("`", "")
     needs, applies, it = ("they need", "they apply", "them") if several else ("it needs", "it applies", "it")
     if use in scope.uses and need is not None:
-        where, remedy = f"here, because {needs} {needed}", f"leave {it} out"
+        where = f"here, because {needs} {needed}"
+        remedy = f"leave {it} out"
     elif engines:
-        other = joined(" or ", (with_options("{}", f"--engine {one}") for one in engines))
+        other = joined(" or ", (with_options("{}", f"--engine {engine}") for engine in engines))
         return f"on the {use.engine} engine; use " + other + (needed and f" with {needed}") + f", or leave {it} out"
     elif all(other.pipeline != use.pipeline for other in scope.uses):
-        where, remedy = "on private updates" if use.pipeline == "updates" else "on a round of labels", f"leave {it} out"
+        where = "on private updates" if use.pipeline == "updates" else "on a round of labels"
+        remedy = f"leave {it} out"
     else:
-        where, remedy = f"on `{use.command}`", f"leave {it} out ({applies} to {uses.described(scope.uses)})"
+        where = f"on `{use.command}`"
+        remedy = f"leave {it} out ({applies} to {uses.described(scope.uses)})"
     if similar := [other for other in scope.instead if SCOPES[other].includes(config, use)]:
         return f"{where}; set {similar[0]} instead"
     return f"{where}; " + scope.advice.get(use.command, remedy)
