@@ -28,7 +28,8 @@ class EndedStudy:
     def __init__(self, invitation: Invitation, keys: Keys, progress: Saved[Progress], evidence: Evidence) -> None:
         assert progress.now.opening is not None
         self.server = HttpServer(keys.signing_key, self._handle, sender_rate=relay.SITE_RATE)
-        self._study, self._progress = invitation.study, progress
+        self._study = invitation.study
+        self._progress = progress
         self._sites = SiteList(invitation).newest(progress.now.sites)
         self._round = opening.verify(progress.now.opening, self._sites, keys)
         self._receipts = dict(evidence.receipts)
@@ -51,7 +52,8 @@ class EndedStudy:
             return messages.encode(No(str(exc) if isinstance(exc, MalformedMessage) else "it cannot write to its disk"))
 
     def _reply(self, sender: bytes, message: Record) -> Record:
-        saved, is_member = self._progress.now, sender in self._round.line_up.members
+        saved = self._progress.now
+        is_member = sender in self._round.line_up.members
         match message:
             case Apply() | Listed():
                 return Listed(self._sites.envelope)

@@ -38,10 +38,9 @@ def least_flip_probability(study: Study) -> float:
     """Returns the smallest flip probability with which all rosters of the study meet its epsilon."""
 
     def planned(size: int) -> float:
-        loss, classes = study.tolerated_loss, len(study.classes)
-        return planning.plan_roster(
-            size, study.epsilon, loss, num_classes=classes, rule=Rule.MALICIOUS
-        ).flip_probability
+        classes = len(study.classes)
+        plan = planning.plan_roster(size, study.epsilon, study.tolerated_loss, num_classes=classes, rule=Rule.MALICIOUS)
+        return plan.flip_probability
 
     return _for_all_sizes(study, planned, lambda size, flip: fits(study, size, flip))
 
@@ -71,13 +70,15 @@ def _for_all_sizes(study: Study, planned: Callable[[int], float], is_enough: Cal
     Larger rosters usually need fewer flips, but not at a very small or very large epsilon. So a ladder of sizes up to
     the largest possible one is tried too.
     """
-    flip, sizes = 0.0, list(study.planned_sizes)
-    while sizes[-1] < (largest := min(study.most_rows, MAX_CLUSTER_SIZE)):
-        sizes.append(min(math.ceil(_LADDER * sizes[-1]), largest))
-    most = largest_flip(len(study.classes))
+    flip = 0.0
+    sizes = list(study.planned_sizes)
+    max_size = min(study.most_rows, MAX_CLUSTER_SIZE)
+    while sizes[-1] < max_size:
+        sizes.append(min(math.ceil(_LADDER * sizes[-1]), max_size))
+    max_flip = largest_flip(len(study.classes))
     for size in sizes:
         if not flip or not is_enough(size, flip):
-            flip = min(most, planned(size) * (1 if size in study.planned_sizes else _BETWEEN))
+            flip = min(max_flip, planned(size) * (1 if size in study.planned_sizes else _BETWEEN))
     return flip
 
 
@@ -89,12 +90,13 @@ def within(invitation: Invitation, *limits: float | None, used: float | None = N
     """
     if used is not None:
         return replace(invitation, flip_probability=used, least_flip_probability=None)
-    (least, most), classes = invitation.flip_range, len(invitation.study.classes)
-    limit = min((one for one in limits if one is not None), default=math.inf)
-    if least == most or local_epsilon(least, classes) <= limit:
+    min_flip, max_flip = invitation.flip_range
+    classes = len(invitation.study.classes)
+    limit = min((value for value in limits if value is not None), default=math.inf)
+    if min_flip == max_flip or local_epsilon(min_flip, classes) <= limit:
         return invitation
     needed = planning.flip_for_local_epsilon(limit, classes)
-    return replace(invitation, least_flip_probability=min(needed, most))
+    return replace(invitation, least_flip_probability=min(needed, max_flip))
 
 
 def of_first_round(line_up: LineUp, accepted: Mapping[bytes, float | None]) -> tuple[float, str]:
@@ -103,15 +105,19 @@ def of_first_round(line_up: LineUp, accepted: Mapping[bytes, float | None]) -> t
     ``accepted`` has the smallest flip probability that each site has named. Labels keep their flips in later attempts,
     which a site can enter that is absent now. So if the study has several attempts, all invited sites count.
     """
-    sites, invitation = line_up.sites, line_up.sites.invitation
-    least, most = invitation.flip_range
-    named = {application.name: accepted.get(site) for site, application in sites.sites.items()}
+    sites = line_up.sites
+    invitation = sites.invitation
+    min_flip, max_flip = invitation.flip_range
+    accepted_by_name = {application.name: accepted.get(site) for site, application in sites.sites.items()}
     members = [sites.sites[site].name for site in line_up.members]
     counted = members if invitation.study.attempts == 1 else invitation.study.sites
-    needs = {name: most if (own := named.get(name)) is None else min(own, most) for name in counted}
-    flip = max(least, *needs.values())
-    if flip == least:
+    needs = {}
+    for name in counted:
+        own_minimum = accepted_by_name.get(name)
+        needs[name] = max_flip if own_minimum is None else min(own_minimum, max_flip)
+    flip = max(min_flip, *needs.values())
+    if flip == min_flip:
         return flip, ""
     names = ", ".join(sorted(name for name, needed in needs.items() if needed == flip))
     why = "an earlier version, a limit on the local epsilon, or no contact so far"
-    return flip, f"the flip probability is {flip:g} instead of {least:g}, because of {names} ({why})"
+    return flip, f"the flip probability is {flip:g} instead of {min_flip:g}, because of {names} ({why})"

@@ -20,7 +20,8 @@ _ADVISED_SIZE = 20  # rows of a cluster, for a delta of 1/400
 
 def covers(invitation: Invitation, size: int, flip_probability: float | None = None) -> bool:
     """Returns whether a roster of ``size`` rows meets the study's epsilon, by default with the invitation's flips."""
-    study, flip = invitation.study, invitation.flip_probability if flip_probability is None else flip_probability
+    study = invitation.study
+    flip = invitation.flip_probability if flip_probability is None else flip_probability
     if invitation.adversary is None:
         # legacy: an earlier invitation has another formula
         from p2p_labeldp.legacy.sites import votes
@@ -44,14 +45,18 @@ def epsilon(invitation: Invitation, sizes: Collection[int] = ()) -> float:
 def sentences(invitation: Invitation, sizes: Collection[int] = ()) -> list[str]:
     """Returns sentences that state the study's guarantee for one label against each adversary, and warnings about an
     earlier invitation. ``sizes`` are those of the rosters, if they are known."""
-    study, alone, local = invitation.study, epsilon(invitation, sizes), invitation.local_epsilon
-    local = math.ceil(100 * local) / 100 if local < math.inf else local
+    study = invitation.study
+    alone = epsilon(invitation, sizes)
+    local = invitation.local_epsilon
+    if local < math.inf:
+        local = math.ceil(100 * local) / 100
     behaviour = "even if it breaks" if invitation.adversary else "if it follows"
-    least, most = invitation.flip_range
+    min_flip, max_flip = invitation.flip_range
+    further_flips = f", or up to {max_flip:g} if a site needs that" if min_flip < max_flip else ""
     lines = [
         f"Against the learner ({study.learner.run_by}) alone, {behaviour} the protocol: epsilon {alone:g} at delta"
         f" 1/{study.minimum_size**2}, with up to {counted(study.attempts, 'attempt')}."
-        f" Flip probability {least:g}" + (f", or up to {most:g} if a site needs that." if least < most else "."),
+        f" Flip probability {min_flip:g}{further_flips}.",
         str(rule_of(invitation.adversary)),
         f"Against the learner with the office or any one site, whatever its size (at most"
         f" {counted(study.max_rows, 'row')}): local epsilon {local:g}.",

@@ -86,8 +86,9 @@ class Invitation:
     @property
     def flip_range(self) -> tuple[float, float]:
         """The smallest and the largest flip probability that a round can have."""
-        least = self.least_flip_probability
-        return self.flip_probability if least is None else least, self.flip_probability
+        if self.least_flip_probability is None:
+            return self.flip_probability, self.flip_probability
+        return self.least_flip_probability, self.flip_probability
 
     @property
     def local_epsilon(self) -> float:
@@ -102,7 +103,7 @@ def text_of(file: str | Path, field: str) -> str:
 
 def study_in(text: str) -> Study:
     """Parses the office's description of a study."""
-    study = _converted(_toml(text), Study)
+    study = _convert_section(_toml(text), Study)
     _check_phases(study, LEAST_EXCHANGE_SECONDS)
     return study
 
@@ -139,14 +140,19 @@ def opened(text: str) -> Invitation:
         raise ConfigurationError(
             "the file is not signed, or was changed; ask the office for the file that `invite` wrote", field=FIELD
         ) from exc
-    more = tree.pop("added", {})
-    if isinstance(more, dict) and (protocol := more.get("protocol")) not in (_EARLIER_PROTOCOL, 2, PROTOCOL):
+    added_tree = tree.pop("added", {})
+    if isinstance(added_tree, dict) and (protocol := added_tree.get("protocol")) not in (
+        _EARLIER_PROTOCOL,
+        2,
+        PROTOCOL,
+    ):
         raise ConfigurationError(
             f"protocol {reprlib.repr(protocol)} given; this program uses protocol {PROTOCOL}; install the version "
             "that the study office uses",
             field=FIELD,
         )
-    study, added = _converted(tree, Study), _converted(more, Added)
+    study = _convert_section(tree, Study)
+    added = _convert_section(added_tree, Added)
     earlier = added.protocol == _EARLIER_PROTOCOL
     _check_phases(study, 1.0 if earlier else LEAST_EXCHANGE_SECONDS)
     if len(added.relays) != len(study.relays):
@@ -175,14 +181,15 @@ def opened(text: str) -> Invitation:
 
 
 def _least_flip(signed_text: str, added: Added) -> float | None:
-    _, is_there, given = signed_text.rpartition(_LEAST_FLIP)
-    if not is_there or "\n" in given:
+    _, is_there, text = signed_text.rpartition(_LEAST_FLIP)
+    if not is_there or "\n" in text:
         return None
     with suppress(ValueError):
-        if 0 <= (least := float(given)) <= added.flip_probability:
-            return least
+        flip = float(text)
+        if 0 <= flip <= added.flip_probability:
+            return flip
     raise ConfigurationError(
-        f"least flip probability {reprlib.repr(given)} given; it must be from 0 to {added.flip_probability:g}; ask the"
+        f"least flip probability {reprlib.repr(text)} given; it must be from 0 to {added.flip_probability:g}; ask the"
         " office for a new invitation",
         field=FIELD,
     )
@@ -195,15 +202,15 @@ def _toml(text: str) -> dict[str, Any]:
         raise ConfigurationError(f"the file is not valid TOML: {exc}", field="study") from exc
 
 
-def _converted(tree: Any, kind: type[T]) -> T:
+def _convert_section(tree: Any, kind: type[T]) -> T:
     try:
         return msgspec.convert(tree, kind)
     except msgspec.ValidationError as exc:
-        why, _, path = str(exc).partition(" - at `$.")
+        problem, _, path = str(exc).partition(" - at `$.")
         for key in re.findall(r"\w+", path):
             tree = tree.get(key, tree) if isinstance(tree, dict) else tree
-        given = "" if isinstance(tree, dict) else f"{reprlib.repr(tree)} given; "
+        prefix = "" if isinstance(tree, dict) else f"{reprlib.repr(tree)} given; "
         raise ConfigurationError(
-            f"{given}{why[0].lower()}{why[1:200]}; docs/optional/sites.md lists the keys",
+            f"{prefix}{problem[0].lower()}{problem[1:200]}; docs/optional/sites.md lists the keys",
             field=path.rstrip("`") or "study",
         ) from exc

@@ -82,19 +82,23 @@ class Learner:
         self.progress = progress_of(invitation, store)
         self.lobby = Lobby(SiteList(invitation).newest(self.progress.now.sites))
         self.round: AnyRound | None = None
-        self._invitation, self._study = invitation, invitation.study
+
+        self._invitation = invitation
+        self._study = invitation.study
         self._keys = keys
         self._store = store
         self._show = Changes(say)
         self._applications: dict[bytes, Apply] = {}
         self._notified: set[bytes] = set()  # sites outside the round that were told that no further round follows
         self._fault: OSError | None = None
+
         before = self.progress.now
         if before.saved_in:
             raise ConfigurationError(f"this study has ended; its result is in {before.saved_in!r}", field="INVITATION")
         if before.opening is not None:
             agreed = opening.verify(before.opening, self.lobby.sites, keys)
-            self.round, self.lobby.last = self._stored_round(before.opening, agreed), agreed.line_up
+            self.round = self._stored_round(before.opening, agreed)
+            self.lobby.last = agreed.line_up
         elif any(isinstance(event, Accepted) or not before.sites for event in store.facts()):
             raise ConfigurationError(
                 f"{str(store.path)!r} holds another round; finish that round first, or use another state file",
@@ -126,7 +130,9 @@ class Learner:
         return self.round
 
     async def _run(self) -> None:
-        study, until, decided = self._study, math.inf, math.inf
+        study = self._study
+        until = math.inf
+        decided_at = math.inf
         earliest = time.time() + absent_after(study)  # by then, all waiting sites have been heard
         while self._fault is None and not (self.round and self.round.broken):
             now = time.time()
@@ -140,13 +146,14 @@ class Learner:
             elif self.round.decision is False:
                 await self._void(self.round, now)
             else:
-                members, left = self.round.agreed.line_up.members, self.progress.now.left
+                members = self.round.agreed.line_up.members
+                left = self.progress.now.left
                 if self.round.decision:
-                    most = 2 * len(self.round.unreported()) < len(members - self.round.without())
-                    until = min(until, now + (LATE_PHASES if most else LONG_PHASES) * study.phase_seconds)
-                    decided = min(decided, now)
+                    majority_reported = 2 * len(self.round.unreported()) < len(members - self.round.without())
+                    until = min(until, now + (LATE_PHASES if majority_reported else LONG_PHASES) * study.phase_seconds)
+                    decided_at = min(decided_at, now)
                 lines = [self._headline(self.round), *self.lobby.problems(now, apart_from=members | self._notified)]
-                if now > decided + 2 * absent_after(study) and (late := members - left):
+                if now > decided_at + 2 * absent_after(study) and (late := members - left):
                     lines.append(f"awaited        {self.round.agreed.line_up.sites.names(late)}, until {moment(until)}")
                 self._show(*lines)
                 waiting = self.lobby.seen(self.round.agreed.opened.manifest.opened)  # also if they are cut off now
@@ -156,7 +163,8 @@ class Learner:
             await asyncio.sleep(study.pulse / 2)
 
     def _headline(self, running: AnyRound) -> str:
-        line_up, manifest = running.agreed.line_up, running.agreed.opened.manifest
+        line_up = running.agreed.line_up
+        manifest = running.agreed.opened.manifest
         missing = line_up.sites.names(running.without())
         if running.decision:
             return "the sites voted to send their reports" + (missing and f", without {missing}")
@@ -176,8 +184,10 @@ class Learner:
         return HostedRound(signed, agreed, self._keys, self._store, last_attempt=last)
 
     def _open(self, line_up: LineUp, now: float) -> None:
-        secret, reaches = os.urandom(32), tuple(self.lobby.reaches.values())
-        flip, round_key = self._flip_probability(line_up), Keys(secret).sealing_public
+        secret = os.urandom(32)
+        reaches = tuple(self.lobby.reaches.values())
+        flip = self._flip_probability(line_up)
+        round_key = Keys(secret).sealing_public
         signed = opening.sign(line_up, reaches, keys=self._keys, round_key=round_key, now=now, flip_probability=flip)
         agreed = opening.verify(signed, self.lobby.sites, self._keys)
         learner_round.begin(signed, agreed, secret, self._store)
@@ -190,7 +200,7 @@ class Learner:
         before = self.progress.now
         if before.void and self._study.attempts > 1:  # a learner of 0.5.0 stored none
             return self._invitation.flip_probability if before.flip_probability is None else before.flip_probability
-        flip, why = flips.of_first_round(line_up, {site: one.least_flip for site, one in self.lobby.visits.items()})
+        flip, why = flips.of_first_round(line_up, {site: visit.least_flip for site, visit in self.lobby.visits.items()})
         if why:
             self._show(why)
         return flip
@@ -217,14 +227,15 @@ class Learner:
         return messages.encode(No("it cannot write to its disk"))
 
     def _reply(self, sender: bytes, message: Record) -> Record:
-        sites, running = self.lobby.sites, self.round
-        member = running is not None and sender in running.agreed.line_up.members
+        sites = self.lobby.sites
+        running = self.round
+        is_member = running is not None and sender in running.agreed.line_up.members
         match message:
             case Apply():
                 return self._apply(sender, message)
             case messages.Find() if sender == self._invitation.office:
-                found = [sent.application for sent in self._applications.values() if sent.code == message.code]
-                return messages.Found(tuple(found[: messages.MAX_FOUND]))
+                matches = [sent.application for sent in self._applications.values() if sent.code == message.code]
+                return messages.Found(tuple(matches[: messages.MAX_FOUND]))
             case Listed():
                 if (newest := sites.newest(message.sites)) is not sites:
                     self.progress.change(sites=newest.envelope)
@@ -240,7 +251,7 @@ class Learner:
                 return decision
             case InRound() | Cast() | Carry():
                 return No("it does not know this round") if running is None else running.reply(sender, message)
-            case messages.Leave() if member and running is not None and running.decision:
+            case messages.Leave() if is_member and running is not None and running.decision:
                 self.progress.change(left=self.progress.now.left | {sender})
                 return Data()
             case _:
@@ -256,11 +267,13 @@ class Learner:
         return Listed(self.lobby.sites.envelope)
 
     def _status(self, site: bytes, hello: Hello) -> Status:
-        lobby, running = self.lobby, self.round
+        lobby = self.lobby
+        running = self.round
         lobby.hear(site, hello, time.time())
         if running is not None and site in running.agreed.line_up.members:
             return Status((), lobby.sites.number, opening=self.progress.now.opening, elapsed=running.elapsed)
-        if over := bool(running and running.decision):
+        over = bool(running and running.decision)
+        if over:
             self._notified.add(site)
         why = "" if lobby.last is None else lobby.last.left_out.get(site, "")
         ahead = lobby.visits[site].ahead
@@ -270,7 +283,8 @@ class Learner:
 def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event], keys: Keys, sent: TrafficCount) -> Run:
     """Trains on a round's reports (at least one) and returns the run to save. ``sent`` is the learner's traffic since
     its last start."""
-    study, sizes = invitation.study, [roster.size for roster in collected.rosters]
+    study = invitation.study
+    sizes = [roster.size for roster in collected.rosters]
     epsilon = guarantee.epsilon(invitation, sizes)
     flip = min((roster.flip_probability for roster in collected.rosters), default=invitation.flip_probability)
     invitation = replace(invitation, flip_probability=flip, least_flip_probability=None)  # the notes name what was used
@@ -282,7 +296,8 @@ def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event],
             "learner": {"model": study.model, **({"method": study.method} if study.method else {})},
         }
     )
-    reading, notes = table.reading_of(study, fill_gaps=True), guarantee.sentences(invitation, sizes)
+    reading = table.reading_of(study, fill_gaps=True)
+    notes = guarantee.sentences(invitation, sizes)
     return learn_from_sites(
         settings, reading, collected, facts, keys=keys, sent=sent, relay=bool(study.relays), notes=notes
     )

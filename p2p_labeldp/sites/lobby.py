@@ -68,26 +68,29 @@ class Lobby:
         self.last: LineUp | None = None  # result of the last roll call
         self._repeat_from = math.inf  # after a void round, ``least`` sites are enough from this time on
         self._study = sites.invitation.study
-        self._called = self._next_call = 0.0
+        self._called_at = self._next_call = 0.0
         # Sites that were present when the roll call began. A later one would fail with those that called it too early.
         self._asked: set[bytes] = set()
 
     def take_list(self, sites: SiteList, now: float) -> None:
         """Adopts a newer site list and cancels the roll call. The next call waits so that sites can fetch the list."""
-        self.sites, self.call, self._next_call = sites, b"", now + CALL_PULSES * self._study.pulse
+        self.sites = sites
+        self.call = b""
+        self._next_call = now + CALL_PULSES * self._study.pulse
 
     def repeat(self, now: float) -> None:
         """Reopens the lobby after the sites voted to repeat a round. Missing sites get one phase length to return."""
-        self._next_call, self._repeat_from = now + CALL_PULSES * self._study.pulse, now + self._study.phase_seconds
+        self._next_call = now + CALL_PULSES * self._study.pulse
+        self._repeat_from = now + self._study.phase_seconds
 
     def hear(self, site: bytes, hello: Hello, now: float) -> None:
         """Records that an admitted site is present, with its clock, version and answer to the roll call."""
-        ahead, before = hello.clock - now, self.visits.get(site)
+        ahead = hello.clock - now
+        before = self.visits.get(site)
         if before is not None and abs(before.ahead - ahead) < 2:  # such a small change is network delay
             ahead = max(ahead, before.ahead)
-        self.visits[site] = Visit(
-            now, ahead, hello.version, hello.least_flip if isinstance(hello, HelloFlips) else None
-        )
+        least_flip = hello.least_flip if isinstance(hello, HelloFlips) else None
+        self.visits[site] = Visit(now, ahead, hello.version, least_flip)
         if self.call and site in self._asked:
             with suppress(RemoteProtocolError):  # usually the answer to the call before
                 if site in roll_call.open_reaches([hello.reach], self.sites, self.call):
@@ -104,22 +107,27 @@ class Lobby:
 
     def tick(self, now: float) -> LineUp | None:
         """Begins or ends a roll call when due. Returns the roll call's result if a round can start, otherwise None."""
-        study, present = self._study, self.present(now)
+        study = self._study
+        present = self.present(now)
         longest = CALL_PULSES * study.pulse + (3 + len(study.relays)) * ANSWER_SECONDS
         if not self.call:
             if now >= self._next_call and len(present) > 1:
-                self.call, self.reaches, self._called, self._asked = os.urandom(16), {}, now, present
+                self.call = os.urandom(16)
+                self.reaches = {}
+                self._called_at = now
+                self._asked = present
             return None
         unanswered = (present & self._asked) - self.reaches.keys()
-        if unanswered and now < self._called + longest:
+        if unanswered and now < self._called_at + longest:
             return None
         reaches = roll_call.open_reaches(self.reaches.values(), self.sites, self.call)
-        self.last, self.call = roll_call.line_up(self.sites, reaches), b""
+        self.last = roll_call.line_up(self.sites, reaches)
+        self.call = b""
         self._next_call = now + CALL_PULSES * study.pulse
         window = max(study.phase_seconds, 2 * longest)  # at least one whole roll call
         due = now >= self._repeat_from or any(0 <= now - at.timestamp() <= window for at in study.start.latest)
         enough = len(self.last.members) >= (study.start.least if due else study.start.enough)
-        whole = self.last.members <= present and not self.last.unexplained and now < self._called + 2 * longest
+        whole = self.last.members <= present and not self.last.unexplained and now < self._called_at + 2 * longest
         return self.last if enough and whole and now <= study.last_start else None
 
     def headline(self, now: float) -> str:
@@ -131,12 +139,15 @@ class Lobby:
 
     def problems(self, now: float, *, apart_from: frozenset[bytes] = frozenset()) -> Iterator[str]:
         """Returns lines that name the sites that cannot take part, and say why."""
-        sites, seen = self.sites.sites, self.seen(now)
+        sites = self.sites.sites
+        seen_sites = self.seen(now)
         if waiting := [name for name in self._study.sites if name not in self.sites.applications]:
             yield f"not admitted   {', '.join(waiting)}"
         for site in sorted(sites.keys() - apart_from, key=lambda site: sites[site].name):
-            name, visit, last = sites[site].name, self.visits.get(site), self.last
-            if visit is None or site not in seen:
+            name = sites[site].name
+            visit = self.visits.get(site)
+            last = self.last
+            if visit is None or site not in seen_sites:
                 yield f"missing        {name} ({'not seen' if visit is None else f'last seen {moment(visit.at)}'})"
             elif clock := wrong_clock(visit.ahead):
                 yield f"clock          {name}: {clock}"

@@ -242,7 +242,8 @@ def expect(data: bytes, kind: type[R]) -> R:
 
 def sign(record: Record, keys: Keys) -> bytes:
     """Returns the signed envelope of a record."""
-    name, fields = type(record).__name__, msgspec.structs.astuple(record)
+    name = type(record).__name__
+    fields = msgspec.structs.astuple(record)
     earlier = getattr(record, "state", None) == b""  # version 0.2.0 refuses this last field of a roll call's answer
     return keys.sign(f"sites {name}", encode((name, *fields[:-1]) if earlier else record))
 

@@ -83,23 +83,32 @@ def verify(opening: Opening, sites: SiteList, keys: Keys) -> Round:
     if opened.manifest != _manifest(line_up, opened.manifest.round_key, opened.manifest.opened):
         raise RosterMismatch("the manifest differs from the invitation")
     signed = dict(zip(line_up.rosters, opening.rosters, strict=False))
-    found = {one: rosters.open_roster(signed[one], keys=keys, opened=opened, cluster=one) for one in signed}
-    least, most = sites.invitation.flip_range
-    flip = min((one.roster.flip_probability for one in found.values() if least < most), default=most)
-    if not found or [one.roster for one in found.values()] != list(_rosters(line_up, opened.round_id, reaches, flip)):
+    by_cluster = {
+        cluster: rosters.open_roster(envelope, keys=keys, opened=opened, cluster=cluster)
+        for cluster, envelope in signed.items()
+    }
+    announced = [opened_roster.roster for opened_roster in by_cluster.values()]
+    min_flip, max_flip = sites.invitation.flip_range
+    flip = min((roster.flip_probability for roster in announced if min_flip < max_flip), default=max_flip)
+    if not announced or announced != list(_rosters(line_up, opened.round_id, reaches, flip)):
         raise RosterMismatch("the rosters do not match the sites' answers to the roll call")
-    if not least <= flip <= most:
-        raise PrivacyError(f"the round has the flip probability {flip:g}, but this site accepts {least:g} to {most:g}")
+    if not min_flip <= flip <= max_flip:
+        raise PrivacyError(
+            f"the round has the flip probability {flip:g}, but this site accepts {min_flip:g} to {max_flip:g}"
+        )
     sealing_keys = {site: application.sealing_key for site, application in sites.sites.items()}
-    pooled = sites.invitation.adversary and SiteRosters(opened, found, site_of=sites.site_of, sealing_keys=sealing_keys)
+    site_rosters = None
+    if sites.invitation.adversary:
+        site_rosters = SiteRosters(opened, by_cluster, site_of=sites.site_of, sealing_keys=sealing_keys)
     return Round(
-        opened=opened, line_up=line_up, rosters=signed, reaches=reaches, sites=pooled or None, flip_probability=flip
+        opened=opened, line_up=line_up, rosters=signed, reaches=reaches, sites=site_rosters, flip_probability=flip
     )
 
 
 def _manifest(line_up: LineUp, round_key: bytes, opened: float) -> Manifest:
     invitation = line_up.sites.invitation
-    study, phase = invitation.study, invitation.study.phase_seconds
+    study = invitation.study
+    phase = study.phase_seconds
     return Manifest(
         classes=study.classes,
         clustering=invitation.clustering.to_payload(),
@@ -117,7 +126,8 @@ def _manifest(line_up: LineUp, round_key: bytes, opened: float) -> Manifest:
 
 
 def _rosters(line_up: LineUp, round_id: bytes, reaches: Mapping[bytes, Reach], flip: float) -> Iterator[Roster]:
-    invitation, site_of = line_up.sites.invitation, line_up.sites.site_of
+    invitation = line_up.sites.invitation
+    site_of = line_up.sites.site_of
     known = {site: reach.state for site, reach in reaches.items()}
     for cluster, members in line_up.rosters.items():
         states = (known.get(site_of[row], b"").ljust(STATE_BYTES, b"\0") for row in members)

@@ -89,7 +89,8 @@ class Relay:
         if self._waiting[sender] + cost > BATCH_BYTES:
             return No("too many waiting letters")
         ticket = os.urandom(16)
-        mailbox.letters[ticket], mailbox.replies[ticket] = letter, asyncio.get_running_loop().create_future()
+        mailbox.letters[ticket] = letter
+        mailbox.replies[ticket] = asyncio.get_running_loop().create_future()
         self._waiting[sender] += cost
         mailbox.news.set()
         try:
@@ -104,7 +105,8 @@ class Relay:
 
 def take_batch(letters: dict[bytes, bytes]) -> tuple[tuple[bytes, bytes], ...]:
     """Removes and returns the oldest letters that fit into one message, with their tickets."""
-    batch, free_bytes = [], BATCH_BYTES
+    batch = []
+    free_bytes = BATCH_BYTES
     for ticket in list(letters)[:MAX_BATCH]:
         if len(letters[ticket]) <= free_bytes:
             free_bytes -= len(letters[ticket])

@@ -97,50 +97,53 @@ def open_reaches(envelopes: Iterable[bytes], sites: SiteList, call: bytes) -> di
 
     Raises ``RemoteProtocolError`` unless all belong to this site list and to the roll call with the nonce ``call``.
     """
-    found = dict(messages.verify(envelope, Reach) for envelope in envelopes)
+    reaches = dict(messages.verify(envelope, Reach) for envelope in envelopes)
     expected = (call, sites.number, sites.digest, len(sites.sites))
-    for signer, reach in found.items():
+    for signer, reach in reaches.items():
         if signer not in sites.sites or (reach.call, reach.number, reach.digest, len(reach.results)) != expected:
             raise MalformedMessage("an answer belongs to another roll call or site list")
-    return found
+    return reaches
 
 
 def line_up(sites: SiteList, reaches: Mapping[bytes, Reach]) -> LineUp:
     """Determines the members and rosters of a round from the sites' answers to a roll call."""
     study = sites.invitation.study
-    reached, direct = {}, {}  # by the ids of the calling and the called site
+    # Both are indexed by the ids of the calling and the called site.
+    reached = {}
+    direct = {}
     for caller, reach in reaches.items():
         for called, result in zip(sites.sites, reach.results, strict=True):
             reached[caller, called], direct[caller, called] = result
-    rest, left_out = set(reaches), {}
+    remaining = set(reaches)
+    left_out = {}
 
     def commonest(site: bytes, failures: list[Direct]) -> str:
         [(failure, count)] = Counter(sorted(failures)).most_common(1)
         place = sites.sites[site].place
-        return f"{count} of {len(rest) - 1} sites " + SEEN[failure].format(
+        return f"{count} of {len(remaining) - 1} sites " + SEEN[failure].format(
             place and format_place(place.host, place.port)
         )
 
-    while failed := Counter(a for a in rest for b in rest - {a} if not (reached[a, b] and reached[b, a])):
+    while failed := Counter(a for a in remaining for b in remaining - {a} if not (reached[a, b] and reached[b, a])):
         for site in (site for site, count in failed.items() if count == max(failed.values())):
-            if failures := [direct[other, site] for other in rest - {site} if not reached[other, site]]:
+            if failures := [direct[other, site] for other in remaining - {site} if not reached[other, site]]:
                 relay = "no relay brought an answer" if study.relays else "the study has no relay"
                 left_out[site] = f"{commonest(site, failures)}, and {relay}"
             else:
-                missed = sites.names({other for other in rest - {site} if not reached[site, other]})
+                missed = sites.names({other for other in remaining - {site} if not reached[site, other]})
                 left_out[site] = f"its own calls do not reach {missed}"
-        rest -= left_out.keys()
+        remaining -= left_out.keys()
 
     relayed = {}
-    for site in rest:
-        failures = [direct[other, site] for other in rest - {site} if direct[other, site] > Direct.NO_PORT]
-        if 2 * len(failures) >= len(rest):
+    for site in remaining:
+        failures = [direct[other, site] for other in remaining - {site} if direct[other, site] > Direct.NO_PORT]
+        if 2 * len(failures) >= len(remaining):
             relayed[site] = commonest(site, failures)
-    rosters = _rosters(sites, rest)
+    rosters = _rosters(sites, remaining)
     members = frozenset(sites.site_of[peer] for peers in rosters.values() for peer in peers)
-    if len(rest) >= study.start.least:
+    if len(remaining) >= study.start.least:
         small = f"no cluster of its rows has {study.minimum_size} rows from {study.start.least} sites"
-        left_out |= dict.fromkeys(rest - members, small)
+        left_out |= dict.fromkeys(remaining - members, small)
     unexplained = frozenset(b for a in members for b in sites.sites if reached[a, b] and b not in reaches)
     return LineUp(
         sites=sites, members=members, rosters=rosters, left_out=left_out, relayed=relayed, unexplained=unexplained

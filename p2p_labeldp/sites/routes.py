@@ -86,7 +86,9 @@ class Routes:
         sites = self._sites()
         if site not in sites.sites:
             raise _Failed(Direct.FORBIDDEN)
-        listed, study, reply_keys = sites.sites[site], sites.invitation.digest, Keys(os.urandom(32))
+        listed = sites.sites[site]
+        study = sites.invitation.digest
+        reply_keys = Keys(os.urandom(32))
         to = route or Address(site, *await self._resolve(listed.place, timeout))
         letter = Letter(site, reply_keys.sealing_public, time.time(), body)
         sealed = messages.seal(letter, keys=self._keys, public=listed.sealing_key, study=study)
@@ -104,12 +106,12 @@ class Routes:
             raise _Failed(Direct.NO_PORT)
         try:
             try:  # an IP address needs no thread
-                found = socket.getaddrinfo(place.host, None, flags=socket.AI_NUMERICHOST)
+                addresses = socket.getaddrinfo(place.host, None, flags=socket.AI_NUMERICHOST)
             except socket.gaierror:
-                found = await asyncio.wait_for(asyncio.get_running_loop().getaddrinfo(place.host, None), timeout)
+                addresses = await asyncio.wait_for(asyncio.get_running_loop().getaddrinfo(place.host, None), timeout)
         except (OSError, UnicodeError) as exc:
             raise _Failed(Direct.UNKNOWN_NAME) from exc
-        for *_, address in found:
+        for *_, address in addresses:
             if self._sites().invitation.study.may_call(str(address[0])):
                 return str(address[0]), place.port
         raise _Failed(Direct.FORBIDDEN)
@@ -117,7 +119,8 @@ class Routes:
     def receive(self, sealed: bytes) -> bytes:
         """Returns the sealed reply to a letter. Raises ``RemoteProtocolError`` unless the letter is recent, is not a
         replay, and was sent to this site by an admitted site."""
-        sites, now = self._sites(), time.time()
+        sites = self._sites()
+        now = time.time()
         sender, letter = messages.unseal(sealed, keys=self._keys, study=sites.invitation.digest)
         if sender not in sites.sites or letter.to != self._keys.peer_id:
             raise AuthenticationFailed("the letter is not from an admitted site, or is addressed to another site")

@@ -54,7 +54,8 @@ class ServiceClient(HttpClient):
 
     async def ask(self, message: Record, kind: type[R], *, timeout: float = ANSWER_SECONDS) -> R:
         """Sends a request and returns its reply, or raises one of ``FAILURES``."""
-        key, body = self._keys.signing_key, messages.encode(message)
+        key = self._keys.signing_key
+        body = messages.encode(message)
         try:
             try:
                 reply = await self.post(key, self._to, body, timeout=timeout)

@@ -39,7 +39,8 @@ def check_restart(state: SiteState, *, name: str, place: Place | None, say: Say)
     Raises:
         ConfigurationError: The site cannot continue with this address. It keeps its round.
     """
-    progress, admitted = state.progress.now, state.sites.sites.get(state.keys.peer_id)
+    progress = state.progress.now
+    admitted = state.sites.sites.get(state.keys.peer_id)
     if not progress.bound or admitted is None:
         return name
     if name != admitted.name:
@@ -73,8 +74,10 @@ async def take_part(
         say: Shows progress.
         stopped: Interrupts the site. The next start continues.
     """
-    invitation, keys = state.sites.invitation, state.keys
-    study, peers = invitation.study, tuple((row.keys.peer_id, row.cluster) for row in state.rows)
+    invitation = state.sites.invitation
+    keys = state.keys
+    study = invitation.study
+    peers = tuple((row.keys.peer_id, row.cluster) for row in state.rows)
     application = Application(invitation.digest, name, keys.sealing_public, place, peers)
     admitted = state.sites.sites.get(keys.peer_id)
     if admitted is not None and msgspec.structs.replace(admitted, peers=tuple(sorted(admitted.peers))) == application:
@@ -149,7 +152,8 @@ class Site:
 
     async def run(self) -> Ending:
         """Takes part in rounds until the sites vote to send their reports, or no further round is possible."""
-        state, progress = self._state, self._state.progress
+        state = self._state
+        progress = state.progress
         while progress.now.ending is None:
             if progress.now.opening is not None:
                 agreed = opening.verify(progress.now.opening, state.sites, state.keys)
@@ -175,7 +179,9 @@ class Site:
         return progress.now.ending
 
     def _leave(self, end: RoundEnd) -> None:
-        state, progress, labels = self._state, self._state.progress, self.labels(final=True)
+        state = self._state
+        progress = state.progress
+        labels = self.labels(final=True)
         if end.void:
             progress.change(opening=None, vote=b"", attempts=state.attempts())
             self._say(f"the sites voted the round void, which cancels it: the learner has no report. {labels}")

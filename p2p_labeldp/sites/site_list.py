@@ -54,16 +54,18 @@ class Entries(Record, frozen=True):
 
 def open_application(envelope: bytes, invitation: Invitation) -> tuple[bytes, Application]:
     """Returns the id of a site and its application. Raises ``RemoteProtocolError`` unless it fits the invitation."""
-    signer, found = messages.verify(envelope, Application)
+    signer, application = messages.verify(envelope, Application)
     study = invitation.study
-    if found.study != invitation.digest or found.name not in study.sites:
+    if application.study != invitation.digest or application.name not in study.sites:
         raise MalformedMessage("the application is for another study")
-    if len(found.peers) > study.max_rows or any(cluster >= invitation.clustering.count for _, cluster in found.peers):
+    if len(application.peers) > study.max_rows or any(
+        cluster >= invitation.clustering.count for _, cluster in application.peers
+    ):
         raise MalformedMessage("the application has more rows or clusters than the invitation allows")
     if signer == invitation.learner:
         raise MalformedMessage("the learner cannot be a site")
-    check_public(found.sealing_key)
-    return signer, found
+    check_public(application.sealing_key)
+    return signer, application
 
 
 @dataclass(frozen=True)
@@ -120,14 +122,14 @@ class SiteList:
         """
         if envelope in (b"", self.envelope):
             return self
-        signer, found = messages.verify(envelope, Entries)
-        if signer != self.invitation.office or found.study != self.invitation.digest:
+        signer, listed = messages.verify(envelope, Entries)
+        if signer != self.invitation.office or listed.study != self.invitation.digest:
             raise MalformedMessage("the office did not sign this site list for this study")
-        if any(ours != theirs for ours, theirs in zip(self.entries, found.entries, strict=False)):
+        if any(ours != theirs for ours, theirs in zip(self.entries, listed.entries, strict=False)):
             raise ForkedList("the office has signed two site lists that contradict each other")
-        if len(found.entries) <= self.number:
+        if len(listed.entries) <= self.number:
             return self
-        new = SiteList(self.invitation, envelope, found.entries)
+        new = SiteList(self.invitation, envelope, listed.entries)
         sites = new.sites.values()
         if [site.name for site in sites] != list(new.applications):
             raise MalformedMessage("a site is listed twice, or under a wrong name")

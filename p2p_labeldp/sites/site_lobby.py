@@ -20,7 +20,10 @@ from p2p_labeldp.sites.site_list import Application
 from p2p_labeldp.sites.site_state import SiteState
 
 FRESH_SECONDS = 300.0  # longest time between a site's roll call answer and the round's start; a roll call takes less
-ROW_BYTES, MEMBER_BYTES = 1 << 19, 1024  # generous disk space per state file: a base, plus an amount per study row
+
+# Generous disk space per state file: a base, plus an amount per study row.
+ROW_BYTES = 1 << 19
+MEMBER_BYTES = 1024
 
 
 class SiteLobby:
@@ -56,7 +59,9 @@ class SiteLobby:
         try:
             return await first_of(self._wait(), self._answer_calls())
         finally:
-            self._present_at, self._call, self._reach = -math.inf, b"", b""
+            self._present_at = -math.inf
+            self._call = b""
+            self._reach = b""
 
     async def _wait(self) -> str | None:
         state = self._state
@@ -86,7 +91,8 @@ class SiteLobby:
     async def _hello(self) -> Status:
         state = self._state
         needed = len(state.rows) * (ROW_BYTES + MEMBER_BYTES * len(state.sites.site_of))
-        if (lacking := needed - shutil.disk_usage(state.directory).free) > 0:
+        lacking = needed - shutil.disk_usage(state.directory).free
+        if lacking > 0:
             raise OSError(f"{str(state.directory)!r} needs {math.ceil(lacking / 1e6)} MB more disk space for a round")
         status = await self._status()
         if status.number != state.sites.number:
@@ -96,28 +102,31 @@ class SiteLobby:
             self._why = f"its clock is {clock}; set it (Linux: timedatectl set-ntp true)"
             own.append(f"this site      {self._why}")
         else:
-            self._present_at, self._call = time.monotonic(), status.call
+            self._present_at = time.monotonic()
+            self._call = status.call
             self._why = status.left_out or ("it came too late" if status.over else "too few sites were present")
         self._show(*status.lines, *own)
         return status
 
     async def _status(self) -> Status:
-        least, most = self._state.sites.invitation.flip_range
-        if least < most:
+        min_flip, max_flip = self._state.sites.invitation.flip_range
+        if min_flip < max_flip:
             with suppress(Declined):  # a learner of 0.5.0 does not know this message, and takes the most flips
-                return await self._learner.ask(HelloFlips(time.time(), __version__, self._reach, least), Status)
+                return await self._learner.ask(HelloFlips(time.time(), __version__, self._reach, min_flip), Status)
         return await self._learner.ask(Hello(time.time(), __version__, self._reach), Status)
 
     async def _answer_calls(self) -> None:
         answered = b"", 0
         while True:
-            call, sites = self._call, self._state.sites
+            call = self._call
+            sites = self._state.sites
             if not call or (call, sites.number) == answered:
                 await asyncio.sleep(self._study.pulse / 10)
                 continue
             results = await asyncio.gather(*(self._ping(site, sites.digest) for site in sites.sites))
             reach = Reach(call, sites.number, sites.digest, time.time(), tuple(results), self._state.state_id)
-            self._reach, answered = messages.sign(reach, self._state.keys), (call, sites.number)
+            self._reach = messages.sign(reach, self._state.keys)
+            answered = (call, sites.number)
             await asyncio.sleep(CALL_PULSES / 2 * self._study.pulse)  # a learner cannot make sites flood each other
 
     async def _ping(self, site: bytes, digest: bytes) -> tuple[bool, Direct]:
@@ -131,12 +140,14 @@ class SiteLobby:
         return pong.waiting, self._routes.direct[site] if pong.waiting else Direct.ANSWERED
 
     def _enter(self, shown: Opening, elapsed: float) -> bool:
-        state, began = self._state, time.time() - elapsed
+        state = self._state
+        began = time.time() - elapsed
         try:
             agreed = opening.verify(shown, state.sites, state.keys)
-            me, opened = state.keys.peer_id, agreed.opened.manifest.opened
-            own = agreed.reaches[me] if me in agreed.line_up.members else None
-            if own is None or abs(opened - own.at) > FRESH_SECONDS or own.state != state.state_id:
+            own_id = state.keys.peer_id
+            opened = agreed.opened.manifest.opened
+            own_reach = agreed.reaches[own_id] if own_id in agreed.line_up.members else None
+            if own_reach is None or abs(opened - own_reach.at) > FRESH_SECONDS or own_reach.state != state.state_id:
                 raise RosterMismatch("the round does not match this site's answer to a recent roll call")
         except RemoteProtocolError as exc:
             raise PrivacyError(f"the learner's round is invalid: {exc}") from exc

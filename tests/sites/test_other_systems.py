@@ -37,7 +37,7 @@ def test_the_office_can_lock_its_list_on_nfs(nfs, tmp_path):
     sites = SimpleNamespace(
         invitation=SimpleNamespace(digest=bytes(32)), applications={}, newest=None, envelope=b"list"
     )
-    assert office._signed("Graz", b"", sites, Path(tmp_path, "office.key"), KEYS["office"]) is sites
+    assert office._extend_and_save_list("Graz", b"", sites, Path(tmp_path, "office.key"), KEYS["office"]) is sites
 
 
 @needs("flock")

@@ -31,7 +31,8 @@ from p2p_labeldp.sites.protocol.rows import RowMember
 
 ALARM = "calls"
 NOBODY = 255  # a site has fewer rows
-BEAT_SECONDS, SLOWEST_SECONDS = 0.5, 8.0  # first and longest pause before a call is repeated
+BEAT_SECONDS = 0.5  # first pause before a call is repeated
+SLOWEST_SECONDS = 8.0  # longest such pause
 AGAIN_SECONDS = 2.0  # after a refusal or an invalid reply
 AT_ONCE = 16  # calls that wait for a reply
 
@@ -58,16 +59,21 @@ class SiteCalls:
         selected: Sequence[tuple[int, int]],
         on_complete: Callable[[float], None],
     ) -> None:
-        self._out, self._rosters, self._keys = machine, rosters, keys
-        self._selected, self._on_complete = selected, on_complete
+        self._out = machine
+        self._rosters = rosters
+        self._keys = keys
+        self._selected = selected
+        self._on_complete = on_complete
         self._selected_sites, self._selected_rows = np.array(selected, np.uint8).reshape(-1, 2).T
+
         # By cluster, the flipped label of each of this site's rows. It is 0 for a row of another cluster.
         self._labels = {cluster: np.zeros(len(members), np.uint8) for cluster in rosters.rosters}
         for place, member in enumerate(members):
             self._labels[member.roster.roster.cluster][place] = member.exchange.flip()
-        self._me = rosters.places[keys.peer_id]
+        self._own_place = rosters.places[keys.peer_id]
         # The key is the place of the answering site.
-        self._sealed_labels = {self._me: self._seal(self._me, self._wanted(self._me))}
+        self._sealed_labels = {self._own_place: self._seal(self._own_place, self._rows_wanted_from(self._own_place))}
+
         self._channels: dict[int, PrivateChannel] = {}
         self._retries = Retries(machine, ALARM, beat=BEAT_SECONDS, at_once=AT_ONCE, slowest=SLOWEST_SECONDS)
         self._hurry: dict[int, Callable[[float], None]] = {}
@@ -79,7 +85,7 @@ class SiteCalls:
 
     def sealed_label(self, row: int) -> bytes:
         """Returns the sealed label of the member that a row selected. That member's site must be in the reach."""
-        length = len(self._sealed_labels[self._me]) // len(self._selected)
+        length = len(self._sealed_labels[self._own_place]) // len(self._selected)
         return self._sealed_labels[self._selected[row][0]][row * length : (row + 1) * length]
 
     def recall(self, answer: GotSealedLabels) -> None:
@@ -89,7 +95,7 @@ class SiteCalls:
     def begin(self, now: float) -> None:
         """Calls the sites that have not answered. Each site begins with the next one, which spreads the load."""
         size = len(self._rosters.sites)
-        for place in (*range(self._me, size), *range(self._me)):
+        for place in (*range(self._own_place, size), *range(self._own_place)):
             if place not in self._sealed_labels:
                 self._call(place, now)
 
@@ -102,12 +108,13 @@ class SiteCalls:
         for place in self._hurry:
             self._out.clear_alarm(f"call {place}")
 
-    def _wanted(self, site: int) -> bytearray:
+    def _rows_wanted_from(self, site: int) -> bytearray:
         elsewhere = (self._selected_sites != site).view(np.uint8)
         return bytearray((self._selected_rows | elsewhere * np.uint8(NOBODY)).data)  # ``NOBODY`` has all bits set
 
     def _seal(self, caller: int, wanted: bytes | bytearray) -> bytes:
-        round_key, sealed_labels = self._rosters.opened.manifest.round_key, []
+        round_key = self._rosters.opened.manifest.round_key
+        sealed_labels = []
         # For each row of the caller, a 1 at the wanted place. There is none for ``NOBODY``, so the label is then 0.
         selections = np.frombuffer(wanted, np.uint8)[:, None] == np.arange(len(self._selected), dtype=np.uint8)
         for row, selection in zip(self._rosters.rows[caller], selections.view(np.uint8), strict=True):
@@ -118,14 +125,15 @@ class SiteCalls:
 
     def _channel(self, place: int) -> PrivateChannel:
         if place not in self._channels:
-            rosters, other = self._rosters, self._rosters.sites[place]
+            rosters = self._rosters
+            other = rosters.sites[place]
             self._channels[place] = PrivateChannel(
                 self._keys, other, rosters.sealing_keys[other], round_id=rosters.opened.round_id, roster=rosters.digest
             )
         return self._channels[place]
 
     def _try(self, place: int) -> Try:
-        call = SiteCall(self._rosters.digest, *self._channel(place).encrypt("call", self._wanted(place)))
+        call = SiteCall(self._rosters.digest, *self._channel(place).encrypt("call", self._rows_wanted_from(place)))
         return address_of(self._rosters.sites[place]), call, partial(self._take, place)
 
     def _take(self, place: int, reply: AnyMessage | None, _reason: str, now: float) -> None:
@@ -133,7 +141,7 @@ class SiteCalls:
         if isinstance(reply, SiteCallReply):
             with suppress(ProtocolError):
                 sealed_labels = self._channel(place).decrypt("answer", reply.nonce, reply.sealed_labels)
-        if len(sealed_labels) != len(self._sealed_labels[self._me]):
+        if len(sealed_labels) != len(self._sealed_labels[self._own_place]):
             if is_final(reply):  # the call or its reply may have been changed on the way, so the site tries again
                 self._out.set_alarm(f"call {place}", now + AGAIN_SECONDS, partial(self._call, place))
             return

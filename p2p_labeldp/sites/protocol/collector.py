@@ -55,9 +55,11 @@ class SiteCollector(Collector):
 
     def __init__(self, *, sites: SiteRosters, last_attempt: bool, **arguments: Any) -> None:
         super().__init__(opened=sites.opened, **arguments)
-        self.sites, self.votes = sites, Votes(sites, self._keys)
+        self.sites = sites
+        self.votes = Votes(sites, self._keys)
         self.pool: int | None = None
-        self._last_attempt, self._size = last_attempt, len(sites.sites)
+        self._last_attempt = last_attempt
+        self._size = len(sites.sites)
         self._reaches: dict[int, int] = {}
         self._heard: dict[int, float] = {}  # time of each site's last poll
         self._news_at = 0.0  # when a reach last grew
@@ -126,12 +128,14 @@ class SiteCollector(Collector):
     def _take_poll(self, poll: GetPool, place: int, now: float) -> Message:
         if self.over:
             return Refusal("too_late")
-        reach, before = pool.members_of(poll.reach, self._size), self._reaches.get(place, 0)
+        reach = pool.members_of(poll.reach, self._size)
+        before = self._reaches.get(place, 0)
         if reach & ~before:
             self._news_at = now
         if not self._enough_present(now):
             self._listens_since = now
-        self._reaches[place], self._heard[place] = reach | before, now
+        self._reaches[place] = reach | before
+        self._heard[place] = now
         everyone = pool.everyone(self._size)
         if self.pool is None and list(self._reaches.values()) == [everyone] * self._size:
             self._propose(everyone, now)
@@ -168,13 +172,15 @@ class SiteCollector(Collector):
     # -- the reports -----------------------------------------------------------------------------------------------
 
     def _take_reports(self, message: SiteReports, place: int, now: float) -> Message:
-        rows, receipts = self.sites.rows[place], []
+        rows = self.sites.rows[place]
+        receipts = []
         if not self.decision:
             return Refusal("not_yet", retry=True)
         if len(message.sealed) != len(rows):
             return self.refusal_with("malformed", f"sealed has {len(message.sealed)} items for {len(rows)} rows")
         for row, sealed in zip(rows, message.sealed, strict=True):
-            roster, reply = self.sites.roster_of[row], None
+            roster = self.sites.roster_of[row]
+            reply = None
             if sealed and (self.pool or 0) >> place & 1 and row not in self._abstained:
                 reply = self._take_report(Report(self.opened.round_id, roster.digest, sealed), row, now)
             if not (row in self.reports or row in self._abstained or self.over):
@@ -186,8 +192,10 @@ class SiteCollector(Collector):
         """Ends the round, and stores what became of each cluster."""
         finished = self.finished()
         present = sum(1 << place for place in self._heard) | finished
-        for cluster, roster in () if self.over else self.sites.rosters.items():
-            size, pooled = len(roster.members), self.sites.count(cluster, self.pool or 0)
+        unsettled = {} if self.over else self.sites.rosters
+        for cluster, roster in unsettled.items():
+            size = len(roster.members)
+            pooled = self.sites.count(cluster, self.pool or 0)
             self.persist(
                 Settled(
                     peer=self.name,

@@ -33,15 +33,19 @@ def best_pool(rosters: SiteRosters, reaches: Mapping[int, int], *, present: int)
 
     ``reaches`` has the claimed reach of sites, by their places. Only the sites in ``present`` are expected to vote.
     """
-    size, found = len(rosters.sites), []
+    size = len(rosters.sites)
+    choices = []
     sites = pool.everyone(size)
     while sites.bit_count() >= pool.majority(size):
         gaps = {place: sites & ~reach for place, reach in reaches.items() if sites >> place & 1}
-        able, kept = sum(1 << place for place, gap in gaps.items() if not gap), rosters.kept(sites)
+        able = sum(1 << place for place, gap in gaps.items() if not gap)
+        kept = rosters.kept(sites)
         if (able & present & rosters.sites_in(kept)).bit_count() >= pool.majority(size):
-            shares = {one: rosters.count(one, sites) / len(rosters.rosters[one].members) for one in kept}
-            reports = sum(share * rosters.count(one, able) for one, share in shares.items())
-            found.append(SiteChoice(len(kept) == len(rosters.rosters), reports, sites, able))
+            shares = {
+                cluster: rosters.count(cluster, sites) / len(rosters.rosters[cluster].members) for cluster in kept
+            }
+            reports = sum(share * rosters.count(cluster, able) for cluster, share in shares.items())
+            choices.append(SiteChoice(len(kept) == len(rosters.rosters), reports, sites, able))
         votes: dict[int, float] = defaultdict(float)
         for place, gap in gaps.items():
             for missed in (other for other in range(size) if gap >> other & 1):
@@ -49,4 +53,4 @@ def best_pool(rosters: SiteRosters, reaches: Mapping[int, int], *, present: int)
         if not votes:
             break
         sites &= ~(1 << max(votes, key=lambda place: (votes[place], -len(rosters.rows[place]))))
-    return max(found, default=None)
+    return max(choices, default=None)

@@ -31,11 +31,13 @@ class SiteRosters:
         site_of: Mapping[bytes, bytes],
         sealing_keys: Mapping[bytes, bytes],
     ) -> None:
-        self.opened, self.sealing_keys = opened, sealing_keys
+        self.opened = opened
+        self.sealing_keys = sealing_keys
         self.rosters = dict(sorted(rosters.items()))
         self.roster_of = {row: roster for roster in rosters.values() for row in roster.members}
         self.sites = tuple(sorted({site_of[row] for row in self.roster_of}))
         self.places = {site: place for place, site in enumerate(self.sites)}
+
         self.rows: list[list[bytes]] = [[] for _ in self.sites]
         self.location: dict[bytes, tuple[int, int]] = {}
         self._counts = {cluster: [0] * len(self.sites) for cluster in self.rosters}
@@ -71,8 +73,14 @@ class SiteRosters:
 
     def kept(self, pool: int) -> list[int]:
         """Returns the clusters of which the sites of ``pool`` have enough rows to report."""
-        return [one for one, roster in self.rosters.items() if self.count(one, pool) >= roster.roster.holding_minimum]
+        return [
+            cluster
+            for cluster, roster in self.rosters.items()
+            if self.count(cluster, pool) >= roster.roster.holding_minimum
+        ]
 
     def sites_in(self, clusters: list[int]) -> int:
         """Returns the sites that have a row in one of these clusters."""
-        return sum(1 << place for place in range(len(self.sites)) if any(self._counts[one][place] for one in clusters))
+        return sum(
+            1 << place for place in range(len(self.sites)) if any(self._counts[cluster][place] for cluster in clusters)
+        )

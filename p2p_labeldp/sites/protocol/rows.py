@@ -31,8 +31,11 @@ class RowMember:
     """A row that has its roster. Events with its ``name`` belong into the row's own state file."""
 
     def __init__(self, row: RowSetup, roster: OpenedRoster, opened: OpenedManifest) -> None:
-        self.name, self.roster = row.keys.peer_id.hex(), roster
-        self._row, self._opened, self._label_id = row, opened, row.example.label_id
+        self.name = row.keys.peer_id.hex()
+        self.roster = roster
+        self._row = row
+        self._opened = opened
+        self._label_id = row.example.label_id
         self.exchange = Exchange(
             roster=roster,
             example=row.example,
@@ -56,10 +59,13 @@ class RowMember:
         """
         if self.roster.roster.adversary != "malicious" or self.roster.state_of(self._row.keys.peer_id) != state_id:
             return "the roster was made for another state of this site, which may have voted already"
-        allowed = {round_id.hex() for round_id in (*void, *[self._opened.round_id] * self.released_here)}
+        allowed = {round_id.hex() for round_id in void}
+        if self.released_here:
+            allowed.add(self._opened.round_id.hex())
         if self._row.ledger.rounds(self._label_id) - allowed:
             return "this site has exchanged labels in another round, and has no proof that the sites voted to cancel it"
-        earlier, flip = self._row.ledger.flip_probability(self._label_id), self.roster.roster.flip_probability
+        earlier = self._row.ledger.flip_probability(self._label_id)
+        flip = self.roster.roster.flip_probability
         if earlier not in (None, flip):
             return f"this site has flipped its labels with probability {earlier:g}, but the round has {flip:g}"
         return None
@@ -86,19 +92,23 @@ class RowMember:
 
     def report(self, sealed_label: bytes) -> bytes:
         """Returns the row's sealed report with the sealed label of its selected member."""
-        features, key = self._row.example.features, self._opened.manifest.round_key
+        features = self._row.example.features
+        key = self._opened.manifest.round_key
         return report.make(features, sealed_label, roster=self.roster, keys=self._row.keys, round_key=key).sealed
 
     def ending(self, *, sealed: bytes, receipt: bytes, reason: Reason, now: float) -> EndedIn:
         """Returns the row's outcome. ``sealed`` is its report, if it has sent one; ``reason`` says why it has not."""
-        round_id, outcome = self._opened.round_id, Outcome.ABSTAINED
+        round_id = self._opened.round_id
+        outcome = Outcome.ABSTAINED
         why: Reason | None = reason
         if sealed:
             sent = Report(round_id, self.roster.digest, sealed)
             try:
                 report.check_receipt(receipt, sent, keys=self._row.keys, learner=self._opened.learner)
-                outcome, why = Outcome.REPORTED, None
+                outcome = Outcome.REPORTED
+                why = None
             except ProtocolError:
-                outcome, why = Outcome.FAILED, Reason.NO_RECEIPT
+                outcome = Outcome.FAILED
+                why = Reason.NO_RECEIPT
         kept = receipt if outcome is Outcome.REPORTED else b""
         return EndedIn(peer=self.name, at=now, outcome=outcome, reason=why, round_id=round_id, receipt=kept)

@@ -87,17 +87,27 @@ class SiteMachine(StateMachine):
         self, rosters: SiteRosters, *, keys: MemberKeys, rows: Iterable[RowSetup], log: Iterable[Event], state_id: bytes
     ) -> None:
         super().__init__()
-        self.name, self.state = keys.peer_id.hex(), Stage.CALLING
-        self.rosters, self.opened = rosters, rosters.opened
-        self.learner, self.learner_seconds = address_of(self.opened.learner), 0.0
+        self.name = keys.peer_id.hex()
+        self.state = Stage.CALLING
+        self.rosters = rosters
+        self.opened = rosters.opened
+        self.learner = address_of(self.opened.learner)
+        self.learner_seconds = 0.0
+
         self.objection: str | None = None
         self.outcome: LeftRound | None = None
         self.voted: Voted | None = None
         self.votes = Votes(rosters, keys)
-        self._keys, self._state_id, self._log = keys, state_id, list(log)
-        self._me, self._size = rosters.places[keys.peer_id], len(rosters.sites)
+
+        self._keys = keys
+        self._state_id = state_id
+        self._log = list(log)
+        self._own_place = rosters.places[keys.peer_id]
+        self._size = len(rosters.sites)
         own = {row.keys.peer_id: row for row in rows}
-        self._members = [RowMember(own[row], rosters.roster_of[row], self.opened) for row in rosters.rows[self._me]]
+        self._members = [
+            RowMember(own[row], rosters.roster_of[row], self.opened) for row in rosters.rows[self._own_place]
+        ]
         self._polls = Polls(
             self,
             self.learner,
@@ -112,7 +122,7 @@ class SiteMachine(StateMachine):
     def over(self) -> bool:
         return self.state is Stage.ENDED
 
-    def _go(self, event: str) -> None:
+    def _transition(self, event: str) -> None:
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
     def _note_reply_time(self, sender: Address, seconds: float) -> None:
@@ -123,12 +133,13 @@ class SiteMachine(StateMachine):
 
     def start(self, now: float) -> None:
         """Enters or resumes the round, unless the site has left it or must refuse it."""
-        log, self._log = self._log, []
-        left = (one for one in log if isinstance(one, LeftRound) and one.round_id == self.opened.round_id)
+        log = self._log
+        self._log = []
+        left = (event for event in log if isinstance(event, LeftRound) and event.round_id == self.opened.round_id)
         self.outcome = next(left, None)
         self.objection = None if self.outcome else self._objection(log)
         if self.outcome or self.objection:
-            self._go("end")
+            self._transition("end")
             return
         entered = next((event for event in log if isinstance(event, EnteredRound)), None) or self._enter(now)
         for member in self._members:  # all labels are spent before the first call, whether anyone wants them or not
@@ -145,7 +156,7 @@ class SiteMachine(StateMachine):
         )
         self.set_alarm("end", self.opened.manifest.deadlines.report + GRACE_SECONDS, self.close)
         for event in log:
-            self._recall(event, now)
+            self._replay_event(event, now)
         if self.state is Stage.CALLING:
             self.calls.begin(now)
         if self.state in (Stage.CALLING, Stage.VOTED):
@@ -159,24 +170,27 @@ class SiteMachine(StateMachine):
         if entered - {self.rosters.digest}:
             return "this site is in a round with other rosters, and has no proof that the sites voted to cancel it"
         void = void_rounds(log)
-        return next(filter(None, (one.objection(void=void, state_id=self._state_id) for one in self._members)), None)
+        for member in self._members:
+            if objection := member.objection(void=void, state_id=self._state_id):
+                return objection
+        return None
 
     def _enter(self, now: float) -> EnteredRound:
         selected = bytes(number for member in self._members for number in self.rosters.location[member.exchange.draw()])
         self.persist(entered := EnteredRound(peer=self.name, at=now, rosters=self.rosters.digest, selected=selected))
         return entered
 
-    def _recall(self, event: Event, now: float) -> None:
+    def _replay_event(self, event: Event, now: float) -> None:
         """Applies a stored event, now or after a restart."""
         match event:
             case GotSealedLabels():
                 self.calls.recall(event)
             case Voted():
-                self._go("vote")
+                self._transition("vote")
                 self.calls.stop()
                 self.voted = event
             case SentReports():
-                self._go("reports")
+                self._transition("reports")
                 self._polls.stop()
                 self._sealed = event.sealed
                 sent = self.learner, SiteReports(self.rosters.digest, event.sealed), self._on_receipts
@@ -186,7 +200,7 @@ class SiteMachine(StateMachine):
 
     def _store(self, event: Event, now: float) -> None:
         self.persist(event)
-        self._recall(event, now)
+        self._replay_event(event, now)
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Answers the call of an authenticated site."""
@@ -226,7 +240,7 @@ class SiteMachine(StateMachine):
         As in ``pool.may_report``, the site must have reached the whole pool, and not only the selected members' sites.
         """
         useful = sites & self.rosters.sites_in(self.rosters.kept(sites))
-        return bool(useful >> self._me & 1) and not sites & ~self.calls.reach
+        return bool(useful >> self._own_place & 1) and not sites & ~self.calls.reach
 
     def _vote(self, proposed: int, now: float) -> None:
         vote = votes.sign(self.rosters, proposed if self._can_use(proposed) else 0, keys=self._keys)
@@ -236,7 +250,8 @@ class SiteMachine(StateMachine):
 
     def _on_cleared(self, taken: int, now: float) -> None:
         """Lets each row report or abstain. If the site has voted against the round, all its rows abstain."""
-        able, kept = self._can_use(taken), self.rosters.kept(taken)
+        able = self._can_use(taken)
+        kept = self.rosters.kept(taken)
         sealed = tuple(
             member.report(self.calls.sealed_label(row))
             if able and member.roster.roster.cluster in kept and taken >> self._selected[row][0] & 1
@@ -257,7 +272,7 @@ class SiteMachine(StateMachine):
 
     def _end(self, reason: Reason, now: float, *, receipts: Sequence[bytes] = (), void: bool = False) -> None:
         """Stores the outcome of each row, and then the site's. After a crash between them, the site does both again."""
-        self._go("end")
+        self._transition("end")
         self._polls.stop()
         self.calls.stop()
         reported = 0

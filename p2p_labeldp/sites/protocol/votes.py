@@ -28,7 +28,9 @@ class Votes:
 
     def __init__(self, rosters: SiteRosters, keys: KeyRing) -> None:
         self.signed: dict[bytes, bytes] = {}  # by site
-        self._rosters, self._keys, self._size = rosters, keys, len(rosters.sites)
+        self._rosters = rosters
+        self._keys = keys
+        self._size = len(rosters.sites)
         self._counts = Counter[bytes]()  # by the digest of the pool
 
     def add(self, envelope: bytes) -> bool:

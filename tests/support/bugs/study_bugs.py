@@ -208,7 +208,7 @@ def the_selected_sites_are_called_first(patch):
     begin = SiteCalls.begin
 
     def eagerly(self, now):
-        if (first := self._selected[0][0]) != self._me:
+        if (first := self._selected[0][0]) != self._own_place:
             self._retries.add(lambda: self._try(first), now)
         begin(self, now)
 
@@ -227,7 +227,7 @@ def a_row_reports_the_box_of_its_own_site(patch):
     sealed_label = SiteCalls.sealed_label
 
     def own(self, row):
-        self._selected = [(self._me, place) for _, place in self._selected]
+        self._selected = [(self._own_place, place) for _, place in self._selected]
         return sealed_label(self, row)
 
     patch.setattr(SiteCalls, "sealed_label", own)
