@@ -117,7 +117,8 @@ def verdict_of(
     margin = NORMAL * error / (1 - 1 / count) if count > 1 else 1.0
     other = f"always predicting {names[commonest]!r}"
     compared = f"{hits} of {total} {source} are right; {other} gets {baseline}"
-    if missed := [repr(names[i]) for i in np.flatnonzero((rows > 0) & (correct == 0))]:
+    missed = [repr(names[i]) for i in np.flatnonzero((rows > 0) & (correct == 0))]
+    if missed:
         compared += f"; the model finds no row of {', '.join(missed)}"
     like_guessing = skill <= margin if risk is None else risk.auc.low <= 0.5
     if like_guessing:
@@ -128,9 +129,12 @@ def verdict_of(
         usefulness, reason = Usefulness.HARDLY, compared
     else:
         usefulness, reason = Usefulness.USEFUL, compared
+    rating = f"{usefulness.value} at this epsilon"
+    if usefulness is Usefulness.USEFUL and risk is None and missed:
+        rating += f", but finds no row of {len(missed)} of its {len(names)} classes"
     return Verdict(
         usefulness=usefulness,
-        sentence=f"{usefulness.value} at this epsilon: {reason}",
+        sentence=f"{rating}: {reason}",
         classes=[
             ClassHits(label=name, rows=int(all_), found=int(right))
             for name, all_, right in zip(names, rows, correct, strict=True)

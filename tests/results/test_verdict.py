@@ -68,6 +68,7 @@ def test_one_row_of_a_third_class_does_not_decide_the_verdict():
     verdict = verdict_of(predicted, labels, label_space=LabelSpace(classes=("a", "b", "c")), commonest=0, flip=FLIP)
     assert verdict.usefulness is Usefulness.USEFUL
     assert verdict.sentence.endswith("finds no row of 'c'")
+    assert str(verdict).startswith("The model is useful at this epsilon, but finds no row of 1 of its 3 classes: ")
 
 
 def ranked(risks, cases):
