@@ -1,45 +1,68 @@
-"""Accuracy of ``simulate`` with three or more classes, with the flips of a real round.
+"""Accuracy and probabilities with three or more classes, with the defaults of ``simulate`` and a real round's flips.
 
-Claims, for resampling at epsilon 1 and as means of 3 seeds: the accuracy is at least 0.84 on embeddings of CIFAR-10
-(0.82 with the method plain), 0.70 on banking (0.68), 0.85 on digits, 0.79 on clinc and 0.55 on medical.
+Claims, for resampling at epsilon 1 and as means of 3 seeds:
+
+- The accuracy is at least 0.84 on embeddings of CIFAR-10 (0.82 with the method plain), 0.70 on banking (0.68), 0.85 on
+  digits, 0.79 on clinc and 0.55 on medical.
+- Over the six tables of ``TABLES``, the accuracy is at least 0.665, the balanced accuracy at least 0.56 and the log
+  loss at most 0.92. The gap, by which a run's mean top score differs from its accuracy, is at most 0.06.
 
     python benchmarks/many_classes.py [DATA ...] [--ways KEY[:METHOD] ...] [--epsilons 1 ...] [--seeds 3]
 
-DATA is a file NAME.npz with the features ``X`` and the labels ``y``, or one of digits, uneven-digits, iris and wine.
-docs/reference/benchmarks.md names the sources of the files. A way is a mechanism, with its default method or the given
-one. The exit status is 1 if a claim fails.
+DATA is a file NAME.npz with the features ``X`` and the labels ``y``, a file NAME.csv.gz with the column ``label``, or
+one of digits, uneven-digits, iris and wine. docs/reference/benchmarks.md names the sources of the files. A way is a
+mechanism, with its default method or the given one; ``none:risk`` is the default model without privacy. All methods of
+one mechanism get the same reports. The exit status is 1 if a claim fails.
 """
 
 from __future__ import annotations
 
 import argparse
 import warnings
-from itertools import product
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
+import msgspec
 import numpy as np
-import numpy.typing as npt
+import pandas as pd
 from sklearn import datasets
 
-from p2p_labeldp import simulate
+from p2p_labeldp import experiment
+from p2p_labeldp.api.chosen_data import chosen_data, with_settings
+from p2p_labeldp.data.datasets.split import Split
 from p2p_labeldp.errors import PrivacyWarning
+from p2p_labeldp.experiment import PreparedRun, run_round, training
+from p2p_labeldp.mechanisms import kinds
 
 TARGETS = {
     "resampling": {"cifar-10": 0.84, "banking": 0.70, "digits": 0.85, "clinc": 0.79, "medical": 0.55},
     "resampling:plain": {"cifar-10": 0.82, "banking": 0.68},
 }
-REAL_ROUND: dict[str, Any] = {"adversary": "malicious", "tolerated_loss": 0.25}
+TABLES = {"penguins", "soybean", "vehicle", "chile", "hpc", "diamonds"}
 RAREST = 0.15  # share of the nines that uneven-digits keeps; it keeps all zeros
 
-Array = npt.NDArray[Any]
+
+class Figures(NamedTuple):
+    """How a model does on the held-out rows."""
+
+    accuracy: float
+    balanced: float
+    log_loss: float
+    gap: float
+
+    def meets_claim(self) -> bool:
+        return self.accuracy >= 0.665 and self.balanced >= 0.56 and self.log_loss <= 0.92 and self.gap <= 0.06
 
 
-def rows_of(data: str) -> tuple[Array, Array]:
+def rows_of(data: str) -> tuple[Any, Any]:
     """Returns the features and the labels."""
     if data.endswith(".npz"):
         with np.load(data) as saved:
             return saved["X"].astype(np.float64), saved["y"]
+    if data.endswith(".csv.gz"):
+        table = pd.read_csv(data)
+        return table.drop(columns="label"), table["label"].astype(str).to_numpy()
     features, labels = getattr(datasets, f"load_{data.removeprefix('uneven-')}")(return_X_y=True)
     if not data.startswith("uneven-"):
         return features, labels
@@ -47,19 +70,61 @@ def rows_of(data: str) -> tuple[Array, Array]:
     return features[kept], labels[kept]
 
 
-def trial(features: Array, labels: Array, way: str, epsilon: float, seed: int) -> tuple[float, float, float]:
-    """Returns the accuracy, the mean recall of the classes, and the accuracy without privacy."""
-    mechanism, _, method = way.partition(":")
-    chosen = {"mechanism": mechanism, "method": method or None, **(REAL_ROUND if mechanism == "resampling" else {})}
-    result = simulate(
-        X=features, y=labels, classes=np.unique(labels).tolist(), epsilon=epsilon, seed=seed, **chosen
-    ).result
-    accuracy, verdict = result.accuracy, result.verdict
-    assert verdict is not None
-    assert accuracy.private is not None
-    assert accuracy.non_private is not None
-    recalls = [one.found / one.rows for one in verdict.classes if one.rows]
-    return accuracy.private, float(np.mean(recalls)), accuracy.non_private
+def prepare(features: Any, labels: Any, mechanism: str, epsilon: float, seed: int) -> PreparedRun:
+    """Prepares the run as ``simulate`` does, which does not return its held-out rows."""
+    base, table = chosen_data(features, labels, None, np.unique(labels).tolist(), [])
+    kind = kinds.named(mechanism)
+    resamples = mechanism == kinds.RESAMPLING
+    if resamples:
+        base = msgspec.structs.replace(base, exchange=msgspec.structs.replace(base.exchange, adversary="malicious"))
+    config = with_settings(
+        experiment.with_kind(base, kind),
+        table,
+        epsilon=epsilon,
+        clusters=None,
+        minimum_size=20,
+        tolerated_loss=0.25 if resamples else 0.0,
+        test_size=0.2,
+        model="logistic_regression",
+        seed=seed,
+    )
+    return experiment.prepare(config, engine="population", seed=seed, table=table, kind=kind)
+
+
+def figures_of(model: Any, split: Split) -> Figures:
+    true = split.test_labels
+    scores = np.zeros((len(true), len(split.label_space)))
+    scores[:, model.classes_] = model.predict_proba(split.test_features)
+    is_right = scores.argmax(axis=1) == true
+    return Figures(
+        accuracy=is_right.mean(),
+        balanced=np.mean([is_right[true == label].mean() for label in np.unique(true)]),
+        log_loss=-np.log(np.maximum(scores[np.arange(len(true)), true], 1e-15)).mean(),
+        gap=abs(scores.max(axis=1).mean() - is_right.mean()),
+    )
+
+
+def trial(features: Any, labels: Any, ways: Sequence[str], epsilon: float, seed: int) -> dict[str, Figures]:
+    """Returns the figures of each way."""
+    rounds = {}
+    figures = {}
+    for way in ways:
+        mechanism, _, method = way.partition(":")
+        if mechanism not in rounds:
+            prepared = prepare(features, labels, mechanism, epsilon, seed)
+            rounds[mechanism] = prepared, run_round.play(prepared, run_round.NoProgress()).noisy
+        prepared, noisy = rounds[mechanism]
+        if method:
+            prepared = training.with_method(prepared, method)  # type: ignore[arg-type]  # checked when it is set
+        figures[way] = figures_of(training.fit(prepared, noisy), prepared.split)
+    return figures
+
+
+def print_mean(name: str, way: str, epsilon: float, figures: Sequence[Figures]) -> Figures:
+    """Prints the mean of the figures as one line, and returns it."""
+    mean = Figures(*np.mean(figures, axis=0))
+    print(f"{name:14} {way:20} {epsilon:7g}", *(f"{figure:8.3f}" for figure in mean), flush=True)
+    return mean
 
 
 def main() -> int:
@@ -70,18 +135,26 @@ def main() -> int:
     parser.add_argument("--seeds", type=int, default=3)
     given = parser.parse_args()
     warnings.simplefilter("ignore", PrivacyWarning)  # these labels are public
-    print(f"{'data':14} {'way':20} epsilon accuracy balanced no privacy")
-    failed = False
-    for data in given.data:
-        name, rows = Path(data).stem, rows_of(data)
-        for way, epsilon in product(given.ways, given.epsilons):
-            trials = [trial(*rows, way, epsilon, seed) for seed in range(given.seeds)]
-            accuracy, balanced, true = np.mean(trials, axis=0)
-            target = TARGETS.get(way, {}).get(name, 0.0) if epsilon == 1 else 0.0
-            failed |= accuracy < target
-            missed = f"  misses {target:.2f}" if accuracy < target else ""
-            print(f"{name:14} {way:20} {epsilon:7g} {accuracy:8.3f} {balanced:8.3f} {true:10.3f}{missed}", flush=True)
-    return int(failed)
+    print(f"{'data':14} {'way':20} epsilon accuracy balanced log loss      gap")
+    names = [Path(data).name.partition(".")[0] for data in given.data]
+    missed = []
+    for epsilon in given.epsilons:
+        by_way: dict[str, list[Figures]] = {way: [] for way in given.ways}
+        for name, data in zip(names, given.data, strict=True):
+            features, labels = rows_of(data)
+            trials = [trial(features, labels, given.ways, epsilon, seed) for seed in range(given.seeds)]
+            for way, means in by_way.items():
+                means.append(print_mean(name, way, epsilon, [figures[way] for figures in trials]))
+                if epsilon == 1 and means[-1].accuracy < TARGETS.get(way, {}).get(name, 0.0):
+                    missed.append(f"{way} on {name}")
+        for way, means in by_way.items():
+            mean = print_mean("mean", way, epsilon, means)
+            is_claimed = epsilon == 1 and way == "resampling" and set(names) == TABLES
+            if is_claimed and not mean.meets_claim():
+                missed.append("resampling on the six tables")
+    for claim in missed:
+        print(f"the claim fails for {claim}")
+    return int(bool(missed))
 
 
 if __name__ == "__main__":

@@ -270,8 +270,9 @@ def compare(
         test_size: Share of rows that are held out to test each model.
         model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
             ``nearest_neighbours``.
-        method: As in ``simulate``. ``risk`` leaves out the mechanisms that cannot give risks. If resampling gets
-            ``means`` by default, each other mechanism gets the more accurate of ``means`` and ``plain``.
+        method: As in ``simulate``. ``risk`` leaves out the mechanisms that cannot give risks. If only resampling
+            gets ``risk`` by default, each other mechanism gets the more accurate of ``means`` and ``plain``. Flipping
+            alone gets ``risk`` if that is better still.
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
         mechanism: Your own class or object, which gets the row ``own``.

@@ -260,9 +260,9 @@ def simulate(
         model: The model to train: ``logistic_regression``, ``linear_svm``, ``naive_bayes``, ``random_forest`` or
             ``nearest_neighbours``.
         method: ``plain`` trains on each report as it is. ``means`` pairs it with the mean row of its cluster. ``risk``
-            gives calibrated risks, and needs two classes. Default: as ``data`` says; otherwise ``risk`` or ``means``
-            for your own rows where they suit, and ``plain`` for a built-in data set. ``result.learner`` names the
-            method that was used, and says whether the fit converged.
+            gives probabilities of the true class. Default: as ``data`` says; otherwise ``risk`` for your own rows where
+            it suits, and ``plain`` for a built-in data set. ``result.learner`` names the method that was used, and says
+            whether the fit converged.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.

@@ -26,7 +26,8 @@ those of the first table were.
 
 The output is the same table with further columns: the predicted class, and a score for each class, from 0 to 1. Sort by
 a score to see the likeliest rows first. With two classes a score is a risk, and a rare class is predicted above a
-threshold that finds its cases. With more classes a score is no probability. The command says which rule it used.
+threshold that finds its cases. With more classes and the method risk, a score is the probability of its class. The
+command says which rule it used.
 A row that cannot be read, for example in another unit, has no prediction. Notes name such lines, the gaps that were
 filled, and values far outside those of the first table.
 

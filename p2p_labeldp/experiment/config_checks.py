@@ -134,9 +134,10 @@ def check_method(config: Config, num_classes: int, mechanism: object = None) -> 
     """Refuses the method ``risk`` where the learner cannot fit risks. ``mechanism`` is None for resampling."""
     if config.learner.method != "risk":
         return
-    if num_classes != 2:
+    if num_classes > 2 and isinstance(mechanism, MaskedCounts | MaskedFeatureSums):
         raise ConfigurationError(
-            f"'risk' given, which needs two classes, but there are {num_classes}; use 'means' or 'plain'",
+            f"'risk' given, which needs two classes with this mechanism, but there are {num_classes}; use 'means' or"
+            " 'plain'",
             field="learner.method",
         )
     if not isinstance(mechanism, UniformRR | no_privacy.NoPrivacy | MaskedCounts | MaskedFeatureSums | None):
@@ -147,7 +148,7 @@ def no_risks() -> ConfigurationError:
     """Returns the error for the method ``risk`` with a mechanism whose noise the learner cannot correct for."""
     return ConfigurationError(
         "'risk' given, which cannot correct for the noise of this mechanism; use 'plain', or one of the mechanisms"
-        " resampling, uniform_rr, masked_counts and masked_feature_sums",
+        " resampling, uniform_rr and, with two classes, masked_counts and masked_feature_sums",
         field="learner.method",
     )
 

@@ -25,7 +25,9 @@ from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun
 from p2p_labeldp.learning import cluster_means, convergence, erm, penalty
 from p2p_labeldp.learning.calibration import Calibration
-from p2p_labeldp.learning.label_sums import LabelSums
+from p2p_labeldp.learning.class_calibration import FlippedReports
+from p2p_labeldp.learning.label_sums import Integers, LabelSums
+from p2p_labeldp.learning.terms import Floats
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
@@ -40,9 +42,8 @@ def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) 
     """Returns the method for a user's table: the configured one, or else the one that suits its classes and model."""
     if learner.method is not None:
         return learner.method
-    if classes == 2:
-        return "risk"
-    return "means" if resamples and learner.model == erm.CORRECTED else "plain"
+    is_linear_on_resampled = resamples and learner.model == erm.CORRECTED
+    return "risk" if classes == 2 or is_linear_on_resampled else "plain"
 
 
 def chosen_method(prepared: PreparedRun) -> LearnerMethod:
@@ -64,10 +65,6 @@ def has_risks(prepared: PreparedRun) -> bool:
     return chosen_method(prepared) == "risk"
 
 
-def _is_table_of_two_classes(prepared: PreparedRun) -> bool:
-    return prepared.split.name == user_tables.NAME and len(prepared.split.label_space) == 2
-
-
 def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
     """Returns a model fitted to the reports; None if there are none."""
     model = fit_reports(
@@ -76,17 +73,12 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
         label_space=prepared.split.label_space,
         mechanism=prepared.mechanism,
         risks=has_risks(prepared),
-        means=_has_means(prepared, noisy),
+        means=chosen_method(prepared) == "means",
         seed=prepared.public_seed,
     )
     if model is not None and prepared.config.learner.method == "risk" and method_of(model) != "risk":
         raise config_checks.no_risks()  # the reports come from a user's function, which ``prepare`` has not seen
     return model
-
-
-def _has_means(prepared: PreparedRun, noisy: NoisyReports) -> bool:
-    """Reports of a user's function have no flips. They need not be resampled, so ``means`` is not their default."""
-    return chosen_method(prepared) == "means" and (noisy.flips is not None or prepared.config.learner.method == "means")
 
 
 def method_of(model: Any) -> str:
@@ -132,7 +124,7 @@ def fit_reports(
     *,
     label_space: LabelSpace,
     mechanism: object = None,
-    risks: bool = True,
+    risks: bool | None = None,
     seed: int = PUBLIC_SEED,
     means: bool = False,
 ) -> Any:
@@ -143,7 +135,8 @@ def fit_reports(
         model_name: A key of ``erm.MODELS``.
         label_space: The classes.
         mechanism: The mechanism; None for resampling.
-        risks: Whether to fit a ``RiskModel``. It also needs two classes, and a mechanism whose noise is known here.
+        risks: Whether to fit a ``RiskModel``. It also needs a mechanism whose noise is known here. Default: if there
+            are two classes.
         seed: Public seed of the training.
         means: Whether to use the method ``means``, whatever ``risks`` says.
     """
@@ -154,13 +147,24 @@ def fit_reports(
         return erm.fit_means(
             model_name, noisy.features, noisy.labels, noisy.clusters, label_space=label_space, seed=seed, shares=shares
         )
-    if risks and len(label_space) == 2 and (sums := _label_sums(noisy, mechanism)) is not None:
+    classes = len(label_space)
+    if risks is None:
+        risks = classes == 2
+    if risks and classes == 2 and (sums := _label_sums(noisy, mechanism)) is not None:
         from p2p_labeldp.learning import risk_model
 
         return risk_model.fit(model_name, noisy.features, noisy.labels, sums, label_space=label_space, seed=seed)
+    noise = _label_noise(noisy, mechanism, classes)
+    if risks and classes > 2 and (flipped := _clusters_and_flips(noisy, mechanism)) is not None:
+        from p2p_labeldp.learning import risk_model
+
+        clusters, flips = flipped
+        reports = FlippedReports.of(clusters, noisy.labels, flips, classes)
+        return risk_model.fit_classes(
+            model_name, noisy.features, reports, label_space=label_space, seed=seed, noise=noise
+        )
     if noisy.targets is not None and model_name == erm.CORRECTED:
         return erm.fit_targets(noisy.features, noisy.targets)
-    noise = _label_noise(noisy, mechanism, len(label_space))
     return erm.fit(model_name, noisy.features, noisy.labels, label_space=label_space, seed=seed, noise=noise)
 
 
@@ -171,13 +175,20 @@ def _label_noise(noisy: NoisyReports, mechanism: object, classes: int) -> float:
     return penalty.noise_at(mechanism.epsilon, classes) if isinstance(mechanism, LabelMechanism) else penalty.RESAMPLED
 
 
+def _clusters_and_flips(noisy: NoisyReports, mechanism: object) -> tuple[Integers, Floats | float] | None:
+    """Returns among which rows each label was drawn, and its flip probability; None for another kind of noise."""
+    if noisy.flips is not None:
+        return noisy.clusters, np.array([noisy.flips[cluster] for cluster in noisy.clusters.tolist()])
+    if isinstance(mechanism, UniformRR | NoPrivacy):
+        return np.arange(len(noisy.labels)), mechanism.flip_probability
+    return None
+
+
 def _label_sums(noisy: NoisyReports, mechanism: object) -> LabelSums | None:
     """Describes the output as noisy sums of labels; None if it has no such form."""
-    if noisy.flips is not None:
-        flips = np.array([noisy.flips[cluster] for cluster in noisy.clusters.tolist()])
-        return LabelSums.of_reports(noisy.clusters, noisy.labels, flips)
-    if isinstance(mechanism, UniformRR | NoPrivacy):
-        return LabelSums.of_reports(np.arange(len(noisy.labels)), noisy.labels, mechanism.flip_probability)
+    if (flipped := _clusters_and_flips(noisy, mechanism)) is not None:
+        clusters, flips = flipped
+        return LabelSums.of_reports(clusters, noisy.labels, flips)
     if isinstance(mechanism, MaskedCounts) and noisy.counts is not None:
         # The shares of the honest members add up to discrete Laplace noise, and the others add theirs too.
         laplace = 2 * math.exp(-mechanism.epsilon) / math.expm1(-mechanism.epsilon) ** 2
@@ -209,8 +220,7 @@ def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
 def non_private_model(prepared: PreparedRun) -> Any:
     """Returns the model that is fitted in the same way to the true labels, except that each keeps its own row."""
     split = prepared.split
-    if chosen_method(prepared) == "means":
-        prepared = with_method(prepared, "plain")
+    prepared = with_method(prepared, "risk" if has_risks(prepared) else "plain")  # the default depends on the mechanism
     true = prepared.reported(split.train_labels.astype(np.int64))
     with convergence.watched() as fits:
         model = fit(replace(prepared, mechanism=NoPrivacy(num_classes=len(split.label_space))), true)
@@ -238,7 +248,8 @@ def held_out_verdict(
 
 def is_judged_by_auc(prepared: PreparedRun) -> bool:
     """Returns whether the verdict rests on the AUC. For a table this does not depend on the method."""
-    return has_risks(prepared) or _is_table_of_two_classes(prepared)
+    split = prepared.split
+    return len(split.label_space) == 2 and (has_risks(prepared) or split.name == user_tables.NAME)
 
 
 def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:

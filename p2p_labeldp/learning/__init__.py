@@ -2,8 +2,9 @@
 
 - ``erm``: any scikit-learn classifier on reported labels; ``penalty`` chooses the penalty of logistic regression
 - ``cluster_means``: the same classifiers, fitted to the mean row of each report's cluster
-- ``risk_model``: for two classes, a model whose scores are risks (importing it imports scikit-learn); it uses ``terms``
-  of the features, ``label_sums`` to fit to a mechanism's output, and ``calibration`` for risks and their threshold
+- ``risk_model``: a model whose scores are probabilities of the true class (importing it imports scikit-learn); it uses
+  ``terms`` of the features; for two classes, ``label_sums`` to fit to a mechanism's output and ``calibration`` for
+  risks and their threshold; and for more classes, ``class_calibration``
 - ``convergence``: tells the user, once for a run, that a fit did not converge
 - ``corrected_loss``: loss that corrects for redrawn labels, and its minimiser
 - ``corrected_logistic``: the same as a scikit-learn classifier (importing it imports scikit-learn)

@@ -6,7 +6,7 @@ mean row is the expected row of the label's owner.
 
 Logistic regression carries over from the mean rows to single rows, because it is linear, and because its penalty keeps
 it from following the noise of each cluster. A forest or naive Bayes needs to see how single rows spread, and usually
-gets worse. So this method is a default only for logistic regression.
+gets worse. So only logistic regression gets the mean rows by default, as a step of the method ``risk``.
 """
 
 from __future__ import annotations

@@ -27,8 +27,11 @@ SUMMED = 0.1
 """Noise of labels that are derived from masked sums, in which the noise of a whole cluster is added only once."""
 
 
-def inverse_strength(*, classes: int, features: int, noise: float) -> float:
-    """Returns scikit-learn's C for standardised features: 0.5 / (``features`` * ``noise``), and at most 0.1."""
+def inverse_strength(*, classes: int, features: float, noise: float) -> float:
+    """Returns scikit-learn's C for standardised features: 0.5 / (``features`` * ``noise``), and at most 0.1.
+
+    For features that are not standardised, ``features`` is the sum of their variances.
+    """
     if classes == 2 or noise == 0:
         return LOGISTIC_C
     return min(LOGISTIC_C, _C_TIMES_FEATURES / (features * noise))

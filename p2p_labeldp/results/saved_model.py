@@ -27,6 +27,7 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning import cluster_means
 from p2p_labeldp.learning.calibration import Calibration, score_of_shares
+from p2p_labeldp.learning.class_calibration import ClassCalibration, scores_of_shares
 from p2p_labeldp.learning.terms import Terms
 from p2p_labeldp.results.result import NoisyReports
 
@@ -35,6 +36,8 @@ VERSION = 2
 """Format version of both files. A change of their meaning needs a new one. Version 1 has no terms or calibration."""
 UPDATES_VERSION = 3
 """Format version of a model from private updates. Earlier programs must refuse it, because they would not clip rows."""
+CLASS_CALIBRATION_VERSION = 4
+"""Format version of a model with ``class_slope``. Earlier programs must refuse it, because they would not apply it."""
 MAX_BYTES = 4 << 30
 """Maximum size of the unpacked arrays. A random forest of half a million rows needs a tenth of it."""
 _BLOCK = 10_000  # rows that are scored at once
@@ -48,8 +51,9 @@ class SavedModel:
     """A fitted model, and how the columns of its table were read.
 
     ``arrays`` has the ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
-    reported; and the fitted parameters. A risk model has ``risk_*``, and can have ``term_*``. A model from private
-    updates has ``longest``, the norm to which standardised rows are clipped.
+    reported; and the fitted parameters. A risk model can have ``term_*``. With two classes it has ``risk_*``. With
+    more it has ``recalibrated``, and also ``class_*`` unless the calibration is part of its linear weights. A model
+    from private updates has ``longest``, the norm to which standardised rows are clipped.
     """
 
     reading: TableReading
@@ -57,7 +61,7 @@ class SavedModel:
 
     @property
     def calibration(self) -> Calibration | None:
-        """How scores become risks, and the threshold; None if the scores are no risks."""
+        """How the scores of two classes become risks, and the threshold; None for any other model."""
         if "risk_slope" not in self.arrays:
             return None
         return Calibration(**{one.name: self.arrays[f"risk_{one.name}"].item() for one in fields(Calibration)})
@@ -70,6 +74,8 @@ class SavedModel:
     @property
     def rule(self) -> str:
         """Says how the predicted class is chosen, and what the scores are."""
+        if "recalibrated" in self.arrays:
+            return "the class with the highest score is predicted; scores are probabilities"
         if (found := self.calibration) is None:
             return "the class with the highest score is predicted; scores are no probabilities"
         percent = f"{100 * float(f'{found.threshold:.2g}'):g} %"
@@ -83,8 +89,8 @@ class SavedModel:
     def scores(self, features: Floats) -> Floats:
         """Returns the score of each class, shape (m, K), for rows as ``TableReading.apply`` gives them. Rows sum to 1.
 
-        With a ``calibration``, a score estimates the probability of the true class. Otherwise it does not, because the
-        model was fitted to noisy labels.
+        With the method ``risk``, a score estimates the probability of the true class. Otherwise it does not, because
+        the model was fitted to noisy labels.
         """
         scores = np.zeros((len(features), len(self.reading.classes)))
         arrays, calibration, kind = self.arrays, self.calibration, str(self.arrays["kind"])
@@ -100,6 +106,9 @@ class SavedModel:
                 scores[block] = calibration.probabilities(rows @ arrays["weights"][1] + arrays["intercept"][1])
             elif calibration is not None:
                 scores[block] = calibration.probabilities(score_of_shares(scores[block, 1]))
+            elif "class_slope" in arrays:
+                of_classes = ClassCalibration(intercepts=arrays["class_intercepts"], slope=arrays["class_slope"].item())
+                scores[block] = of_classes.probabilities(scores_of_shares(scores[block]))
         return scores
 
 
@@ -117,9 +126,24 @@ def files(model: Any, noisy: NoisyReports, reading: TableReading) -> dict[str, s
     else:
         arrays |= {"mean": np.zeros(scaler.n_features_in_), "scale": np.ones(scaler.n_features_in_)}
         arrays |= {f"term_{name}": value for name, value in asdict(scaler.func).items()}
-    if hasattr(model, "calibration_"):
-        arrays |= {f"risk_{name}": value for name, value in asdict(model.calibration_).items()}
+    calibration = getattr(model, "calibration_", None)
+    if isinstance(calibration, ClassCalibration):
+        arrays |= {"recalibrated": True, **_recalibrated(arrays, calibration)}
+    elif calibration is not None:
+        arrays |= {f"risk_{name}": value for name, value in asdict(calibration).items()}
     return files_of(SavedModel(reading=reading, arrays=arrays))
+
+
+def _recalibrated(arrays: Mapping[str, Any], calibration: ClassCalibration) -> dict[str, Any]:
+    """Returns the arrays that apply a calibration. A linear model stays linear, so earlier programs can read it."""
+    has_all_classes = len(arrays["present"]) == len(calibration.intercepts)
+    if str(arrays["kind"]) == "linear" and has_all_classes:
+        return {"weights": calibration.slope * arrays["weights"], "intercept": calibration.logits(arrays["intercept"])}
+    return {
+        "version": CLASS_CALIBRATION_VERSION,
+        "class_slope": calibration.slope,
+        "class_intercepts": calibration.intercepts,
+    }
 
 
 def files_of(model: SavedModel) -> dict[str, str | bytes]:
@@ -148,7 +172,7 @@ def load(directory: str | Path) -> SavedModel:
                 raise ValueError(f"{MODEL} is larger than {MAX_BYTES >> 30} GiB")
         with np.load(folder / MODEL, allow_pickle=False) as archive:
             arrays = {name: archive[name] for name in archive.files}
-        later = max(int(arrays["version"]), reading.version) > (UPDATES_VERSION if "longest" in arrays else VERSION)
+        later = max(int(arrays["version"]), reading.version) > _latest_version(arrays)
         fits = len(arrays["mean"]) == len(reading.features) and str(arrays["kind"]) in _KINDS
         model = SavedModel(reading=reading, arrays=arrays)
         if fits and not later:  # one row shows whether the arrays fit each other
@@ -163,6 +187,13 @@ def load(directory: str | Path) -> SavedModel:
     if not fits:
         raise ConfigurationError(f"{COLUMNS} and {MODEL} in {str(directory)!r} belong to different runs", field="DIR")
     return model
+
+
+def _latest_version(arrays: Mapping[str, Array]) -> int:
+    """Returns the latest format that this program knows for a model with these arrays."""
+    if "class_slope" in arrays:
+        return CLASS_CALIBRATION_VERSION
+    return UPDATES_VERSION if "longest" in arrays else VERSION
 
 
 def _parameters(fitted: Any, noisy: NoisyReports, scaler: Any) -> dict[str, Any]:

@@ -138,11 +138,6 @@ class Study(Part, frozen=True, kw_only=True):
         _check_names([*self.features, self.label], "features and label")
         with renaming_field({"label space": "classes"}):
             LabelSpace(classes=self.classes)
-        if self.method == "risk" and len(self.classes) != 2:
-            raise ConfigurationError(
-                f"'risk' given, which needs two classes, but there are {len(self.classes)}; use 'means' or 'plain'",
-                field="method",
-            )
         if not self.start.least <= self.start.enough <= len(self.sites):
             allowed = f"start.least ({self.start.least}) to the number of sites ({len(self.sites)})"
             raise ConfigurationError(f"{self.start.enough} given; it must be {allowed}", field="start.enough")

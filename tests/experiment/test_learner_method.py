@@ -22,6 +22,7 @@ X, Y = load_breast_cancer(return_X_y=True)
 X = X[:, :6]
 QUICK = ["--engine", "population", "--seed", "0", "--quiet"]
 RISK = "learner.method=risk"
+MASKED_RISK = ["--set", "mechanism.kind=masked_counts", "--set", RISK]
 
 
 @pytest.fixture(autouse=True)
@@ -126,11 +127,9 @@ def test_the_file_for_a_deployed_learner_keeps_the_method():
     ("command", "why"),
     [
         (["run", "iris", "--set", "learner.method=best"], "'best' given"),
-        (["run", "iris", "--set", RISK], "needs two classes, but there are 3"),
-        (["compare", "iris", "--set", RISK], "needs two classes"),
-        (["measure", "iris", "--set", RISK, "--out", "m"], "needs two classes"),
-        (["learner", "iris", "--set", RISK, "--listen", "127.0.0.1:{port}"], "needs two classes"),
-        (["deploy", "compose", "iris", "--set", RISK, "--out", "d"], "needs two classes"),
+        (["run", "iris", *MASKED_RISK], "needs two classes with this mechanism, but there are 3"),
+        (["learner", "iris", *MASKED_RISK, "--listen", "127.0.0.1:{port}"], "needs two classes"),
+        (["deploy", "compose", "iris", *MASKED_RISK, "--out", "d"], "needs two classes"),
         (["run", "breast-cancer", *QUICK, "--mechanism", "cluster_rr", "--set", RISK], "cannot correct"),
         (["measure", "--mechanism", "two_stage_rr", "--set", RISK, "--out", "m"], "cannot correct"),
         (["federate", "updates.toml"], "no effect on private updates"),

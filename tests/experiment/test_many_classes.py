@@ -47,7 +47,11 @@ def weakly_penalised(features, labels):
 @pytest.mark.parametrize(
     ("given", "method"),
     [
-        ({}, "means"),
+        ({}, "risk"),
+        ({"method": "means"}, "means"),
+        ({"model": "naive_bayes", "method": "risk"}, "risk"),
+        ({"mechanism": "uniform_rr", "method": "risk"}, "risk"),
+        ({"X": None, "y": None, "data": "wine", "method": "risk"}, "risk"),
         ({"model": "naive_bayes"}, "plain"),
         ({"method": "plain"}, "plain"),
         ({"mechanism": "uniform_rr"}, "plain"),
@@ -58,7 +62,7 @@ def weakly_penalised(features, labels):
         *[({"mechanism": key, "method": "means"}, "means") for key in ("uniform_rr", "masked_counts", "cluster_rr")],
     ],
 )
-def test_means_is_the_default_for_logistic_regression_on_resampled_tables_and_works_everywhere(given, method):
+def test_risk_is_the_default_for_logistic_regression_on_resampled_tables_and_means_works_everywhere(given, method):
     result = p2p_labeldp.simulate(**{"X": X, "y": Y} | given, epsilon=2.0, seed=0).result
     assert result.learner.method == method
     assert result.accuracy.private > 0.7
@@ -79,16 +83,17 @@ def test_a_saved_model_of_means_scores_like_the_fitted_one(model):
 @pytest.mark.usefixtures("_table")
 def test_a_run_names_the_method_and_is_verified_and_predicts(capsys):
     assert main(["run", "rows.csv", "--label", "y", "--engine", "population", "--seed", "0", "--out", "out"]) == 0
-    line = f"method means: logistic regression, fitted to {MEANS}"
+    line = f"method risk: logistic regression, fitted to {MEANS}, then recalibrated"
     assert line in " ".join(capsys.readouterr().out.split())
     assert main(["verify", "out"]) == main(["predict", "out", "rows.csv"]) == main(["report", "out"]) == 0
+    assert "scores are probabilities" in capsys.readouterr().err
     assert line in Path("out/report.html").read_text(encoding="utf-8")
 
 
-def test_a_deployed_learner_of_a_table_uses_means():
+def test_a_deployed_learner_of_a_table_uses_risk():
     reading = public_round.numbers(13, user_tables.from_arrays(X, Y).label_space)
     public = public_round.of_features(config.from_mapping({"data": {"name": "rows"}}), X, reading, suggest=True)
-    assert training.chosen_method(public.prepared()) == "means"
+    assert training.chosen_method(public.prepared()) == "risk"
 
 
 @pytest.mark.slow
@@ -138,22 +143,34 @@ def test_an_uneven_table_keeps_its_balanced_accuracy(name):
 def test_compare_gives_each_mechanism_the_better_method():
     found = {
         method: {row.key: row for row in p2p_labeldp.compare(X=X, y=Y, trials=2, seed=0, method=method).rows}
-        for method in (None, "plain", "means")
+        for method in (None, "plain", "means", "risk")
     }
     usual = found[None]
     assert (usual["resampling"].method, usual["none"].method, found["means"]["none"].method) == (
-        "means",
-        "plain",
+        "risk",
+        "risk",
         "plain",
     )
     for key in ("uniform_rr", "cluster_rr", "two_stage_rr", "masked_counts"):
-        assert usual[key] == max(found["plain"][key], found["means"][key], key=lambda row: row.accuracy)
+        tried = [found[method][key] for method in ("plain", "means", "risk") if key in found[method]]
+        assert len(tried) == (3 if key == "uniform_rr" else 2)
+        assert usual[key] == max(tried, key=lambda row: row.accuracy)
     assert sum(row.method == "means" for row in usual.values()) > 1
 
 
 @pytest.mark.slow
-def test_measure_trains_a_table_with_means():
-    assert p2p_labeldp.measure(X=X, y=Y, sizes=[24], trials=100, steps=0).rows[0].learner_method == "means"
+def test_flipping_alone_and_no_privacy_get_the_terms_too():
+    rows = np.random.default_rng(0).normal(size=(600, 1))
+    labels = np.digitize(abs(rows[:, 0]), [0.45, 1.0])  # no straight line separates these classes
+    compared = {row.key: row for row in p2p_labeldp.compare(X=rows, y=labels, epsilon=3.0, trials=2, seed=0).rows}
+    for key in ("resampling", "uniform_rr", "none"):
+        assert compared[key].method == "risk"
+        assert compared[key].accuracy > 0.65
+
+
+@pytest.mark.slow
+def test_measure_trains_a_table_with_risk():
+    assert p2p_labeldp.measure(X=X, y=Y, sizes=[24], trials=100, steps=0).rows[0].learner_method == "risk"
 
 
 @pytest.mark.slow

@@ -159,7 +159,6 @@ def test_a_site_is_warned_of_a_large_delta_and_can_refuse_it(code, capsys, refus
         ({"phase_seconds": "1.5"}, "phase_seconds: 1.5 given; 1.6 or more"),
         ({"phase_seconds": "0.5"}, "phase_seconds: 0.5 given; 1.6 or more"),
         ({"added": "{ protocol = 1 }"}, "unknown field `added`"),
-        ({"method": '"risk"', "classes": '["a", "b", "c"]'}, "method: 'risk' given, which needs two classes"),
         ({"colour": "1"}, "unknown field `colour`"),
         ({"networks": '["lan"]'}, "networks: 'lan' given"),
         ({"relays": '[{ address = "http://localhost:1", id = "relay.key", run_by = "x" }]'}, "NAME.id"),

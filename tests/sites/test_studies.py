@@ -62,7 +62,7 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("changes", "method"), [({"method": '"plain"'}, "plain"), ({"classes": '["no", "yes", "maybe"]'}, "means")]
+    ("changes", "method"), [({"method": '"plain"'}, "plain"), ({"classes": '["no", "yes", "maybe"]'}, "risk")]
 )
 def test_the_learner_of_a_study_uses_and_names_its_method(changes, method, monkeypatch, capsys):
     @on_own_clock

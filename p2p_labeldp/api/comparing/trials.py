@@ -18,6 +18,7 @@ from p2p_labeldp.api.comparing.confidence_interval import interval
 from p2p_labeldp.api.comparing.difference import PairedDifference, paired
 from p2p_labeldp.api.comparing.row import Compared, Comparison
 from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.datasets.split import Split, majority, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
@@ -68,11 +69,11 @@ class _Data(NamedTuple):
 class _Trial(NamedTuple):
     """Results of one trial: for each mechanism's key a score, or the reason why it could not run.
 
-    If resampling gets the method ``means`` by default, ``on_means`` has the others' scores with that method too.
+    ``alternatives`` has a mechanism's scores with the further methods of ``_other_methods``.
     """
 
     scores: dict[str, _Score]
-    on_means: dict[str, _Score]
+    alternatives: dict[str, list[_Score]]
     refusals: dict[str, str]
     sizes: list[int]
     trained_on: int
@@ -162,8 +163,8 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
         no_privacy.KIND.key: _score(trial, partial(training.non_private_model, trial)),
         methods.MAJORITY.key: _Score(majority_accuracy, 0.5 if _has_auc(split) else None),
     }
-    refusals, on_means = {}, {}
-    tries_means = trial.config.learner.method is None and training.chosen_method(trial) == "means"
+    refusals = {}
+    alternatives: dict[str, list[_Score]] = {}
     for kind in [one for one in (*own, *kinds.table().values()) if one.key not in scores]:
         try:
             mechanism = central_mechanisms.created(kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes))
@@ -180,11 +181,20 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
         guarantees = central_mechanisms.guarantees(kind, mechanism, sizes)[0]
         score = _score(trial, partial(training.fit, released, noisy), guarantees)
         scores[kind.key] = score._replace(converged=score.converged and in_round.converged)
-        if tries_means:
-            score = _score(trial, partial(training.fit, training.with_method(released, "means"), noisy), guarantees)
-            on_means[kind.key] = score._replace(converged=score.converged and in_round.converged)
+        alternatives[kind.key] = []
+        for method in _other_methods(trial, kind):
+            score = _score(trial, partial(training.fit, training.with_method(released, method), noisy), guarantees)
+            alternatives[kind.key].append(score._replace(converged=score.converged and in_round.converged))
     trained_on, held_out = len(split.train_labels), len(split.test_labels)
-    return _Trial(scores, on_means, refusals, sizes, trained_on, held_out, split.label_space.classes)
+    return _Trial(scores, alternatives, refusals, sizes, trained_on, held_out, split.label_space.classes)
+
+
+def _other_methods(trial: PreparedRun, kind: Kind) -> list[LearnerMethod]:
+    """Returns the methods that a mechanism gets besides its default, where only resampling has ``risk`` by default."""
+    is_default = trial.config.learner.method is None
+    if not (is_default and len(trial.split.label_space) > 2 and training.has_risks(trial)):
+        return []
+    return ["means", "risk"] if kind.key == uniform_rr.KIND.key else ["means"]
 
 
 def _trained(data: _Data, trainer: DPSGD, delta: float, number: int) -> _Score:
@@ -230,20 +240,20 @@ def _trainer_rng(seed: int | None) -> np.random.Generator:
     return found
 
 
-def _better_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
-    """Returns a mechanism's scores with the method that was more accurate over all trials.
+def _best_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
+    """Returns a mechanism's scores with the method that was most accurate over all trials.
 
     The cluster means help a mechanism with much noise, and harm one with little. Choosing on the held-out rows favours
-    the other mechanisms slightly, so resampling never wins only because it was trained in a better way.
+    the other mechanisms slightly, so resampling never beats flipping alone only because it was trained in a better way.
     """
     usual = [trial.scores[kind.key] for trial in trials]
-    on_means = [trial.on_means[kind.key] for trial in trials if kind.key in trial.on_means]
-    return max(usual, on_means or usual, key=lambda scores: fmean(one.accuracy for one in scores))
+    by_method = zip(*(trial.alternatives.get(kind.key, []) for trial in trials), strict=True)
+    return max([usual, *map(list, by_method)], key=lambda scores: fmean(one.accuracy for one in scores))
 
 
 def _against_flipping(trials: Sequence[_Trial]) -> PairedDifference:
     """Pairs the scores behind two rows of the table. Whether a trial has an AUC depends only on its held-out rows."""
-    both = [_better_scores(kind, trials) for kind in (kinds.named(kinds.RESAMPLING), uniform_rr.KIND)]
+    both = [_best_scores(kind, trials) for kind in (kinds.named(kinds.RESAMPLING), uniform_rr.KIND)]
     aucs = [[one.auc for one in scores if one.auc is not None] for scores in both]
     accuracies = [[one.accuracy for one in scores] for scores in both]
     metric, (resampled, flipped) = ("auc", aucs) if aucs[0] else ("accuracy", accuracies)
@@ -251,7 +261,7 @@ def _against_flipping(trials: Sequence[_Trial]) -> PairedDifference:
 
 
 def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
-    scores = _better_scores(kind, trials)
+    scores = _best_scores(kind, trials)
     accuracies, aucs = tuple(one.accuracy for one in scores), [one.auc for one in scores if one.auc is not None]
     low, high = interval(accuracies, held_out=trials[0].held_out, trained_on=trials[0].trained_on)
     worst = _worst(scores)
