@@ -43,22 +43,22 @@ def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
 
 def features_of(rows: Rows, study: Study, decimal: str | None = None) -> npt.NDArray[np.float64]:
     """Returns the study's features, shape (n, d). Raises ``ConfigurationError`` unless each cell is in its range."""
-    return _examined(rows, study, decimal).features
+    return _encode_and_check(rows, study, decimal).features
 
 
-def _examined(rows: Rows, study: Study, decimal: str | None) -> NewRows:
+def _encode_and_check(rows: Rows, study: Study, decimal: str | None) -> NewRows:
     for name in study.features:
         check_column(name, rows, FIELD)
-    found = reading_of(study, fill_gaps=False).apply(rows, decimal=decimal)
-    if found.problems:
-        raise table_error(f"{found.problems[0]}; correct the cell")
-    for (name, feature), column in zip(study.features.items(), found.features.T, strict=True):
+    encoded = reading_of(study, fill_gaps=False).apply(rows, decimal=decimal)
+    if encoded.problems:
+        raise table_error(f"{encoded.problems[0]}; correct the cell")
+    for (name, feature), column in zip(study.features.items(), encoded.features.T, strict=True):
         low, high = feature.range
         for row in np.flatnonzero(~((low <= column) & (column <= high))):
-            given = "empty" if math.isnan(column[row]) else f"{column[row]:g}"
+            value = "empty" if math.isnan(column[row]) else f"{column[row]:g}"
             needed = f"{low:g} to {high:g} {feature.unit}".rstrip()
-            raise table_error(f"{rows.place(int(row))}: {name!r} is {given}; the study needs {needed}")
-    return found
+            raise table_error(f"{rows.place(int(row))}: {name!r} is {value}; the study needs {needed}")
+    return encoded
 
 
 def examples_of(rows: Rows, study: Study, decimal: str | None = None) -> list[Example]:
@@ -96,7 +96,7 @@ def read_examples(
         path, choices=replace(choices, classes=study.classes), label=(study.label, *study.features)
     )
     rows, about_rows = chosen_rows(whole, choices)
-    rows, unlabelled = _labelled(rows, study, choices)
+    rows, unlabelled = _keep_labelled_rows(rows, study, choices)
     about_rows += unlabelled
     if used is not None:
         with suppress(ConfigurationError):
@@ -110,17 +110,17 @@ def read_examples(
             return before
     if any(finding.open for finding in about_rows):
         raise UnsettledTable(about_rows)
-    found = _examined(rows, study, choices.decimal)
-    examples = labelled_examples(rows, study, found.features)
+    encoded = _encode_and_check(rows, study, choices.decimal)
+    examples = labelled_examples(rows, study, encoded.features)
     ranges = (
         f"{name} {column.min():.6g} to {column.max():.6g} {feature.unit}".rstrip()
-        for (name, feature), column in zip(study.features.items(), found.features.T, strict=True)
+        for (name, feature), column in zip(study.features.items(), encoded.features.T, strict=True)
     )
-    notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in (*about_rows, *found.findings)))]
+    notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in (*about_rows, *encoded.findings)))]
     return examples, [f"Values as read: {'; '.join(ranges)}.", *notes, *_disclosure_lines(rows, study, examples)]
 
 
-def _labelled(rows: Rows, study: Study, choices: Choices) -> tuple[Rows, list[Finding]]:
+def _keep_labelled_rows(rows: Rows, study: Study, choices: Choices) -> tuple[Rows, list[Finding]]:
     """Returns the rows that have a label, with a note if the user leaves out the others, and otherwise a question."""
     cells = rows.column(check_column(study.label, rows, FIELD))
     kept = labelled_rows(cells, classes=study.classes, choice=ColumnChoice())
@@ -143,7 +143,8 @@ def sent_columns(rows: Rows, study: Study) -> list[str]:
 
 def _disclosure_lines(rows: Rows, study: Study, examples: list[Example]) -> list[str]:
     """Returns what ``look`` says that the site's sent columns reveal, as notes and warnings."""
-    features, labels = np.array([one.features for one in examples]), np.array([one.label for one in examples])
+    features = np.array([example.features for example in examples])
+    labels = np.array([example.label for example in examples])
     sent = Features(source=sent_columns(rows, study), columns=list(features.T))
     revealing = disclosure_warnings.disclosures(features, tuple(study.features), labels, remedy=_REMEDY)
     warnings = [
