@@ -226,8 +226,8 @@ def direct_steps(host: Host, peer: Any, channel: Channel) -> dict[str, Step]:
 
     return {
         "answer": (lambda wanted: wire.encode(channel.call(wanted=wanted)), partial(host.handle, called)),
-        "call": (selecting, lambda _: calls._try(called)),
-        "reply": (reply, lambda given: calls._take(called, given, "", 5.0)),
+        "call": (selecting, lambda _: calls._make_try(called)),
+        "reply": (reply, lambda given: calls._on_reply(called, given, "", 5.0)),
     }
 
 
@@ -295,7 +295,7 @@ def pool_steps(peer: Any, store: Store) -> dict[str, Step]:
         peer.state = PeerState.EXCHANGING
 
     def take_pool(_: None) -> None:
-        rule._take(everyone, 5.0)
+        rule._take_pool(everyone, 5.0)
         settled(peer, store)
 
     def before_report(is_own: bool) -> stored_events.TookPool:

@@ -6,7 +6,7 @@ from p2p_labeldp.events import Reason
 from p2p_labeldp.legacy.closing_gossip import ClosingGossip
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contradiction, GetRoster, Message
-from p2p_labeldp.protocol.peer.early_phases import shown_roster
+from p2p_labeldp.protocol.peer.early_phases import reply_to_get_roster
 from p2p_labeldp.protocol.peer.state import Participant
 from p2p_labeldp.protocol.roster import open_roster
 from p2p_labeldp.protocol.timetable import open_timetable
@@ -50,7 +50,7 @@ class RosterComparison:
 
     def show(self, message: GetRoster) -> Message:
         """Replies with this peer's roster, so that another member can compare it."""
-        return shown_roster(self._peer, message)
+        return reply_to_get_roster(self._peer, message)
 
     def compare(self, envelope: bytes, now: float, *, timetable: bytes = b"") -> None:
         """Compares the roster and timetable of another member with this peer's."""

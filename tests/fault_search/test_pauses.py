@@ -79,14 +79,14 @@ def leaver_cannot_return(patch):
 
 
 def sleeper_refuses_its_roster(patch):
-    too_early = EarlyPhases._too_early
+    too_early = EarlyPhases._refusal_if_too_early
 
     def without_patience(self, message, now):
         with pytest.MonkeyPatch.context() as inner:
             inner.setattr(self, "_manifest", structs.replace(self._manifest, nonce=bytes(16)))
             return too_early(self, message, now)
 
-    patch.setattr(EarlyPhases, "_too_early", without_patience)
+    patch.setattr(EarlyPhases, "_refusal_if_too_early", without_patience)
 
 
 def peer_keeps_its_new_address_to_itself(patch):

@@ -48,10 +48,12 @@ from p2p_labeldp.runtime.retries import Retries, Try
 ALARM = "calls"
 # A peer waits for an eighth of its calls at a time. If all peers of a busy computer sent all calls at once, the last
 # ones would time out in the queue and be repeated, which makes the queue longer.
-OPEN_SHARE, LEAST_OPEN = 1 / 8, 4
+OPEN_SHARE = 1 / 8
+LEAST_OPEN = 4
 # Shares of the exchange phase after which a call is repeated if no call has a reply. A single call cannot be overtaken
 # by another one, so only silence shows that it is lost.
-SILENCE_SHARE, SINGLE_SILENCE_SHARE = 1 / 4, 1 / 8
+SILENCE_SHARE = 1 / 4
+SINGLE_SILENCE_SHARE = 1 / 8
 
 
 class Calls:
@@ -76,20 +78,25 @@ class Calls:
         randomness: Randomness,
         on_answer: Callable[[float], None],
     ) -> None:
-        self._out, self._context, self._schedule = out, context, schedule
-        self._exchange, self._roster, self._randomness = exchange, exchange.roster, randomness
+        self._out = out
+        self._context = context
+        self._schedule = schedule
+        self._exchange = exchange
+        self._roster = exchange.roster
+        self._randomness = randomness
         self._me = context.keys.peer_id
         self._keys: ChannelKeys | None = keys
+        self._on_answer = on_answer
         self.by_letter = frozenset(filter(context.writes_to, self._roster.members))
         self._places_by_letter = sum(1 << self._roster.places[member] for member in self.by_letter)
-        self._on_answer = on_answer
+
         self._channels: dict[bytes, Channel] = {}
         # Those of all members that have answered are kept, so that handling the wanted one is no slower.
         self._sealed_labels: dict[bytes, bytes] = {}
-        self._unanswered = 0
-        self._hurry: dict[bytes, Callable[[float], None]] = {}
+        self._unanswered = 0  # one bit for each place in the roster
         self._callers: set[bytes] = set()
         self._retries: Retries | None = None
+        self._hurry_call_to: dict[bytes, Callable[[float], None]] = {}
 
     @property
     def begun(self) -> bool:
@@ -99,7 +106,9 @@ class Calls:
     @property
     def reach(self) -> int:
         """All members except those that were called and have not answered. It is empty before the first call."""
-        return pool.everyone(len(self._roster.members)) & ~self._unanswered if self.begun else 0
+        if not self.begun:
+            return 0
+        return pool.everyone(len(self._roster.members)) & ~self._unanswered
 
     @property
     def complete(self) -> bool:
@@ -115,7 +124,8 @@ class Calls:
     def sealed_label(self) -> bytes:
         """The sealed label of the selected member, or as many zeros if it has not answered."""
         zeros = bytes(self._sealed_label_length)
-        return self._exchange.of_selected([self._sealed_labels.get(member, zeros) for member in self._roster.members])
+        sealed_labels = [self._sealed_labels.get(member, zeros) for member in self._roster.members]
+        return self._exchange.of_selected(sealed_labels)
 
     @property
     def holding(self) -> bool:
@@ -128,27 +138,32 @@ class Calls:
 
     def begin(self, now: float) -> None:
         """Sends the first calls. They are repeated until they have a reply, or until ``stop``."""
-        schedule, me = self._schedule, self._me
         # Every peer seals its own label now. If it waited until it needs it, a report of its own label came later.
-        self._sealed_labels[me] = self._exchange.seal(me, wanted=True)
-        self._note_answer(me, now)
+        self._sealed_labels[self._me] = self._exchange.seal(self._me, wanted=True)
+        self._publish_answer(self._me, now)
         called = self._whom_to_call()
         self._unanswered = sum(1 << self._roster.places[member] for member in called)
-        share, slowest = SILENCE_SHARE, waiting.PAUSE_SECONDS
+        self._retries = self._make_retries()
+        for member in called:
+            if member not in self.by_letter:
+                self._hurry_call_to[member] = self._retries.add(partial(self._make_try, member), now)
+
+    def _make_retries(self) -> Retries:
+        schedule = self._schedule
+        silence_share = SILENCE_SHARE
+        longest_pause = waiting.PAUSE_SECONDS
         if self._roster.roster.adversary == "curious":  # a member that is ready just in time counts on one more try
-            share, slowest = SINGLE_SILENCE_SHARE, min(slowest, schedule.between_tries - waiting.FIRST_PAUSE_SECONDS)
-        self._retries = Retries(
+            silence_share = SINGLE_SILENCE_SHARE
+            longest_pause = min(longest_pause, schedule.between_tries - waiting.FIRST_PAUSE_SECONDS)
+        return Retries(
             self._out,
             ALARM,
             beat=waiting.FIRST_PAUSE_SECONDS,
-            patience=share * (schedule.deadlines.exchange - schedule.deadlines.join),
+            patience=silence_share * (schedule.deadlines.exchange - schedule.deadlines.join),
             at_once=max(LEAST_OPEN, math.ceil(OPEN_SHARE * len(self._roster.members))),
-            slowest=max(0.0, slowest),
-            kinds=2 * schedule.is_patient,  # it polls too
+            slowest=max(0.0, longest_pause),
+            kinds=2 if schedule.is_patient else 0,  # it polls too
         )
-        for member in called:
-            if member not in self.by_letter:
-                self._hurry[member] = self._retries.add(partial(self._try, member), now)
 
     def note_progress(self, now: float) -> None:
         """Ends the long pauses between the tries of all open calls."""
@@ -163,24 +178,28 @@ class Calls:
         assert self._retries is not None
         self._retries.note_progress(now)
         for member in self._whom_to_call():
-            if member in self._sealed_labels and member not in self._callers and member not in self.by_letter:
-                self._retries.add(partial(self._try, member), now)
+            needs_answer = member in self._sealed_labels and member not in self._callers
+            if needs_answer and member not in self.by_letter:
+                self._retries.add(partial(self._make_try, member), now)
 
     def _whom_to_call(self) -> list[bytes]:
         """Returns the members to call, in order. They are the same after a restart."""
-        roster, selected = self._roster, self._exchange.selected
+        roster = self._roster
+        selected = self._exchange.selected
         assert selected is not None
         if roster.roster.adversary == "curious" and selected != self._me:
             return [selected]
         others = [member for member in roster.members if member != self._me]
-        number = len(others) if roster.roster.adversary == "malicious" else math.ceil(math.log2(len(roster.members)))
-        return probes(self._randomness, round_id=roster.roster.round_id, roster=roster.digest).sample(others, number)
+        stand_ins = math.ceil(math.log2(len(roster.members)))
+        count = len(others) if roster.roster.adversary == "malicious" else stand_ins
+        rng = probes(self._randomness, round_id=roster.roster.round_id, roster=roster.digest)
+        return rng.sample(others, count)
 
     def stop(self) -> None:
         """Stops calling. Later replies are ignored."""
         if self._retries is not None:
             self._retries.stop()
-        self._hurry.clear()
+        self._hurry_call_to.clear()
 
     def erase(self) -> None:
         """Forgets the sealed labels, the keys of the channels, and who was called."""
@@ -191,29 +210,36 @@ class Calls:
         self._callers.clear()
         self._unanswered = 0
 
-    def _channel(self, member: bytes) -> Channel:
+    def _channel_to(self, member: bytes) -> Channel:
         """Returns the channel to a member. Raises ``ProtocolError`` if it has no usable key."""
-        if (channel := self._channels.get(member)) is None:
-            if (entry := self._context.record_of(member)) is None:
-                raise MalformedMessage("the member was excluded for contradictory records")
-            assert self._keys is not None  # they are erased only with the peer's outcome
-            keys, public = self._keys, entry.content.sealing_key
-            channel = self._channels[member] = Channel(keys=keys, roster=self._roster, other=member, public=public)
+        if member in self._channels:
+            return self._channels[member]
+        entry = self._context.record_of(member)
+        if entry is None:
+            raise MalformedMessage("the member was excluded for contradictory records")
+        assert self._keys is not None  # they are erased only with the peer's outcome
+        channel = Channel(keys=self._keys, roster=self._roster, other=member, public=entry.content.sealing_key)
+        self._channels[member] = channel
         return channel
 
     def call_to(self, member: bytes) -> Call | None:
         """Returns a new call to a member, or None if the member has no usable key."""
         try:
-            return self._channel(member).call(wanted=self._exchange.wants(member))
+            return self._channel_to(member).call(wanted=self._exchange.wants(member))
         except ProtocolError:
             return None
 
-    def _try(self, member: bytes) -> Try | None:
-        entry, call = self._context.record_of(member), self.call_to(member)
-        return None if entry is None or call is None else (address_of(entry), call, partial(self._take, member))
+    def _make_try(self, member: bytes) -> Try | None:
+        entry = self._context.record_of(member)
+        call = self.call_to(member)
+        if entry is None or call is None:
+            return None
+        return address_of(entry), call, partial(self._on_reply, member)
 
-    def _take(self, member: bytes, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        if reply is None or (isinstance(reply, Refusal) and (reply.retry or reply.reason == "too_late")):
+    def _on_reply(self, member: bytes, reply: AnyMessage | None, _reason: str, now: float) -> None:
+        if reply is None:
+            return
+        if isinstance(reply, Refusal) and (reply.retry or reply.reason == "too_late"):
             return
         is_new = member not in self._sealed_labels
         if self.take_answer(member, reply, now) and is_new:
@@ -233,14 +259,16 @@ class Calls:
         if member not in self._sealed_labels:
             self._sealed_labels[member] = sealed_label
             self._unanswered &= ~(1 << self._roster.places[member])
-            self._note_answer(member, now)
+            self._publish_answer(member, now)
         return True
 
     def _sealed_label_in(self, reply: AnyMessage, member: bytes) -> bytes:
         """Returns the sealed label in a member's final reply. Raises ``ProtocolError`` if the reply is no answer."""
+        if isinstance(reply, Refusal):
+            raise MalformedMessage(reply.reason)
         if not isinstance(reply, CallReply):
-            raise MalformedMessage(reply.reason if isinstance(reply, Refusal) else f"it is a {type(reply).__name__}")
-        sealed_label = self._channel(member).open_reply(reply)
+            raise MalformedMessage(f"it is a {type(reply).__name__}")
+        sealed_label = self._channel_to(member).open_reply(reply)
         # Every reply is checked, because the reach must not show which one was wanted.
         if len(sealed_label) != self._sealed_label_length:
             raise MalformedMessage(
@@ -248,21 +276,23 @@ class Calls:
             )
         return sealed_label
 
-    def _note_answer(self, member: bytes, now: float) -> None:
+    def _publish_answer(self, member: bytes, now: float) -> None:
         if self._context.seeded and member == self._exchange.selected:
             self._out.observe(Answered(peer=self._context.name_of(member), at=now, asker=self._out.name))
             self._out.observe(Held(peer=self._out.name, at=now))
 
     def reply(self, call: Call, sender: bytes, now: float) -> Message:
         """Answers a call with a newly sealed label: the flipped one if it is wanted, otherwise 0."""
-        if (refusal := self._exchange.refusal(sender, call.roster)) is not None:
+        refusal = self._exchange.refusal(sender, call.roster)
+        if refusal is not None:
             return refusal
         try:
-            channel = self._channel(sender)
+            channel = self._channel_to(sender)
             wanted = channel.open_call(call)
         except ProtocolError as exc:
             return self._out.refusal_with("malformed", f"Call.wanted: {cause(exc)}")
         self._callers.add(sender)
-        if sender in self._hurry:  # it has its roster now, so a call to it that was too early need not wait longer
-            self._hurry[sender](now)
+        # The sender has its roster now, so a call to it that was too early need not wait longer.
+        if sender in self._hurry_call_to:
+            self._hurry_call_to[sender](now)
         return channel.reply(self._exchange.seal(sender, wanted=wanted))

@@ -45,7 +45,8 @@ class RoundKey:
 
     def __init__(self, peer_id: bytes, round_secret: bytes) -> None:
         self._key = SealingKey(derive_seed(round_secret, "channel"))
-        self.peer_id, self.sealing_public = peer_id, self._key.public
+        self.peer_id = peer_id
+        self.sealing_public = self._key.public
 
     def shared(self, public: bytes) -> bytes:
         return self._key.shared(public)
@@ -62,16 +63,21 @@ class PrivateChannel:
 
     def __init__(self, keys: ChannelKeys, other: bytes, public: bytes, *, round_id: bytes, roster: bytes) -> None:
         self._secret = keys.shared(public)
-        self._round_id, self._digest, self._me, self._other = round_id, roster, keys.peer_id, other
+        self._round_id = round_id
+        self._digest = roster
+        self._me = keys.peer_id
+        self._other = other
 
     def encrypt(self, purpose: str, content: bytes | bytearray) -> tuple[bytes, bytes]:
         """Returns a new nonce, and the content encrypted for the other party."""
         nonce = os.urandom(NONCE_BYTES)  # also in a seeded run: after a restart, a seed would repeat a key
-        return nonce, pair_masks.encrypt(self._secret, content, info=self._info(purpose, self._me, self._other, nonce))
+        info = self._info(purpose, self._me, self._other, nonce)
+        return nonce, pair_masks.encrypt(self._secret, content, info=info)
 
     def decrypt(self, purpose: str, nonce: bytes, data: bytes) -> bytes:
         """Returns what the other party has encrypted for this purpose."""
-        return pair_masks.decrypt(self._secret, data, info=self._info(purpose, self._other, self._me, nonce))
+        info = self._info(purpose, self._other, self._me, nonce)
+        return pair_masks.decrypt(self._secret, data, info=info)
 
     def _info(self, purpose: str, sender: bytes, recipient: bytes, nonce: bytes) -> bytes:
         return box_info(purpose, self._round_id, self._digest, sender, recipient, nonce)
@@ -90,7 +96,9 @@ class Channel(PrivateChannel):
 
         A peer gives the byte of ``Exchange.wants``, so that the time of this method cannot depend on it.
         """
-        return Call(self._digest, *self.encrypt("call", bytes([wanted]) if isinstance(wanted, bool) else wanted))
+        content = bytes([wanted]) if isinstance(wanted, bool) else wanted
+        nonce, ciphertext = self.encrypt("call", content)
+        return Call(self._digest, nonce, ciphertext)
 
     def open_call(self, call: Call) -> bytes:
         """Returns the byte that says whether the other member wants this peer's label, without looking at it."""
@@ -98,7 +106,8 @@ class Channel(PrivateChannel):
 
     def reply(self, sealed_label: bytes) -> CallReply:
         """Returns the reply with a label that is sealed for the learner."""
-        return CallReply(*self.encrypt("answer", sealed_label))
+        nonce, ciphertext = self.encrypt("answer", sealed_label)
+        return CallReply(nonce, ciphertext)
 
     def open_reply(self, reply: CallReply) -> bytes:
         """Returns the sealed label of the other member."""

@@ -30,13 +30,17 @@ class PeerContext:
 
     def writes_to(self, member: bytes) -> bool:
         """Whether the calls between this peer and a member are letters, because one of the two has no port."""
-        me = self.keys.peer_id
-        return bool(self.opened.manifest.mail) and member != me and not (self._has_port(me) and self._has_port(member))
+        if not self.opened.manifest.mail or member == self.keys.peer_id:
+            return False
+        return not (self.has_port and self._has_port(member))
 
     def _has_port(self, member: bytes) -> bool:
-        return (entry := self.record_of(member)) is None or has_port(entry.content.host)
+        entry = self.record_of(member)
+        return entry is None or has_port(entry.content.host)
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""
         entry = self.record_of(peer_id)
-        return entry.content.ordinal if self.is_local and entry is not None else peer_id.hex()
+        if self.is_local and entry is not None:
+            return entry.content.ordinal
+        return peer_id.hex()

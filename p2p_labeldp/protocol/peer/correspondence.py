@@ -24,17 +24,23 @@ class Correspondence:
     """Adds a peer's letters to its polls, and passes those of the replies to ``calls``. It has no timer."""
 
     def __init__(self, out: Outbox, calls: Calls, roster: OpenedRoster) -> None:
-        self._out, self._calls, self._roster = out, calls, roster
+        self._out = out
+        self._calls = calls
+        self._roster = roster
         self._unposted_calls = b""
         self._unposted_answers = b""  # to the calls of the last reply; the learner repeats a call until it has one
         self._answers: dict[int, bytes] = {}  # by the caller's place, so that a repeated call causes no work
-        self._unusable: set[int] = set()  # places whose answer was rejected
+        self._rejected_places: set[int] = set()  # places whose answer was rejected
         self._saw_malformed = False
 
     def begin(self) -> None:
         """Writes the calls. The selection must be stored by now, so that no later call can differ from these."""
-        made = {self._roster.places[member]: self._calls.call_to(member) for member in self._calls.by_letter}
-        self._unposted_calls = letters.pack({place: one.nonce + one.wanted for place, one in made.items() if one})
+        letter_by_place = {}
+        for member in self._calls.by_letter:
+            call = self._calls.call_to(member)
+            if call is not None:
+                letter_by_place[self._roster.places[member]] = call.nonce + call.wanted
+        self._unposted_calls = letters.pack(letter_by_place)
 
     @property
     def has_answers_to_post(self) -> bool:
@@ -59,28 +65,31 @@ class Correspondence:
             return
         if mail.has_calls:
             self._unposted_calls = b""
-        made = {place: self._answer(place, letter, now) for place, letter in calls.items()}
-        self._unposted_answers = letters.pack({place: answer for place, answer in made.items() if answer})
+        own_answers = {place: self._answer_call(place, letter, now) for place, letter in calls.items()}
+        self._unposted_answers = letters.pack({place: answer for place, answer in own_answers.items() if answer})
         if calling:
             for place, letter in answers.items():
                 self._take_answer(place, letter, now)
 
-    def _answer(self, place: int, letter: bytes, now: float) -> bytes | None:
+    def _answer_call(self, place: int, letter: bytes, now: float) -> bytes | None:
         member = self._roster.members[place]
         if place not in self._answers and member in self._calls.by_letter:
             call = Call(self._roster.digest, letter[:NONCE_BYTES], letter[NONCE_BYTES:])
-            if isinstance(reply := self._calls.reply(call, member, now), CallReply):
+            reply = self._calls.reply(call, member, now)
+            if isinstance(reply, CallReply):
                 self._answers[place] = reply.nonce + reply.sealed_label
         return self._answers.get(place)
 
     def _take_answer(self, place: int, letter: bytes, now: float) -> None:
         member = self._roster.members[place]
-        if member not in self._calls.by_letter or place in self._unusable:
+        if member not in self._calls.by_letter or place in self._rejected_places:
             return
-        if not self._calls.take_answer(member, CallReply(letter[:NONCE_BYTES], letter[NONCE_BYTES:]), now):
-            self._unusable.add(place)  # its slot keeps this letter, so every later reply has it too
+        reply = CallReply(letter[:NONCE_BYTES], letter[NONCE_BYTES:])
+        if not self._calls.take_answer(member, reply, now):
+            self._rejected_places.add(place)  # its slot keeps this letter, so every later reply has it too
 
     def erase(self) -> None:
         """Forgets the letters, because the peer has its outcome."""
-        self._unposted_calls = self._unposted_answers = b""
+        self._unposted_calls = b""
+        self._unposted_answers = b""
         self._answers.clear()

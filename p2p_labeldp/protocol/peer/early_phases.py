@@ -51,7 +51,8 @@ TOLD_BY = 2  # other members that must have told a peer whom they know, before i
 LEAST_SECONDS = 0.5  # a peer refuses a timetable if less of its exchange phase remains
 ASK_SECONDS = 1.0  # until the first request for the timetable, or a gossip period if that is longer
 MAX_ASK_TIMES = 16  # each further pause is twice as long, up to this multiple of the first
-ALARM, RECORD_ALARM = "timetable", "own record"
+ALARM = "timetable"
+RECORD_ALARM = "own record"
 
 
 class RosterHolder(Newcomer, Protocol):
@@ -83,7 +84,10 @@ class EarlyPhases:
         exchanging: object = None,
         comparing: object = None,
     ) -> None:
-        self._peer, self._context, self._phase, self._schedule = peer, peer.context, peer.phase, peer.schedule
+        self._peer = peer
+        self._context = peer.context
+        self._phase = peer.phase
+        self._schedule = peer.schedule
         self._manifest = peer.context.opened.manifest
         self._gossip = gossip
         self._joining = joining
@@ -97,29 +101,33 @@ class EarlyPhases:
 
         A silent request is not repeated: the learner is busy, or it fetches the record by itself.
         """
-        wanted = True
+        must_send = True
 
-        def replied(_reply: AnyMessage | None, reason: str, _now: float) -> None:
-            nonlocal wanted
-            wanted = reason == "unreachable"
+        def on_reply(_reply: AnyMessage | None, reason: str, _now: float) -> None:
+            nonlocal must_send
+            must_send = reason == "unreachable"
 
-        def make() -> Try | None:
-            nonlocal wanted
-            own = self._context.record_of(self._context.keys.peer_id)
-            if not wanted or own is None or self._phase.state is not PeerState.JOINING:
+        def make_try() -> Try | None:
+            nonlocal must_send
+            own_entry = self._context.record_of(self._context.keys.peer_id)
+            if not must_send or own_entry is None or self._phase.state is not PeerState.JOINING:
                 return None
-            wanted = False
-            return self._context.learner, Push(self._context.opened.round_id, Topic.DIRECTORY, (own.envelope,)), replied
+            must_send = False
+            push = Push(self._context.opened.round_id, Topic.DIRECTORY, (own_entry.envelope,))
+            return self._context.learner, push, on_reply
 
-        self._schedule.learner_retries(self._peer, RECORD_ALARM, now, self._schedule.deadlines.join).add(make, now)
+        retries = self._schedule.learner_retries(self._peer, RECORD_ALARM, now, self._schedule.deadlines.join)
+        retries.add(make_try, now)
 
     def note_survey(self, digest: Digest, sender: bytes, reply: Message, now: float) -> None:
         """Tells the gossip if the learner's digest shows whether this peer has all records of its cluster.
 
         Only a round with a quorum allows that, because there the learner could end gossip with the roster anyway.
         """
-        surveyed = sender == self._context.learner.peer_id and digest.root and digest.cluster == self._context.cluster
-        if surveyed and isinstance(reply, Offer) and self._manifest.quorum and self._phase.state is PeerState.JOINING:
+        if not self._manifest.quorum or self._phase.state is not PeerState.JOINING:
+            return
+        is_survey = sender == self._context.learner.peer_id and digest.root and digest.cluster == self._context.cluster
+        if is_survey and isinstance(reply, Offer):
             self._gossip.compared(now, complete=not reply.differs)
 
     def take_roster(self, message: RosterReply | Refusal, now: float) -> Message:
@@ -127,15 +135,9 @@ class EarlyPhases:
         if not self._manifest.quorum:
             return Refusal("not_for_a_peer")
         if self._peer.rule is not None and self._peer.part is not None:
-            if isinstance(message, RosterReply) and message.roster != self._peer.part.roster.envelope:
-                if len(message.roster) <= MAX_ENVELOPE_BYTES // 2:  # both must fit into one message
-                    self.on_contradiction(Contradiction(self._peer.part.roster.envelope, message.roster), now)
-                return Refusal("second_roster")
-            if isinstance(message, RosterReply) and message.timetable:  # it accepted the roster after an earlier try
-                self.take_timetable(message.timetable, now)
-            return Done()
+            return self._take_repeated_roster(message, self._peer.part.roster.envelope, now)
         if self._phase.state is PeerState.JOINING:
-            refusal = self._too_early(message, now)
+            refusal = self._refusal_if_too_early(message, now)
             if refusal is not None:
                 return refusal
             self._joining.end_early(now)
@@ -151,28 +153,41 @@ class EarlyPhases:
             self.take_timetable(message.timetable, now)
         return Refusal("refused") if self._peer.over else Done()
 
-    def _too_early(self, message: RosterReply | Refusal, now: float) -> Refusal | None:
+    def _take_repeated_roster(self, message: RosterReply | Refusal, accepted_envelope: bytes, now: float) -> Message:
+        """Handles that message for a peer that has accepted a roster already, perhaps after an earlier try."""
+        if not isinstance(message, RosterReply):
+            return Done()
+        if message.roster != accepted_envelope:
+            if len(message.roster) <= MAX_ENVELOPE_BYTES // 2:  # both must fit into one message
+                self.on_contradiction(Contradiction(accepted_envelope, message.roster), now)
+            return Refusal("second_roster")
+        if message.timetable:
+            self.take_timetable(message.timetable, now)
+        return Done()
+
+    def _refusal_if_too_early(self, message: RosterReply | Refusal, now: float) -> Refusal | None:
         """Returns why this peer does not take a roster yet, or None if it does."""
         context = self._context
         if isinstance(message, Refusal):  # a peer that knows others fetches its roster at the join deadline
             return Refusal("not_alone") if len(self._peer.directory.mates) > 1 else None
         try:
-            found = open_roster(message.roster, keys=context.keys, opened=context.opened, cluster=context.cluster)
+            roster = open_roster(message.roster, keys=context.keys, opened=context.opened, cluster=context.cluster)
         except ProtocolError:
             return None  # the join phase refuses it
-        if context.opened.clustering.count == 1 and len(found.members) < self._manifest.quorum:
+        if context.opened.clustering.count == 1 and len(roster.members) < self._manifest.quorum:
             if self._manifest.patience:  # this peer's clock may have stood still, so it waits for its own join deadline
                 return Refusal("not_yet", retry=True)
             about = "roster: signed early, and has fewer members than the quorum"
             self._peer.refuse(Reason.ROSTER_MISMATCH, about, now)
             return Refusal("refused")
-        missing = min(TOLD_BY, self._witnesses(message, len(found.members), now)) - len(self._gossip.told_by)
-        if missing > 0:
-            self._gossip.ask_members(missing, message.records, now)
+        needed_witnesses = min(TOLD_BY, self._count_witnesses(message, len(roster.members), now))
+        missing_witnesses = needed_witnesses - len(self._gossip.told_by)
+        if missing_witnesses > 0:
+            self._gossip.ask_members(missing_witnesses, message.records, now)
             return Refusal("not_yet", retry=True)
         return None
 
-    def _witnesses(self, message: RosterReply, size: int, now: float) -> int:
+    def _count_witnesses(self, message: RosterReply, size: int, now: float) -> int:
         """Returns on how many other members this peer can count to tell it whom they know.
 
         Members without a port do not gossip. The rest can be very few, so the peer must not depend on all of them.
@@ -181,7 +196,9 @@ class EarlyPhases:
             return size - 1
         self._gossip.take_records(message.records, now)
         without_port = sum(not has_port(entry.content.host) for entry in self._peer.directory.mates)
-        return (size - 1 - without_port) // 2 if without_port else size - 1
+        if not without_port:
+            return size - 1
+        return (size - 1 - without_port) // 2
 
     @property
     def _awaits_timetable(self) -> bool:
@@ -190,7 +207,8 @@ class EarlyPhases:
     def took_roster(self, now: float) -> None:
         """Called when the roster is accepted. If the round can end early, schedules a request for the timetable."""
         if self._manifest.quorum and self._awaits_timetable and now < self._manifest.deadlines.join:
-            self._pause, self._roster_at = max(ASK_SECONDS, self._schedule.period), now
+            self._pause = max(ASK_SECONDS, self._schedule.period)
+            self._roster_at = now
             self._peer.set_alarm(ALARM, now + self._pause)
 
     def on_ask(self, now: float) -> None:
@@ -199,8 +217,8 @@ class EarlyPhases:
             return
         timeout = max(ASK_SECONDS, self._schedule.period)
         self._pause = min(2 * self._pause, MAX_ASK_TIMES * timeout)
-        rest = waiting.pause_after(now - self._roster_at, kinds=self._schedule.is_patient)
-        self._peer.set_alarm(ALARM, now + max(self._pause, rest))
+        idle_pause = waiting.pause_after(now - self._roster_at, kinds=1 if self._schedule.is_patient else 0)
+        self._peer.set_alarm(ALARM, now + max(self._pause, idle_pause))
         entry = self._peer.directory.mates.any_but(self._context.keys.peer_id, self._peer.rng)
         if entry is not None:
             request = GetRoster(self._context.opened.round_id, self._context.cluster)
@@ -241,8 +259,8 @@ class EarlyPhases:
 
     def resume(self, timed: TimedBy) -> None:
         """Follows the stored timetable after a restart."""
-        keys, opened = self._context.keys, self._context.opened
-        self.follow(timed.timetable, timetable.open_timetable(timed.timetable, keys=keys, opened=opened))
+        ends = timetable.open_timetable(timed.timetable, keys=self._context.keys, opened=self._context.opened)
+        self.follow(timed.timetable, ends)
 
     def follow(self, envelope: bytes, ends: Deadlines) -> None:
         """Sets the deadlines to those of the timetable."""
@@ -251,7 +269,7 @@ class EarlyPhases:
         self.on_timetable()
 
 
-def shown_roster(peer: RosterHolder, message: GetRoster) -> Message:
+def reply_to_get_roster(peer: RosterHolder, message: GetRoster) -> Message:
     """Returns a peer's reply to a member that asks for its roster and its timetable."""
     if message.round_id != peer.context.opened.round_id:
         return Refusal("another_round")

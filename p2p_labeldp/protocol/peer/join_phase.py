@@ -53,14 +53,18 @@ class JoinPhase:
     """
 
     def __init__(self, *, peer: Newcomer, gossip: PeerGossip, accepted: Callable[[OpenedRoster, float], None]) -> None:
-        self._peer, self._context, self._phase, self._schedule = peer, peer.context, peer.phase, peer.schedule
+        self._peer = peer
+        self._context = peer.context
+        self._phase = peer.phase
+        self._schedule = peer.schedule
         self._known = peer.directory.mates  # only gossip adds records
         self._gossip = gossip
-        self._accepted = accepted
+        self._on_accepted = accepted
+
         self._pending: OpenedRoster | None = None  # signed by the learner, not yet accepted
         self._must_list: frozenset[bytes] = frozenset()
-        self._met = 1  # last published number of known members; at first, the peer knows only itself
-        self._since = {self._context.keys.peer_id: 0.0}  # when this peer first had a record of each member
+        self._published_count = 1  # of known members; at first, the peer knows only itself
+        self._known_since = {self._context.keys.peer_id: 0.0}  # when this peer first had a record of each member
         self._news_at = math.inf  # when it began to gossip, or last got a new record
 
     @property
@@ -80,9 +84,9 @@ class JoinPhase:
         self._gossip.tick_directory(now)
         if self._pending is not None:  # members that have the missing record gossip only rarely by now
             self._hurry_gossip(now, until=self._schedule.deadlines.closing)
-        rest = waiting.pause_after(now - self._news_at, kinds=2)
-        if self._schedule.is_patient and rest > self._schedule.period:
-            self._peer.set_alarm(Timer.GOSSIP, now + rest)  # it asks for its roster too
+        idle_pause = waiting.pause_after(now - self._news_at, kinds=2)
+        if self._schedule.is_patient and idle_pause > self._schedule.period:
+            self._peer.set_alarm(Timer.GOSSIP, now + idle_pause)  # it asks for its roster too
 
     def _hurry_gossip(self, now: float, *, until: float) -> None:
         self._gossip.full_pace(now, within=math.inf if self._schedule.is_patient else until - now)
@@ -90,7 +94,8 @@ class JoinPhase:
     def on_news(self, now: float) -> None:
         """Notes when new peer records arrived, and checks the roster again if it was waiting for records."""
         self._news_at = now
-        self._since.update(dict.fromkeys(self._known.signers - self._since.keys(), now))
+        for member in self._known.signers - self._known_since.keys():
+            self._known_since[member] = now
         if self._phase.state is PeerState.JOINING:
             self._publish_count(now)
         elif self._pending is not None and self._phase.state is PeerState.COMMITTING:
@@ -98,26 +103,29 @@ class JoinPhase:
 
     def _publish_count(self, now: float) -> None:
         records = len(self._known)
-        if records != self._met:
-            self._met = records
+        if records != self._published_count:
+            self._published_count = records
             self._peer.observe(Met(peer=self._peer.name, at=now, cluster=self._context.cluster, records=records))
 
     def on_snapshot(self, now: float) -> None:
         """Stores the known members, half a gossip period before the join deadline. The roster must list them all."""
-        self._gathered(frozenset(self._known.signers), now)
+        self._store_required_members(frozenset(self._known.signers), now)
 
     def end_early(self, now: float) -> None:
         """Ends the join phase when the roster arrives early. The roster must list all members that this peer knew half
         a gossip period ago."""
-        known = {member for member, since in self._since.items() if since <= now - self._schedule.period / 2}
-        self._gathered(self._must_list | known | {self._context.keys.peer_id}, now)
+        cutoff = now - self._schedule.period / 2
+        known_in_time = {member for member, since in self._known_since.items() if since <= cutoff}
+        self._store_required_members(self._must_list | known_in_time | {self._context.keys.peer_id}, now)
         for alarm in (Timer.SNAPSHOT, Timer.JOIN):
             self._peer.clear_alarm(alarm)
         self._phase.go(Transition.JOIN_DEADLINE)
 
-    def _gathered(self, must_list: frozenset[bytes], now: float) -> None:
+    def _store_required_members(self, must_list: frozenset[bytes], now: float) -> None:
         self._must_list = must_list
-        name, cluster, signers = self._peer.name, self._context.cluster, tuple(sorted(must_list))
+        name = self._peer.name
+        cluster = self._context.cluster
+        signers = tuple(sorted(must_list))
         self._peer.persist(GatheredThese(peer=name, at=now, cluster=cluster, records=len(signers), signers=signers))
 
     def resume(self, gathered: GatheredThese) -> None:
@@ -127,18 +135,21 @@ class JoinPhase:
     def on_join_deadline(self, now: float) -> None:
         """Ends the join phase, and draws the time at which to request the roster."""
         self._phase.go(Transition.JOIN_DEADLINE)
-        ends = self._schedule.deadlines
-        fetch_at = ends.join + (ends.exchange - ends.join) * ROSTER_SHARE * self._peer.rng.random()
+        deadlines = self._schedule.deadlines
+        fetch_at = deadlines.join + (deadlines.exchange - deadlines.join) * ROSTER_SHARE * self._peer.rng.random()
         self._peer.set_alarm(Timer.ROSTER, max(now, fetch_at))
 
     def on_fetch_roster(self, now: float) -> None:
         """Requests the roster from the learner."""
-        fetch = self._context.learner, GetRoster(self._context.opened.round_id, self._context.cluster), self.take_roster
+        request = GetRoster(self._context.opened.round_id, self._context.cluster)
 
-        def make() -> Try | None:
-            return fetch if self._phase.state is PeerState.COMMITTING and self._pending is None else None
+        def make_try() -> Try | None:
+            if self._phase.state is not PeerState.COMMITTING or self._pending is not None:
+                return None
+            return self._context.learner, request, self.take_roster
 
-        self._schedule.learner_retries(self._peer, "roster again", now, self.roster_deadline).add(make, now)
+        retries = self._schedule.learner_retries(self._peer, "roster again", now, self.roster_deadline)
+        retries.add(make_try, now)
 
     def on_no_roster(self, now: float) -> None:
         """Ends the round for a peer that has accepted no roster in time."""
@@ -151,7 +162,8 @@ class JoinPhase:
         """Checks a roster that the learner sent. A peer that is alone in its cluster abstains."""
         if self._phase.state is not PeerState.COMMITTING:
             return
-        context, no_roster = self._context, reply == Refusal("no_roster")
+        context = self._context
+        no_roster = reply == Refusal("no_roster")
         if no_roster and len(self._known) < 2:  # the learner signs none for a cluster of one
             self._peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)
             return
@@ -201,7 +213,7 @@ class JoinPhase:
             return  # gossip goes on for the missing records; the exchange deadline ends the wait
         if isinstance(verdict, Approval):
             self._peer.clear_alarm(Timer.GOSSIP)
-            self._accepted(pending, now)
+            self._on_accepted(pending, now)
             if not self._context.is_local:
                 self._peer.observe(check.guarantee(pending, verdict, peer=self._peer.name, now=now))
         elif verdict.reason is Reason.CLUSTER_TOO_SMALL:

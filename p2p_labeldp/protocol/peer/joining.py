@@ -47,15 +47,21 @@ class Joining:
         end: EndRound,
         end_visit: Callable[[float], None] | None,
     ) -> None:
-        context, manifest = peer.context, peer.context.opened.manifest
-        self._peer, self._own = peer, own
+        context = peer.context
+        manifest = context.opened.manifest
+        self._peer = peer
+        self._own = own
         self._contacts = tuple(contact for contact in contacts if contact.peer_id != context.keys.peer_id)
         self.is_hidden = False  # whether the peer waits for the learner to register its record
+
+        first_contacts = self._contacts
+        if not first_contacts and fan_out:
+            first_contacts = (context.learner,)  # the learner then names two members
         self.gossip = PeerGossip(
             machine=peer,
             directory=peer.directory,
             learner=context.learner.peer_id,
-            contacts=self._contacts or ((context.learner,) if fan_out else ()),  # the learner then names two members
+            contacts=first_contacts,
             enough=manifest.minimum_size,
             period=manifest.gossip_period,
             deadline=manifest.deadlines.join,
@@ -94,7 +100,8 @@ class Joining:
         def on_reply(in_time: bool, now: float) -> None:
             if in_time:
                 self.is_hidden = False
-                self._gather(now, past, is_behind=past is not None or now > began + waiting.PAUSE_SECONDS)
+                was_delayed = now > began + waiting.PAUSE_SECONDS
+                self._start_gathering(now, past, is_behind=past is not None or was_delayed)
             else:
                 self._peer.end(Outcome.LATE, None, now)
 
@@ -104,19 +111,20 @@ class Joining:
             self.is_hidden = True
             self._own.register(now, then=on_reply)
         else:
-            self._gather(now, past, is_behind=past is not None)
+            self._start_gathering(now, past, is_behind=past is not None)
 
-    def _gather(self, now: float, past: Past | None, *, is_behind: bool) -> None:
+    def _start_gathering(self, now: float, past: Past | None, *, is_behind: bool) -> None:
         """Starts the timers of joining. A peer that ``is_behind`` may have missed its roster."""
         peer = self._peer
-        join, period = peer.schedule.deadlines.join, peer.schedule.period
+        join_deadline = peer.schedule.deadlines.join
+        period = peer.schedule.period
         peer.set_alarm(Timer.GOSSIP, now + peer.rng.random() * period)
         self._own.announce(self._contacts, now)
         if past is None or past.gathered is None:
-            peer.set_alarm(Timer.SNAPSHOT, join - period / 2)
+            peer.set_alarm(Timer.SNAPSHOT, join_deadline - period / 2)
         else:
             self.phase.resume(past.gathered)
-        peer.set_alarm(Timer.JOIN, join)
+        peer.set_alarm(Timer.JOIN, join_deadline)
         self.watch.begin(now, restarted=is_behind)
 
     def on_news(self, now: float) -> None:
@@ -137,14 +145,16 @@ class Joining:
         The peer first gives the learner its own address. So of two members that move at once, one finds the other.
         """
 
-        def fetch(_in_time: bool, now: float) -> None:
+        def fetch_records(_in_time: bool, now: float) -> None:
             if self._peer.rule is not None:  # the members of a masked sum do not call each other
                 self.watch.fetch_records(self._peer.schedule, now, then=self._take_latest_records)
 
-        self._own.register(now, then=fetch)
+        self._own.register(now, then=fetch_records)
 
     def _take_latest_records(self, records: tuple[bytes, ...], now: float) -> None:
         if not records:  # the cluster is too large for one message, or the learner has an earlier version
             self.gossip.ask_members(early_phases.TOLD_BY, (), now)
-        elif self._peer.directory.absorb(records, now)[0]:
+            return
+        new_records, _ = self._peer.directory.absorb(records, now)
+        if new_records:
             self.on_news(now)

@@ -28,8 +28,11 @@ class JoiningByMail:
     def __init__(
         self, peer: Newcomer, joining: JoinPhase, *, record: bytes, end_visit: Callable[[float], None] | None
     ) -> None:
-        self._peer, self._context, self._joining = peer, peer.context, joining
-        self._record, self._end_visit = record, end_visit
+        self._peer = peer
+        self._context = peer.context
+        self._joining = joining
+        self._record = record
+        self._end_visit = end_visit
         self._is_recorded = False  # whether the learner has confirmed the record since this start
         self._began = 0.0
 
@@ -42,9 +45,11 @@ class JoiningByMail:
         if self._peer.phase.state is not PeerState.JOINING:
             return
         round_id = self._context.opened.round_id
-        request: Message = Push(round_id, Topic.DIRECTORY, (self._record,))
+        request: Message
         if self._is_recorded:
             request = GetRoster(round_id, self._context.cluster)
+        else:
+            request = Push(round_id, Topic.DIRECTORY, (self._record,))
         grown_pause = 0.0 if self._context.is_attended else waiting.pause_after(now - self._began)
         self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, grown_pause), self._ask)
         self._peer.send(self._context.learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
@@ -53,8 +58,9 @@ class JoiningByMail:
         if self._peer.phase.state is not PeerState.JOINING:
             return
         if isinstance(reply, Done):
-            is_new, self._is_recorded = not self._is_recorded, True
-            if is_new and self._end_visit is not None:
+            is_first_confirmation = not self._is_recorded
+            self._is_recorded = True
+            if is_first_confirmation and self._end_visit is not None:
                 self._ask(now)
         elif reply == Refusal("not_yet", retry=True) and self._is_recorded and self._end_visit is not None:
             self._peer.clear_alarm(ALARM)

@@ -21,6 +21,7 @@ A budget applies to the first release too, so the order of the releases does not
 from collections.abc import Iterable
 from dataclasses import dataclass
 from decimal import Decimal
+from itertools import chain
 
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.errors import LabelAlreadyReleased
@@ -65,16 +66,18 @@ class Ledger:
 
     def before(self, round_id: bytes) -> "Ledger":
         """Returns the ledger as it was when the peer joined its last round, which has this id."""
-        earlier = (one for releases in self._releases.values() for one in releases if one.round_id != round_id.hex())
+        all_releases = chain.from_iterable(self._releases.values())
+        earlier = [release for release in all_releases if release.round_id != round_id.hex()]
         return Ledger(earlier, another_roster=self._another_roster, budget=self._budget)
 
     def against_round(self, label_id: str, *, round_id: bytes, label_space: str) -> str | None:
         """Returns why the label cannot be released in this round, or None. ``label_space`` is a digest."""
-        if (why := self._against_label_space(label_id, label_space)) is not None:
+        why = self._against_label_space(label_id, label_space)
+        if why is not None:
             return why
-        if self._sums(label_id) and self._budget is None:
+        if self._sums_of(label_id) and self._budget is None:
             return f"label spent: {label_id[:64]!r} was released in a masked sum"
-        if self._another_roster or all(r.round_id == round_id.hex() for r in self._of(label_id)):
+        if self._another_roster or all(release.round_id == round_id.hex() for release in self._flips_of(label_id)):
             return None
         return f"label spent: {label_id[:64]!r} was released in another round"
 
@@ -86,7 +89,7 @@ class Ledger:
         The budget needs the number of classes. Without ``num_classes``, only a first flip after a sum is checked.
         """
         place = (round_id.hex(), roster.hex())
-        for earlier in self._of(label_id):
+        for earlier in self._flips_of(label_id):
             if earlier.flip_probability != flip_probability:
                 return (
                     f"label spent: {label_id[:64]!r} was released at flip probability {earlier.flip_probability!r},"
@@ -94,13 +97,14 @@ class Ledger:
                 )
             if (earlier.round_id, earlier.roster) != place and not self._another_roster:
                 return f"label spent: {label_id[:64]!r} was released in another roster"
-        sums, flips = self._sums(label_id), self._of(label_id)
+        sums = self._sums_of(label_id)
+        flips = self._flips_of(label_id)
         if sums and not flips:
             num_classes = sums[0].num_classes
         elif num_classes is None or self._budget is None:
             return None
-        more = 0.0 if flips else local_epsilon(flip_probability, num_classes)
-        return self._against_budget(label_id, more, num_classes)
+        added_epsilon = 0.0 if flips else local_epsilon(flip_probability, num_classes)
+        return self._against_budget(label_id, added_epsilon, num_classes)
 
     def against_sum(
         self, label_id: str, *, round_id: bytes, epsilon: float, label_space: str, num_classes: int
@@ -110,26 +114,29 @@ class Ledger:
         A peer never joins the same round of sums again, with any label or budget. It could confirm a second list of
         summed members, which could let the learner unmask a vector.
         """
-        if any(old.round_id == round_id.hex() for label in self._releases for old in self._sums(label)):
+        all_sums = chain.from_iterable(map(self._sums_of, self._releases))
+        if any(release.round_id == round_id.hex() for release in all_sums):
             return "label spent: this peer was in a masked sum of the same round"
         return self._against_label_space(label_id, label_space) or self._against_budget(label_id, epsilon, num_classes)
 
     def spent(self, label_id: str, *, num_classes: int, flip_probability: float | None = None) -> Spent:
         """Returns the guarantee of all releases of the label. ``flip_probability`` adds one that is not recorded."""
-        sums, flips = self._sums(label_id), [release.flip_probability for release in self._of(label_id)]
+        sums = self._sums_of(label_id)
+        flips = [release.flip_probability for release in self._flips_of(label_id)]
         if flip_probability is not None:
             flips.append(flip_probability)
-        flipped = [local_epsilon(flip, num_classes) for flip in flips[:1]]  # all rosters get the same flipped label
+        # All rosters get the same flipped label, so only the first flip counts.
+        flip_epsilons = [local_epsilon(flip, num_classes) for flip in flips[:1]]
         return Spent(
             releases=len(sums) + len(flips),
-            epsilon=total(*flipped, *(release.epsilon for release in sums)),
-            local_epsilon=total(*flipped, *map(_local_epsilon_of, sums)),
+            epsilon=total(*flip_epsilons, *(release.epsilon for release in sums)),
+            local_epsilon=total(*flip_epsilons, *map(_local_epsilon_of, sums)),
         )
 
     def holds(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in this roster."""
         place = (round_id.hex(), roster.hex())
-        return any((r.round_id, r.roster) == place for r in self._of(label_id))
+        return any((release.round_id, release.roster) == place for release in self._flips_of(label_id))
 
     def has_roster(self, roster: bytes) -> bool:
         """Whether any label of this peer was released in the roster with this digest."""
@@ -138,7 +145,7 @@ class Ledger:
     def elsewhere(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in any other roster."""
         place = (round_id.hex(), roster.hex())
-        return any((r.round_id, r.roster) != place for r in self._of(label_id))
+        return any((release.round_id, release.roster) != place for release in self._flips_of(label_id))
 
     def rounds(self, label_id: str) -> set[str]:
         """Returns the ids (hex) of the rounds in which the label was released."""
@@ -146,12 +153,12 @@ class Ledger:
 
     def flipped(self, label_id: str) -> int | None:
         """Returns the released value of the label, which is used again instead of a new flip; None if there is none."""
-        releases = self._of(label_id)
+        releases = self._flips_of(label_id)
         return releases[0].flipped_label if releases else None
 
     def flip_probability(self, label_id: str) -> float | None:
         """Returns the flip probability at which the label was released; None if it has no flipped value."""
-        releases = self._of(label_id)
+        releases = self._flips_of(label_id)
         return releases[0].flip_probability if releases else None
 
     def is_within_budget(self, spent: Spent) -> bool:
@@ -166,39 +173,43 @@ class Ledger:
         """
         if isinstance(release, Summed):
             return self._enter_sum(release)
-        at = {"round_id": bytes.fromhex(release.round_id), "roster": bytes.fromhex(release.roster)}
-        why = self._against_label_space(release.label_id, release.label_space) or self.against_roster(
-            release.label_id, flip_probability=release.flip_probability, num_classes=None, **at
-        )
+        place = {"round_id": bytes.fromhex(release.round_id), "roster": bytes.fromhex(release.roster)}
+        why = self._against_label_space(release.label_id, release.label_space)
+        if why is None:
+            why = self.against_roster(
+                release.label_id, flip_probability=release.flip_probability, num_classes=None, **place
+            )
         if why is not None:
             raise LabelAlreadyReleased(why)
         if self.flipped(release.label_id) not in (None, release.flipped_label):
             raise LabelAlreadyReleased(f"label spent: {release.label_id[:64]!r} was released as another value")
-        if self.holds(release.label_id, **at):
+        if self.holds(release.label_id, **place):
             return False
         self._releases.setdefault(release.label_id, []).append(release)
         return True
 
-    def _enter_sum(self, new: Summed) -> bool:
-        if any((old.round_id, old.roster) == (new.round_id, new.roster) for old in self._sums(new.label_id)):
+    def _enter_sum(self, release: Summed) -> bool:
+        place = (release.round_id, release.roster)
+        if any((earlier.round_id, earlier.roster) == place for earlier in self._sums_of(release.label_id)):
             return False
         why = self.against_sum(
-            new.label_id,
-            round_id=bytes.fromhex(new.round_id),
-            epsilon=new.epsilon,
-            label_space=new.label_space,
-            num_classes=new.num_classes,
+            release.label_id,
+            round_id=bytes.fromhex(release.round_id),
+            epsilon=release.epsilon,
+            label_space=release.label_space,
+            num_classes=release.num_classes,
         )
         if why is not None:
             raise LabelAlreadyReleased(why)
-        self._releases.setdefault(new.label_id, []).append(new)
+        self._releases.setdefault(release.label_id, []).append(release)
         return True
 
     def _against_budget(self, label_id: str, epsilon: float, num_classes: int) -> str | None:
         spent = self.spent(label_id, num_classes=num_classes)
         if self._budget is None:
             return f"label spent: {label_id[:64]!r} was released in another round" if spent.releases else None
-        if (in_all := total(spent.epsilon, epsilon)) <= self._budget:
+        in_all = total(spent.epsilon, epsilon)
+        if in_all <= self._budget:
             return None
         return f"label budget: {label_id[:64]!r} would have epsilon {in_all:.6g} in all, above {self._budget:g}"
 
@@ -207,10 +218,10 @@ class Ledger:
             return None
         return f"label spent: {label_id[:64]!r} was released in another label space"
 
-    def _of(self, label_id: str) -> list[Flipped]:
+    def _flips_of(self, label_id: str) -> list[Flipped]:
         return [release for release in self._releases.get(label_id, []) if isinstance(release, Flipped)]
 
-    def _sums(self, label_id: str) -> list[Summed]:
+    def _sums_of(self, label_id: str) -> list[Summed]:
         return [release for release in self._releases.get(label_id, []) if isinstance(release, Summed)]
 
 

@@ -26,7 +26,8 @@ from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND
 from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import WAIT_SECONDS, Retries, Try, is_final
 
-_REGISTER_ALARM, _ANNOUNCE_ALARM = "register", "announce"
+_REGISTER_ALARM = "register"
+_ANNOUNCE_ALARM = "announce"
 _AGAIN_SECONDS = 1.0  # after a learner that is down or starting has refused the record
 
 
@@ -47,7 +48,8 @@ class OwnRecord:
     def __init__(
         self, peer: RecordOwner, address: Address, *, sealing_key: bytes, sequence: int, ordinal: int, enrolment: bytes
     ) -> None:
-        self._context = context = peer.context
+        context = peer.context
+        self._context = context
         self.content = PeerRecord(
             round_id=context.opened.round_id,
             cluster=context.cluster,
@@ -70,7 +72,9 @@ class OwnRecord:
 
     def store(self, now: float) -> None:
         """Stores the data of the record before it is sent. From now on, the peer can resume the round."""
-        peer, context, record = self._peer, self._context, self.content
+        peer = self._peer
+        context = self._context
+        record = self.content
         peer.persist(
             JoinedAs(
                 peer=peer.name,
@@ -95,13 +99,16 @@ class OwnRecord:
         after silence therefore grow to two minutes; with half a minute, 455 peers kept a slow learner busy for an hour.
         If the record was lost, the learner also fetches it by itself.
         """
-        began, silence, self._on_registered = now, MAX_SECONDS_A_SEND, then
+        began = now
+        silence = MAX_SECONDS_A_SEND
+        self._on_registered = then
 
         def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
             if is_final(reply):
                 self.confirm(now, in_time=reply != Refusal("too_late"))
             elif reason != "timeout":
-                self._peer.hasten_alarm(_REGISTER_ALARM, now + max(_AGAIN_SECONDS, waiting.pause_after(now - began)))
+                pause = max(_AGAIN_SECONDS, waiting.pause_after(now - began))
+                self._peer.hasten_alarm(_REGISTER_ALARM, now + pause)
 
         def send(now: float) -> None:
             nonlocal silence
@@ -113,27 +120,40 @@ class OwnRecord:
 
     def confirm(self, now: float, *, in_time: bool = True) -> None:
         """Ends the registration, if one is open, because the learner has shown whether it has the record."""
-        then, self._on_registered = self._on_registered, None
+        on_registered = self._on_registered
+        self._on_registered = None
         self._peer.clear_alarm(_REGISTER_ALARM)
-        if then is not None and not self._peer.over:
-            then(in_time, now)
+        if on_registered is not None and not self._peer.over:
+            on_registered(in_time, now)
 
     def announce(self, others: Iterable[Address], now: float) -> None:
         """If the peer has moved, sends the record to each of ``others`` that has not been sent it."""
         if not self.moved:
             return
-        self._announcements = self._announcements or self._new_announcements()
+        if self._announcements is None:
+            self._announcements = self._make_retries()
         for address in others:
             if address.peer_id not in self._announced_to and has_port(address.host):
                 self._announced_to.add(address.peer_id)
-                self._announcements.add(partial(self._announcement, address), now)
+                self._announcements.add(partial(self._make_announcement_try, address), now)
 
-    def _new_announcements(self) -> Retries:
-        beat, slowest, kinds = waiting.FIRST_PAUSE_SECONDS, waiting.PAUSE_SECONDS, 2 * self._peer.schedule.is_patient
-        return Retries(self._peer, _ANNOUNCE_ALARM, beat=beat, patience=slowest, slowest=slowest, kinds=kinds)
+    def _make_retries(self) -> Retries:
+        return Retries(
+            self._peer,
+            _ANNOUNCE_ALARM,
+            beat=waiting.FIRST_PAUSE_SECONDS,
+            patience=waiting.PAUSE_SECONDS,
+            slowest=waiting.PAUSE_SECONDS,
+            kinds=2 if self._peer.schedule.is_patient else 0,
+        )
 
-    def _announcement(self, to: Address) -> Try | None:
+    def _make_announcement_try(self, to: Address) -> Try | None:
         """Returns the next try, unless it is of no more use. The recipient can have moved too."""
-        entry, state = self._context.record_of(to.peer_id), self._peer.phase.state
-        is_needed = state in (PeerState.JOINING, PeerState.COMMITTING) or (state is PeerState.EXCHANGING and entry)
-        return (to if entry is None else address_of(entry), self._push, lambda *_: None) if is_needed else None
+        entry = self._context.record_of(to.peer_id)
+        state = self._peer.phase.state
+        awaits_roster = state in (PeerState.JOINING, PeerState.COMMITTING)
+        exchanges_with_recipient = state is PeerState.EXCHANGING and entry is not None
+        if not (awaits_roster or exchanges_with_recipient):
+            return None
+        address = to if entry is None else address_of(entry)
+        return address, self._push, lambda *_: None

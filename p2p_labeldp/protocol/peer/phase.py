@@ -44,6 +44,8 @@ class Transition(StrEnum):
     EXCHANGE_DEADLINE = "exchange deadline"
     POOL_TAKEN = "pool taken"
     MAY_REPORT = "may report"
+    RESTART_WITH_ROSTER = "restart with a roster"
+    RESTART_WITH_OUTCOME = "restart with an outcome"
     OUTCOME = "outcome"
 
 
@@ -68,6 +70,9 @@ TRANSITIONS: dict[tuple[PeerState, str], PeerState] = {
     (PeerState.EXCHANGING, Transition.EXCHANGE_DEADLINE): PeerState.CLOSING,
     (PeerState.EXCHANGING, Transition.POOL_TAKEN): PeerState.CLOSING,
     (PeerState.CLOSING, Transition.MAY_REPORT): PeerState.REPORTING,
+    # A restarted peer begins in JOINING too, and skips the steps that it has stored.
+    (PeerState.JOINING, Transition.RESTART_WITH_ROSTER): PeerState.EXCHANGING,
+    (PeerState.JOINING, Transition.RESTART_WITH_OUTCOME): PeerState.ENDED,
     **{(state, Transition.OUTCOME): PeerState.ENDED for state in PeerState if state is not PeerState.ENDED},
 }
 

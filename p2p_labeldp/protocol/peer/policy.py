@@ -124,20 +124,25 @@ class Policy:
 
     def against_manifest(self, opened: OpenedManifest) -> str | None:
         """Returns why the peer does not join this round, or None if it can."""
-        theirs = opened.label_space.classes
+        announced_classes = opened.label_space.classes
         if self.learner is not None and opened.learner != self.learner:
             return f"policy: learner {opened.learner.hex()} instead of {self.learner.hex()}"
-        if self.classes is not None and theirs != self.classes:
-            return _difference(theirs, self.classes)
+        if self.classes is not None and announced_classes != self.classes:
+            return _describe_class_difference(announced_classes, self.classes)
         if opened.manifest.minimum_size < self.minimum_size:
             return f"policy: minimum size {opened.manifest.minimum_size} below {self.minimum_size}"
         if opened.manifest.enrolment_key != self.enrolment_key:
             return f"policy: {described(opened.manifest.enrolment_key)} instead of {described(self.enrolment_key)}"
-        if self.mechanism not in (None, announced := MECHANISMS[opened.manifest.masking is not None]):
-            return f"policy: mechanism {announced} instead of {self.mechanism}"
-        ends, least = opened.manifest.deadlines, self.least_exchange_seconds
-        if not opened.manifest.study and opened.manifest.masking is None and exchange_is_shorter(ends, least):
-            return f"policy: exchange.deadlines.exchange {ends.exchange - ends.join:g} s, below {least:g} s"
+        is_masked_sum = opened.manifest.masking is not None
+        mechanism = "masked_counts" if is_masked_sum else "resampling"
+        if self.mechanism not in (None, mechanism):
+            return f"policy: mechanism {mechanism} instead of {self.mechanism}"
+        deadlines = opened.manifest.deadlines
+        shortest = self.least_exchange_seconds
+        is_deployed_resampling = not opened.manifest.study and not is_masked_sum
+        if is_deployed_resampling and exchange_is_shorter(deadlines, shortest):
+            seconds = deadlines.exchange - deadlines.join
+            return f"policy: exchange.deadlines.exchange {seconds:g} s, below {shortest:g} s"
         return None
 
     def against_roster(
@@ -176,12 +181,13 @@ class Policy:
         unmask this peer's vector. Then only the peer's own share of the noise protects it, so the local epsilon
         applies.
         """
-        local = masked_sums.local_epsilon(mechanism, group)
-        together = mechanism.epsilon if (self.colluders or 0) <= group.colluders else local
+        local_epsilon = masked_sums.local_epsilon(mechanism, group)
+        tolerates_colluders = (self.colluders or 0) <= group.colluders
+        epsilon_with_colluders = mechanism.epsilon if tolerates_colluders else local_epsilon
         for name, value, limit in (
             ("epsilon", mechanism.epsilon, self.epsilon),
-            ("local epsilon", local, self.local_epsilon),
-            (f"epsilon with {self.colluders} colluding members", together, self.colluder_epsilon),
+            ("local epsilon", local_epsilon, self.local_epsilon),
+            (f"epsilon with {self.colluders} colluding members", epsilon_with_colluders, self.colluder_epsilon),
         ):
             if limit is not None and value > limit:
                 return f"policy: {name} {value:.6g} above {limit:g}"
@@ -196,7 +202,8 @@ def check_delta(limit: float | None, *, field: str) -> None:
 
 def disagreement(opened: OpenedManifest, *, policy: Policy, dimension: int, study: bool) -> str | None:
     """Returns why a peer does not join a round with this manifest, or None if it can. Does not use the label."""
-    if (about := policy.against_manifest(opened)) is not None:
+    about = policy.against_manifest(opened)
+    if about is not None:
         return about
     if opened.manifest.study != study:
         kinds = {True: "local run", False: "deployment"}
@@ -206,7 +213,7 @@ def disagreement(opened: OpenedManifest, *, policy: Policy, dimension: int, stud
     return None
 
 
-def _difference(theirs: tuple[str, ...], ours: tuple[str, ...]) -> str:
+def _describe_class_difference(theirs: tuple[str, ...], ours: tuple[str, ...]) -> str:
     if len(theirs) != len(ours):
         return f"policy: a label space of {len(theirs)} classes instead of {len(ours)}"
     index = next(i for i in range(len(ours)) if theirs[i] != ours[i])
@@ -225,29 +232,41 @@ def _against_roster(
 ) -> str | None:
     if size < policy.minimum_size:
         return f"policy: {size} members, below {policy.minimum_size}"
-    if policy.delta is not None and (delta := planning.roster_delta(size)) > policy.delta:
-        return f"policy: delta {delta:.6g} above {policy.delta:g}, because the roster has only {size} members"
-    local = randomized_response.local_epsilon(flip_probability, num_classes)
-    if policy.local_epsilon is not None and local > policy.local_epsilon:
-        return f"policy: local epsilon {local:.6g} above {policy.local_epsilon:g}"
+    if policy.delta is not None:
+        delta = planning.roster_delta(size)
+        if delta > policy.delta:
+            return f"policy: delta {delta:.6g} above {policy.delta:g}, because the roster has only {size} members"
+    local_epsilon = randomized_response.local_epsilon(flip_probability, num_classes)
+    if policy.local_epsilon is not None and local_epsilon > policy.local_epsilon:
+        return f"policy: local epsilon {local_epsilon:.6g} above {policy.local_epsilon:g}"
     colluders = policy.colluders or 0
     with_colluders = f"epsilon with {counted(colluders, 'colluding member')}"
-    views = ((policy.epsilon, 0, "epsilon"), (policy.colluder_epsilon, colluders, with_colluders))
-    for limit, colluding, name in views:
-        if limit is None or local <= limit:
+    limits = ((policy.epsilon, 0, "epsilon"), (policy.colluder_epsilon, colluders, with_colluders))
+    for limit, colluding, name in limits:
+        if limit is None or local_epsilon <= limit:
             continue
         if again:
-            return f"policy: {name} {local:.6g} above {limit:g}, because the label was released in another roster"
+            return (
+                f"policy: {name} {local_epsilon:.6g} above {limit:g}, because the label was released in another roster"
+            )
         if adversary != "malicious" and not policy.trust_learner:
             return (
-                f"policy: {name} {local:.6g} above {limit:g}, because this roster has only its local epsilon if the"
-                " learner breaks the protocol; ask for exchange.adversary=malicious, or give --trust-learner"
+                f"policy: {name} {local_epsilon:.6g} above {limit:g}, because this roster has only its local epsilon"
+                " if the learner breaks the protocol; ask for exchange.adversary=malicious, or give --trust-learner"
             )
         if colluding >= size:
             return f"policy: {name} above {limit:g}, because the roster has only {size} members"
         delta = planning.roster_delta(size)
-        roster = size, holding_minimum, flip_probability
-        rule = Rule.of(adversary)
-        if not planning.roster_fits(*roster, limit, delta, colluders=colluding, num_classes=num_classes, rule=rule):
+        meets_limit = planning.roster_fits(
+            size,
+            holding_minimum,
+            flip_probability,
+            limit,
+            delta,
+            colluders=colluding,
+            num_classes=num_classes,
+            rule=Rule.of(adversary),
+        )
+        if not meets_limit:
             return f"policy: {name} above {limit:g} at delta {delta:.6g}"
     return None

@@ -50,16 +50,24 @@ class Polls:
         on_return: Callable[[float], None] = lambda _now: None,
         first_pause: float = FIRST_PAUSE_SECONDS,
     ) -> None:
-        self._out, self._learner, self._reply_seconds = out, learner, reply_seconds
+        self._out = out
+        self._learner = learner
+        self._reply_seconds = reply_seconds
         self._request = request
         self._on_reply = on_reply
-        self._kinds, self._on_return = kinds, on_return
-        fitting = (ends.report - ends.closing) / waiting.POLLS_LEFT
-        self._longest = max(first_pause, min(waiting.PAUSE_SECONDS, fitting))
-        self._pause = self._first_pause = first_pause
+        self._kinds = kinds
+        self._on_return = on_return
+
+        # The pauses between polls
+        pause_that_fits = (ends.report - ends.closing) / waiting.POLLS_LEFT
+        self._longest_pause = max(first_pause, min(waiting.PAUSE_SECONDS, pause_that_fits))
+        self._first_pause = first_pause
+        self._pause = first_pause
         self._asked_pause = 0.0  # by the learner
         self._silence = 0.0  # until the last poll is repeated, if it has no reply
-        self._latest: GetPool | None = None
+
+        # What has happened so far
+        self._latest_poll: GetPool | None = None
         self.confirmed: GetPool | None = None
         self._stopped = False
         self._progress_at = 0.0
@@ -67,27 +75,30 @@ class Polls:
 
     def begin(self, now: float) -> None:
         """Sends the first poll after a pause."""
-        self._progress_at = self._reply_due = now
+        self._progress_at = now
+        self._reply_due = now
         self._out.set_alarm(ALARM, now + max(self._pause, self._reply_seconds()), self._send)
 
     def at_once(self, now: float) -> None:
         """Polls now, and starts the pauses again."""
-        self._pause, self._progress_at = self._first_pause, now
+        self._pause = self._first_pause
+        self._progress_at = now
         self._reply_due = min(self._reply_due, now)
         self._send(now)
 
     def soon(self, now: float) -> None:
         """Polls after the shortest pause, because other members wait for this peer's letters."""
-        self._pause, self._progress_at = self._first_pause, now
+        self._pause = self._first_pause
+        self._progress_at = now
         self._out.hasten_alarm(ALARM, now + max(self._first_pause, self._asked_pause))
 
     def note_progress(self, now: float) -> None:
         """Ends a grown pause, because the peer has news that can wait for the next usual poll."""
-        if self._rest(now):
-            self._out.hasten_alarm(ALARM, now + max(self._longest, self._asked_pause))
+        if self._idle_pause(now):
+            self._out.hasten_alarm(ALARM, now + max(self._longest_pause, self._asked_pause))
         self._progress_at = now
 
-    def _rest(self, now: float) -> float:
+    def _idle_pause(self, now: float) -> float:
         return waiting.pause_after(now - self._progress_at, kinds=self._kinds())
 
     def stop(self) -> None:
@@ -96,28 +107,40 @@ class Polls:
         self._out.clear_alarm(ALARM)
 
     def _send(self, now: float) -> None:
-        grown = min(GROWTH * self._silence, max(waiting.PAUSE_SECONDS, self._asked_pause))
-        self._silence = max(LEAST_SILENCE_SECONDS, grown, min(OVERDUE * self._reply_seconds(), WAIT_SECONDS))
-        self._out.set_alarm(ALARM, now + max(self._silence, self._rest(now)), self._send)
-        self._latest = poll = self._request()
+        grown_silence = min(GROWTH * self._silence, max(waiting.PAUSE_SECONDS, self._asked_pause))
+        overdue_after = min(OVERDUE * self._reply_seconds(), WAIT_SECONDS)
+        self._silence = max(LEAST_SILENCE_SECONDS, grown_silence, overdue_after)
+        self._out.set_alarm(ALARM, now + max(self._silence, self._idle_pause(now)), self._send)
+        poll = self._request()
+        self._latest_poll = poll
         self.confirmed = None
-        self._out.send(self._learner, poll, partial(self._take, poll), now, now + WAIT_SECONDS, WAIT_SECONDS)
+        self._out.send(self._learner, poll, partial(self._take_reply, poll), now, now + WAIT_SECONDS, WAIT_SECONDS)
 
-    def _take(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
+    def _take_reply(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self._stopped:
             return
-        if isinstance(reply, PoolReply) and self._kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
-            self._progress_at = self._reply_due = now
-            self._on_return(now)
-        if isinstance(reply, PoolReply) and poll != self._latest:
-            # This reply does not show that the learner has the newer poll, so it must not start a long pause.
-            self._out.hasten_alarm(ALARM, now + max(LEAST_SILENCE_SECONDS, self._silence))
-            self._on_reply(reply, now)
-        elif isinstance(reply, PoolReply):
-            self._asked_pause, self._silence, self.confirmed = reply.pause, 0.0, poll
-            self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), self._rest(now))
-            self._out.set_alarm(ALARM, self._reply_due)
-            self._pause = min(2 * self._pause, self._longest)
+        if isinstance(reply, PoolReply):
+            self._notice_return(now)
+            self._schedule_next_poll(poll, reply, now)
             self._on_reply(reply, now)
         elif isinstance(reply, Refusal) and not reply.retry:
             self._on_reply(reply, now)
+
+    def _notice_return(self, now: float) -> None:
+        """Calls ``on_return`` if a reply of a patient round ends a long gap."""
+        if self._kinds() and now > self._reply_due + waiting.QUIET_SECONDS:
+            self._progress_at = now
+            self._reply_due = now
+            self._on_return(now)
+
+    def _schedule_next_poll(self, poll: GetPool, reply: PoolReply, now: float) -> None:
+        if poll != self._latest_poll:
+            # This reply does not show that the learner has the newer poll, so it must not start a long pause.
+            self._out.hasten_alarm(ALARM, now + max(LEAST_SILENCE_SECONDS, self._silence))
+            return
+        self._asked_pause = reply.pause
+        self._silence = 0.0
+        self.confirmed = poll
+        self._reply_due = now + max(self._pause, reply.pause, self._reply_seconds(), self._idle_pause(now))
+        self._out.set_alarm(ALARM, self._reply_due)
+        self._pause = min(2 * self._pause, self._longest_pause)

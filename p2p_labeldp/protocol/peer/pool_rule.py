@@ -6,7 +6,7 @@ Against a malicious learner, an undisturbed round goes like this:
 1. The peer flips its label, selects a member, and stores both (``begin``). From now on its label counts as released.
 2. It calls all other members (``calls``), and answers their calls.
 3. Meanwhile it asks the learner for the pool again and again. Each of these *polls* says whom it has reached so far.
-4. A reply brings the pool. The peer stores it and stops calling (``_take``). Its next polls carry its endorsement.
+4. A reply brings the pool. The peer stores it and stops calling (``_take_pool``). Its next polls carry its endorsement.
 5. A later reply brings the certificate, which clears the peer (``_on_cleared``). The peer now sends its report, or
    tells the learner that it abstains.
 
@@ -69,7 +69,8 @@ from p2p_labeldp.runtime.retries import is_final
 
 # Parts of the exchange phase in which peers begin to call against a curious learner. Without a timetable, the members
 # fetch their rosters in its first half. A timetable is signed when they have them.
-CALL_SHARES, TIMED_CALL_SHARES = (0.5, 0.75), (0.0, 0.25)
+CALL_SHARES = (0.5, 0.75)
+TIMED_CALL_SHARES = (0.0, 0.25)
 # Shortest pause between polls that carry letters. Each step then needs a poll of every other member, so a peer that
 # asked as often as usual would mostly ask in vain.
 LETTER_PAUSE_SECONDS = 1.0
@@ -115,10 +116,20 @@ class PoolRule:
         channel_keys: ChannelKeys | None = None,
         end_visit: Callable[[float], None] | None = None,
     ) -> None:
-        self._out, self._context, self._schedule, self._phase = out, context, schedule, phase
-        self._rng, self._spend, self._end, self._end_visit = rng, spend, end, end_visit
-        self.exchange, self.roster = exchange, exchange.roster
-        self._size, self._malicious = len(self.roster.members), self.roster.roster.adversary == "malicious"
+        self._out = out
+        self._context = context
+        self._schedule = schedule
+        self._phase = phase
+        self._rng = rng
+        self._spend = spend
+        self._end = end
+        self._end_visit = end_visit
+        self.exchange = exchange
+        self.roster = exchange.roster
+        self._size = len(self.roster.members)
+        self._against_malicious = self.roster.roster.adversary == "malicious"
+
+        # The parts
         keys = channel_keys or cast(MemberKeys, context.keys)
         self.calls = Calls(
             out, context, schedule, exchange=exchange, keys=keys, randomness=randomness, on_answer=self._on_answer
@@ -130,18 +141,21 @@ class PoolRule:
             context.learner,
             context.opened.manifest.deadlines,
             reply_seconds=reply_seconds,
-            request=self._poll,
+            request=self._make_poll,
             on_reply=self._on_pool_reply,
-            kinds=self._kinds,
+            kinds=self._count_request_kinds,
             on_return=self._on_return,
             first_pause=LETTER_PAUSE_SECONDS if self.calls.by_letter else waiting.FIRST_PAUSE_SECONDS,
         )
-        self._since = since  # from when the peer has answered calls without a break
+
+        # The progress of the agreement
+        self._answering_since = since  # from when the peer has answered calls without a break
         self._suspended = False
         self._took: TookPool | None = None
         self._endorsement = b""
-        self._saw_invalid = False  # whether the learner has sent an invalid certificate
-        self._decided: Reason | None = None  # why a cleared peer abstains
+        self._saw_invalid_certificate = False
+        self._abstention_reason: Reason | None = None  # set when the peer is cleared
+
         out.clear_alarm(Timer.EXCHANGE)
         out.set_alarm(Timer.END, context.opened.manifest.limit, self._on_end)
 
@@ -152,31 +166,41 @@ class PoolRule:
 
     @property
     def takes_timetable(self) -> bool:
-        return not self._malicious and not self.calls.begun and self._phase.state is PeerState.EXCHANGING
+        return not self._against_malicious and not self.calls.begun and self._phase.state is PeerState.EXCHANGING
 
     def on_news(self, now: float) -> None:
         """Repeats the open calls soon, because a member has moved. Each try of a call looks up the member's address."""
-        if self._malicious:  # otherwise the time of the only call would show for which address the peer has waited
+        # Against a curious learner, the time of the only call would show for which address the peer has waited.
+        if self._against_malicious:
             self.calls.note_progress(now)
 
     # -- calls -----------------------------------------------------------------------------------------------------
 
     def begin(self, now: float) -> None:
         self._spend_and_select(now)
-        ends = self._schedule.deadlines
-        if self._malicious:
-            self.calls.begin(now)
-            self._letters.begin()
-            if self._end_visit is None:
-                self._polls.begin(now)
-            else:
-                self._polls.at_once(now)
-            return
-        span, (first, last) = ends.exchange - ends.join, TIMED_CALL_SHARES if self._schedule.timetable else CALL_SHARES
-        call_at = ends.join + span * (first + (last - first) * self._rng.random())
+        if self._against_malicious:
+            self._call_and_poll(now)
+        else:
+            self._schedule_calls_and_polls(now)
+
+    def _call_and_poll(self, now: float) -> None:
+        self.calls.begin(now)
+        self._letters.begin()
+        if self._end_visit is None:
+            self._polls.begin(now)
+        else:
+            self._polls.at_once(now)
+
+    def _schedule_calls_and_polls(self, now: float) -> None:
+        deadlines = self._schedule.deadlines
+        exchange_seconds = deadlines.exchange - deadlines.join
+        first_share, last_share = TIMED_CALL_SHARES if self._schedule.timetable else CALL_SHARES
+        share = first_share + (last_share - first_share) * self._rng.random()
+        call_at = deadlines.join + exchange_seconds * share
+        last_quarter = deadlines.exchange - self._schedule.silence_seconds
         self._out.set_alarm(Timer.FIRST_ASK, max(now, call_at), self.calls.begin)
-        self._out.set_alarm(Timer.LAST_QUARTER, ends.exchange - self._schedule.silence_seconds, self._on_last_quarter)
-        self._out.set_alarm(Timer.EXCHANGE, max(now, ends.exchange), self._polls.at_once)
+        self._out.set_alarm(Timer.LAST_QUARTER, last_quarter, self._on_last_quarter)
+        self._out.set_alarm(Timer.EXCHANGE, max(now, deadlines.exchange), self._polls.at_once)
 
     def _spend_and_select(self, now: float) -> None:
         """Stores the flipped label and the selection, unless that was done before."""
@@ -191,7 +215,7 @@ class PoolRule:
         self._suspended = now > self._schedule.deadlines.exchange
 
     def _on_answer(self, now: float) -> None:
-        if not self._malicious:  # the time of the next poll would show how long the selected member took
+        if not self._against_malicious:  # the time of the next poll would show how long the selected member took
             return
         if self.calls.complete:
             self._polls.at_once(now)
@@ -199,25 +223,27 @@ class PoolRule:
             self._polls.note_progress(now)
 
     def _on_return(self, now: float) -> None:
-        if self._malicious and self._took is None:
+        if self._against_malicious and self._took is None:
             self.calls.announce_return(now)
 
-    def _kinds(self) -> int:
+    def _count_request_kinds(self) -> int:
         """Returns how many kinds of requests a waiting peer repeats: its polls, and perhaps its calls.
 
         Against a curious learner, the calls always count, because the polls must not show whether they were answered.
         With 0, the pauses do not grow.
         """
-        if self._context.is_attended:
+        if self._context.is_attended or not self._schedule.is_patient:
             return 0
-        calling = self._took is None and (self.calls.awaits_direct_replies or not self._malicious)
-        return (1 + calling) * self._schedule.is_patient
+        calling = self._took is None and (self.calls.awaits_direct_replies or not self._against_malicious)
+        return 2 if calling else 1
 
     def reply(self, message: Call, sender: bytes, now: float) -> Message:
-        return Refusal("too_late") if self._out.over else self.calls.reply(message, sender, now)
+        if self._out.over:
+            return Refusal("too_late")
+        return self.calls.reply(message, sender, now)
 
     def resume(self, past: Past, now: float) -> None:
-        self._since = now
+        self._answering_since = now
         self.exchange.resume(mate=None if past.asked is None else past.asked.mate_id)
         if past.took is None:
             self.begin(now)
@@ -233,15 +259,18 @@ class PoolRule:
     # -- the pool --------------------------------------------------------------------------------------------------
 
     @property
-    def _ready(self) -> bool:
-        return self.calls.begun and not self._suspended and self._since <= self._schedule.able_until
+    def _is_ready(self) -> bool:
+        return self.calls.begun and not self._suspended and self._answering_since <= self._schedule.able_until
 
-    def _poll(self) -> GetPool:
-        if not self._malicious:
-            reach = pool.bitmap(pool.everyone(self._size) if self._ready else 0, self._size)
+    def _make_poll(self) -> GetPool:
+        if not self._against_malicious:
+            reach = pool.bitmap(pool.everyone(self._size) if self._is_ready else 0, self._size)
+        elif self._took is None:
+            reach = pool.bitmap(self.calls.reach, self._size)
         else:
-            reach = pool.bitmap(self.calls.reach, self._size) if self._took is None else self._took.reach
-        return self._letters.added_to(GetPool(self.roster.digest, reach, self._endorsement))
+            reach = self._took.reach
+        poll = GetPool(self.roster.digest, reach, self._endorsement)
+        return self._letters.added_to(poll)
 
     def _on_pool_reply(self, reply: PoolReply | Refusal, now: float) -> None:
         if isinstance(reply, Refusal):
@@ -258,14 +287,19 @@ class PoolRule:
 
         This depends only on the peer's polls, which the learner sees anyway.
         """
-        confirmed, poll = self._polls.confirmed, self._poll()
+        confirmed = self._polls.confirmed
+        poll = self._make_poll()
         if not isinstance(confirmed, Post):  # a later poll is on its way
             return
-        if poll in (confirmed, replace(confirmed, calls=b""), replace(confirmed, calls=b"", answers=b"")):
+        without_calls = replace(confirmed, calls=b"")
+        without_letters = replace(confirmed, calls=b"", answers=b"")
+        has_nothing_new = poll in (confirmed, without_calls, without_letters)
+        has_just_reached_all = self.calls.complete and poll.reach != confirmed.reach
+        if has_nothing_new:
             if self._end_visit is not None:
                 self._polls.stop()
                 self._end_visit(now)
-        elif self._end_visit is not None or (self.calls.complete and poll.reach != confirmed.reach):
+        elif self._end_visit is not None or has_just_reached_all:
             self._polls.at_once(now)
         elif self._letters.has_answers_to_post:
             self._polls.soon(now)
@@ -274,66 +308,79 @@ class PoolRule:
 
     def _take_agreement(self, reply: PoolReply, now: float) -> None:
         """Takes the pool and its certificate, as far as the reply has them."""
-        is_new = self._took is None
-        if is_new and reply.pool:
-            self._take(reply.pool, now)
+        had_no_pool = self._took is None
+        if had_no_pool and reply.pool:
+            self._take_pool(reply.pool, now)
         if self._took is None:
             return
-        if not self._malicious or pool.is_certificate(
+        is_cleared = not self._against_malicious or pool.is_certificate(
             reply.endorsements, self.roster, self._took.pool, keys=self._context.keys
-        ):
+        )
+        if is_cleared:
             self._on_cleared(self._took, now)
             return
-        if reply.endorsements and not self._saw_invalid:
-            self._saw_invalid = True  # said once, because every later poll can get the same list
+        if reply.endorsements and not self._saw_invalid_certificate:
+            self._saw_invalid_certificate = True  # said once, because every later poll can get the same list
             self._out.reject("PoolReply.endorsements: they are no certificate of this peer's pool", now)
-        if is_new:
+        if had_no_pool:
             self._polls.at_once(now)
 
-    def _take(self, bits: bytes, now: float) -> None:
+    def _take_pool(self, pool_bitmap: bytes, now: float) -> None:
         """Stores the first pool, whatever it contains. A peer that judged pools would show which ones suit it."""
-        out, calls = self._out, self.calls
+        out = self._out
+        calls = self.calls
         try:
-            pool.members_of(bits, self._size)
+            pool.members_of(pool_bitmap, self._size)
         except ProtocolError as exc:
             out.reject(cause(exc), now)
             return
-        reach = pool.bitmap(calls.reach if self._malicious or self._ready else 0, self._size)
-        took = TookPool(peer=out.name, at=now, pool=bits, reach=reach, sealed_label=calls.sealed_label)
+        claims_reach = self._against_malicious or self._is_ready
+        reach = pool.bitmap(calls.reach if claims_reach else 0, self._size)
+        took = TookPool(peer=out.name, at=now, pool=pool_bitmap, reach=reach, sealed_label=calls.sealed_label)
         out.persist(took)
         if self._context.seeded:  # programs expect these events in a seeded run; the peer counts its pool's members
             out.observe(Ready(peer=out.name, at=now, holding=calls.holding))
-            out.observe(Tallied(peer=out.name, at=now, ready=bits, holding=bits))
+            out.observe(Tallied(peer=out.name, at=now, ready=pool_bitmap, holding=pool_bitmap))
         self._hold(took)
 
     def _hold(self, took: TookPool) -> None:
         self._phase.go(Transition.POOL_TAKEN)
         self.calls.stop()
         self._took = took
-        if self._malicious:
+        if self._against_malicious:
             self._endorsement = pool.endorse(self.roster.digest, took.pool, keys=self._context.keys)
 
     # -- the report ------------------------------------------------------------------------------------------------
 
     def _on_cleared(self, took: TookPool, now: float) -> None:
-        roster, selected = self.roster, self.exchange.selected
+        roster = self.roster
+        selected = self.exchange.selected
         assert selected is not None
         self._phase.go(Transition.MAY_REPORT)
         self._polls.stop()
-        members, minimum = pool.members_of(took.pool, self._size), roster.roster.holding_minimum
-        if pool.may_report(
+        members = pool.members_of(took.pool, self._size)
+        minimum = roster.roster.holding_minimum
+        may_report = pool.may_report(
             pool=members,
             reach=pool.members_of(took.reach, self._size),
             me=roster.places[self._context.keys.peer_id],
             selected=roster.places[selected],
             minimum=minimum,
-        ):
+        )
+        if may_report:
             self._delivery.send(took.sealed_label, roster, now)
-            return
-        self._decided = Reason.NOT_IN_POOL if members.bit_count() >= minimum else Reason.NO_POOL
-        notice = self._context.learner, Report(self._context.opened.round_id, roster.digest, b""), self._on_abstained
+        elif members.bit_count() >= minimum:
+            self._abstain(Reason.NOT_IN_POOL, now)
+        else:
+            self._abstain(Reason.NO_POOL, now)
+
+    def _abstain(self, reason: Reason, now: float) -> None:
+        """Sends an empty report until the learner replies, so that it does not wait for this peer."""
+        self._abstention_reason = reason
+        notice = Report(self._context.opened.round_id, self.roster.digest, b"")
         until = self._context.opened.manifest.limit
-        self._schedule.learner_retries(self._out, report_delivery.ALARM, now, until).add(lambda: notice, now)
+        retries = self._schedule.learner_retries(self._out, report_delivery.ALARM, now, until)
+        retries.add(lambda: (self._context.learner, notice, self._on_abstained), now)
 
     def _on_abstained(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if is_final(reply) and not self._out.over:
@@ -343,7 +390,7 @@ class PoolRule:
         if self.report is not None:
             self._end(Outcome.FAILED, Reason.NO_RECEIPT, now)
         else:
-            self._end(Outcome.ABSTAINED, self._decided or Reason.NO_POOL, now)
+            self._end(Outcome.ABSTAINED, self._abstention_reason or Reason.NO_POOL, now)
 
     def erase(self) -> None:
         self._polls.stop()

@@ -36,23 +36,27 @@ class ReportDelivery:
     def __init__(
         self, out: Outbox, context: PeerContext, timeouts: Timeouts, *, features: tuple[float, ...], end: EndRound
     ) -> None:
-        self._out, self._context, self._timeouts = out, context, timeouts
-        self._features, self._end = features, end
+        self._out = out
+        self._context = context
+        self._timeouts = timeouts
+        self._features = features
+        self._end = end
         self.sent: Report | None = None
 
     def send(self, sealed_label: bytes, roster: OpenedRoster, now: float) -> None:
         """Makes the report from the peer's features and its selected member's sealed label, stores it and sends it."""
-        keys, round_key = self._context.keys, self._context.opened.manifest.round_key
-        made = report.make(self._features, sealed_label, roster=roster, keys=keys, round_key=round_key)
-        self._out.persist(ReportedAs(peer=self._out.name, at=now, sealed=made.sealed))
-        self.send_stored(made, now)
+        keys = self._context.keys
+        round_key = self._context.opened.manifest.round_key
+        sealed_report = report.make(self._features, sealed_label, roster=roster, keys=keys, round_key=round_key)
+        self._out.persist(ReportedAs(peer=self._out.name, at=now, sealed=sealed_report.sealed))
+        self.send_stored(sealed_report, now)
 
     def send_stored(self, stored: Report, now: float) -> None:
         """Sends a report that is stored already, perhaps before a restart, until the learner replies."""
         self.sent = stored
-        request = self._context.learner, stored, self._take_receipt
         until = self._context.opened.manifest.limit  # whatever a timetable says
-        self._timeouts.learner_retries(self._out, ALARM, now, until).add(lambda: request, now)
+        retries = self._timeouts.learner_retries(self._out, ALARM, now, until)
+        retries.add(lambda: (self._context.learner, stored, self._take_receipt), now)
 
     def erase(self) -> None:
         """Forgets the report, because the peer has its outcome. Later replies are ignored."""
@@ -63,7 +67,8 @@ class ReportDelivery:
             return
         match reply:
             case Receipt():
-                keys, learner = self._context.keys, self._context.opened.learner
+                keys = self._context.keys
+                learner = self._context.opened.learner
                 try:
                     report.check_receipt(reply.receipt, self.sent, keys=keys, learner=learner)
                 except ProtocolError as exc:

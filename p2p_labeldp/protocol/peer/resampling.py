@@ -67,18 +67,20 @@ class Exchange:
         round_key: bytes,
         flipped: int | None = None,
     ) -> None:
-        self._selected: bytes | None = None
-        self.may_select = True  # unlike ``selected``, it is not reset at the end of the round
         self.roster = roster
         self._example = example
         self._num_classes = num_classes
         self._keys = keys
         self._randomness = randomness
         self._round_key = round_key
+        self._requests: LabelRequests | None = None
+
+        # The two secrets, each also as the array from which calls and answers are made
         self._flipped = flipped
         self._flipped_byte: npt.NDArray[np.uint8] | None = None
+        self._selected: bytes | None = None
         self._selection = np.zeros(len(roster.members), np.uint8)
-        self._requests: LabelRequests | None = None
+        self.may_select = True  # unlike ``selected``, it is not reset at the end of the round
 
     @property
     def selected(self) -> bytes | None:
@@ -87,9 +89,10 @@ class Exchange:
 
     @selected.setter
     def selected(self, member: bytes | None) -> None:
-        self._selected, self._selection[:] = member, 0
+        self._selected = member
+        self._selection[:] = 0
         if member is not None and len(member) == len(self.roster.members[0]):  # programs may set any bytes
-            differences = _rows(self.roster.members) ^ np.frombuffer(member, np.uint8)
+            differences = _as_byte_matrix(self.roster.members) ^ np.frombuffer(member, np.uint8)
             self._selection = (np.bitwise_or.reduce(differences, axis=1) == 0).view(np.uint8)
 
     @property
@@ -156,9 +159,12 @@ class Exchange:
         the roster names the peer's state file. A peer that has lost that file refuses such a roster, and cannot select
         twice. It cannot recognise any other roster, so there its key decides, and it repeats its selection.
         """
-        members, signed = self.roster.members, self.roster.roster
-        choices = unforeseeable(self._randomness) if signed.states else self._randomness
-        word = choices.mate_word(label_id=self._example.label_id, round_id=signed.round_id, roster=self.roster.digest)
+        members = self.roster.members
+        signed = self.roster.roster
+        randomness = unforeseeable(self._randomness) if signed.states else self._randomness
+        word = randomness.mate_word(
+            label_id=self._example.label_id, round_id=signed.round_id, roster=self.roster.digest
+        )
         selected = members[resampling.mate_index(word, len(members))]
         self._select(selected)
         return selected
@@ -166,7 +172,8 @@ class Exchange:
     def _select(self, member: bytes) -> None:
         if not self.may_select:
             raise LocalProtocolError("a peer selects only one member in a round")
-        self.may_select, self.selected = False, member
+        self.may_select = False
+        self.selected = member
 
     def wants(self, member: bytes) -> bytearray:
         """Returns the content of the call to a member: one byte, which is 1 if it is selected and otherwise 0."""
@@ -175,7 +182,8 @@ class Exchange:
 
     def of_selected(self, sealed_labels: Sequence[bytes]) -> bytes:
         """Returns the selected member's entry of a list that has one of equal length for each member. It reads all."""
-        return bytes(np.bitwise_or.reduce(_rows(sealed_labels) * self._selection[:, None], axis=0).data)
+        zeros_but_selected = _as_byte_matrix(sealed_labels) * self._selection[:, None]
+        return bytes(np.bitwise_or.reduce(zeros_but_selected, axis=0).data)
 
     def resume(
         self, *, mate: bytes | None, box: bytes | None = None, given: Mapping[bytes, tuple[bytes, bytes]] | None = None
@@ -188,7 +196,9 @@ class Exchange:
 
     def erase(self) -> None:
         """Erases the selected member's id, the flipped label and all sealed labels at the end of the round."""
-        self.selected = self._flipped = self._flipped_byte = None
+        self.selected = None
+        self._flipped = None
+        self._flipped_byte = None
         if self._requests is not None:
             self._requests.erase()
 
@@ -204,5 +214,5 @@ def seal_label(
     return keys.seal(round_key, bytearray(label.data), info=info)
 
 
-def _rows(items: Sequence[bytes]) -> npt.NDArray[np.uint8]:
+def _as_byte_matrix(items: Sequence[bytes]) -> npt.NDArray[np.uint8]:
     return np.frombuffer(b"".join(items), np.uint8).reshape(len(items), -1)

@@ -115,9 +115,10 @@ class Past:
 
         Each member decides from the records whether it calls this peer directly or by letter, and they must agree.
         """
-        if has_port(host) != has_port(self.joined.host):
-            about = "it joined without a port, so leave out" if has_port(host) else "it joined with a port, so give"
-            raise conflict(f"{about} this option", field="--listen")
+        if has_port(host) and not has_port(self.joined.host):
+            raise conflict("it joined without a port, so leave out this option", field="--listen")
+        if has_port(self.joined.host) and not has_port(host):
+            raise conflict("it joined with a port, so give this option", field="--listen")
 
     def sequence(self, *, round_id: bytes, host: str, port: int, fresh: int) -> int:
         """Returns the sequence number of the peer's next record: the same for the same content, otherwise a higher one.
@@ -146,15 +147,16 @@ def read(facts: Iterable[Event]) -> Past | None:
         if isinstance(event, JoinedAs) and (past is None or past.joined.round_id != event.round_id):
             past = Past(joined=event)
         elif past is not None:
-            _add(past, event)
+            _replay_event(past, event)
     return past
 
 
-def _add(past: Past, event: Event) -> None:
+def _replay_event(past: Past, event: Event) -> None:
     match event:
         case JoinedAs():
             past.has_moved |= event.sequence != past.joined.sequence
-            past.joined, past.stepped_out = event, None  # the same round, from another address or after it has left
+            past.joined = event  # the same round, from another address or after it has left
+            past.stepped_out = None
         case SteppedOut():
             past.stepped_out = event
         case GatheredThese():

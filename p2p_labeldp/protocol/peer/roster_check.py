@@ -43,8 +43,13 @@ class RosterCheck:
     """The conditions of one peer. It changes nothing, and knows only the id of the label."""
 
     def __init__(self, context: PeerContext, *, policy: Policy, ledger: Ledger, label_id: str, state_id: bytes) -> None:
-        self._context, self._opened, self._me = context, context.opened, context.keys.peer_id
-        self._policy, self._ledger, self._label_id, self._state_id = policy, ledger, label_id, state_id
+        self._context = context
+        self._opened = context.opened
+        self._me = context.keys.peer_id
+        self._policy = policy
+        self._ledger = ledger
+        self._label_id = label_id
+        self._state_id = state_id
 
     def verdict(
         self, pending: OpenedRoster, *, known: GossipSet[PeerRecord], must_list: frozenset[bytes]
@@ -60,14 +65,14 @@ class RosterCheck:
             return Objection(Reason.ROSTER_MISMATCH, "roster: it was signed for another state file of this peer")
         if not all(map(known.has_struck, must_list - pending.member_set)):
             return Objection(Reason.ROSTER_MISMATCH, "roster: a member that this peer knew in time is not in it")
-        entries = [entry for member in pending.members if (entry := known.get(member)) is not None]
+        entries = [entry for entry in map(known.get, pending.members) if entry is not None]
         if len(entries) < len(pending.members):
             return None
         if len(entries) > letters.MAX_MEMBERS and any(map(self._context.writes_to, pending.members)):
             about = f"roster: it has members without a port, and more than {letters.MAX_MEMBERS} members"
             return Objection(Reason.ROSTER_MISMATCH, about)
-        order = [entry.content.sort_key(entry.signer) for entry in entries]
-        if order != sorted(order):
+        sort_keys = [entry.content.sort_key(entry.signer) for entry in entries]
+        if sort_keys != sorted(sort_keys):
             return Objection(Reason.ROSTER_MISMATCH, "roster: its members are out of order")
         try:
             self._check_guarantee(pending)
@@ -82,46 +87,55 @@ class RosterCheck:
 
     def check_limits(self, pending: OpenedRoster) -> Approval | Objection:
         """Checks the roster against the peer's privacy limits and the earlier releases of its label."""
-        ledger, label_id, signed = self._ledger, self._label_id, pending.roster
+        ledger = self._ledger
+        label_id = self._label_id
+        signed = pending.roster
         place = {"round_id": self._opened.round_id, "roster": pending.digest}
-        flip, classes = signed.flip_probability, len(self._opened.label_space)
+        flip_probability = signed.flip_probability
+        num_classes = len(self._opened.label_space)
         about = self._policy.against_roster(
             size=len(pending.members),
             holding_minimum=signed.holding_minimum,
-            flip_probability=flip,
-            num_classes=classes,
+            flip_probability=flip_probability,
+            num_classes=num_classes,
             again=ledger.elsewhere(label_id, **place),
             adversary=signed.adversary,
         )
         if about is not None:
             return Objection(Reason.POLICY, about)
-        about = ledger.against_roster(label_id, flip_probability=flip, num_classes=classes, **place)
+        about = ledger.against_roster(label_id, flip_probability=flip_probability, num_classes=num_classes, **place)
         if signed.adversary is not None and ledger.has_roster(pending.digest):
             # A restart resumes a stored roster without this check. So the log is gone, and with it the endorsed pool.
             # An endorsement names no label, so it does not matter with which label the peer was in the roster.
             about = "label spent: this peer has been in the same roster before"
         if about is not None:
             return Objection(Reason.LABEL_SPENT, about)
-        unrecorded = None if ledger.holds(label_id, **place) else flip
-        spent = ledger.spent(label_id, num_classes=classes, flip_probability=unrecorded)
-        return self._within_total(Approval(spent, randomized_response.local_epsilon(flip, classes)))
+        unrecorded_flip = None if ledger.holds(label_id, **place) else flip_probability
+        spent = ledger.spent(label_id, num_classes=num_classes, flip_probability=unrecorded_flip)
+        local_epsilon = randomized_response.local_epsilon(flip_probability, num_classes)
+        return self._within_total(Approval(spent, local_epsilon))
 
     def _within_total(self, approval: Approval) -> Approval | Objection:
         """Returns the approval, unless this release together with all earlier ones exceeds a limit."""
         spent = approval.spent
-        if spent.releases > 1 and (about := self._policy.against_all_releases(spent.local_epsilon)) is not None:
+        if spent.releases <= 1:
+            return approval
+        about = self._policy.against_all_releases(spent.local_epsilon)
+        if about is not None:
             return Objection(Reason.POLICY, about)
         return approval
 
     def approval_of(self, accepted: OpenedRoster) -> Approval:
         """Returns what a roster of resampling has cost, whose release is in the ledger already."""
-        classes = len(self._opened.label_space)
-        local = randomized_response.local_epsilon(accepted.roster.flip_probability, classes)
-        return Approval(self._ledger.spent(self._label_id, num_classes=classes), local)
+        num_classes = len(self._opened.label_space)
+        local_epsilon = randomized_response.local_epsilon(accepted.roster.flip_probability, num_classes)
+        return Approval(self._ledger.spent(self._label_id, num_classes=num_classes), local_epsilon)
 
     def guarantee(self, accepted: OpenedRoster, approval: Approval, *, peer: Name, now: float) -> Guaranteed:
         """Returns the event that tells the peer's user which guarantee the accepted roster gives."""
-        opened, signed, epsilon = self._opened, accepted.roster, self._opened.manifest.target_epsilon
+        opened = self._opened
+        signed = accepted.roster
+        epsilon = self._opened.manifest.target_epsilon
         if signed.adversary is None and not signed.is_for_sum:
             from p2p_labeldp.legacy.first_release import met_target  # legacy: a roster of 0.1.0 can miss its target
 

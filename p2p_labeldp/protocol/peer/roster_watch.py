@@ -40,7 +40,11 @@ class RosterWatch:
         lacks_records: Callable[[], bool],
         end: EndRound,
     ) -> None:
-        self._out, self._context, self._phase, self._take, self._end = out, context, phase, take, end
+        self._out = out
+        self._context = context
+        self._phase = phase
+        self._take = take
+        self._end = end
         self._lacks_records = lacks_records
         self._request = GetRoster(context.opened.round_id, context.cluster)
         self._signed_at = math.inf  # when this peer first learned that there is a roster
@@ -53,7 +57,7 @@ class RosterWatch:
     def on_call(self, now: float) -> None:
         """Asks soon, but not at once: the first calls often arrive a moment before the learner's message."""
         self._signed_at = min(self._signed_at, now)
-        self._out.hasten_alarm(ALARM, now + self._pause(now))
+        self._out.hasten_alarm(ALARM, now + self._next_pause(now))
 
     def fetch_records(
         self, schedule: Timeouts, now: float, *, then: Callable[[tuple[bytes, ...], float], None]
@@ -64,13 +68,15 @@ class RosterWatch:
             if isinstance(reply, RosterReply) and self._phase.state is PeerState.EXCHANGING:
                 then(reply.records, now)
 
-        def make() -> Try | None:
-            is_calling = self._phase.state is PeerState.EXCHANGING
-            return (self._context.learner, self._request, on_reply) if is_calling else None
+        def make_try() -> Try | None:
+            if self._phase.state is not PeerState.EXCHANGING:
+                return None
+            return self._context.learner, self._request, on_reply
 
-        schedule.learner_retries(self._out, "records", now, self._context.opened.manifest.limit).add(make, now)
+        retries = schedule.learner_retries(self._out, "records", now, self._context.opened.manifest.limit)
+        retries.add(make_try, now)
 
-    def _pause(self, now: float) -> float:
+    def _next_pause(self, now: float) -> float:
         waited = now - self._signed_at if now >= self._signed_at else math.inf
         return max(waiting.PAUSE_SECONDS, waiting.pause_after(waited, kinds=2))  # it gossips too
 
@@ -81,7 +87,7 @@ class RosterWatch:
 
     def _ask(self, now: float) -> None:
         if self._is_needed:
-            self._out.set_alarm(ALARM, now + self._pause(now))
+            self._out.set_alarm(ALARM, now + self._next_pause(now))
             self._out.send(self._context.learner, self._request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:

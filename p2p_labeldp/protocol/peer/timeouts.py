@@ -11,10 +11,12 @@ ASK_TRIES = 4  # tries of a call without a reply that fit into the exchange phas
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; more would leave too little time for a reply
 REPEATS = 2  # every version repeats a refused call at least this often within ``silence_seconds``
 # The long pause of a request to the learner is a third of the time that is left. Below 5 s, it would fill its queue.
-_LEARNER_TRIES, _LEARNER_SECONDS = 3, 5.0
+_LEARNER_TRIES = 3
+_LEARNER_SECONDS = 5.0
 # Members of version 0.1.0 reply more slowly to the call that wants their label, because they store only that reply.
 # So no call starts in the last quarter of ``silence_seconds``, and in a deployment this margin is at least 0.1 s.
-_MARGIN, _LEAST_SILENCE_SECONDS = 0.25, 0.4
+_MARGIN = 0.25
+_LEAST_SILENCE_SECONDS = 0.4
 LEAST_EXCHANGE_SECONDS = ASK_TRIES * _LEAST_SILENCE_SECONDS
 """Shortest exchange phase in the manifest of a deployed round of resampling."""
 LEAST_TIMED_SECONDS = TIMED_TRIES * _LEAST_SILENCE_SECONDS
@@ -63,7 +65,8 @@ class Timeouts:
     def learner_retries(self, out: Outbox, alarm: str, now: float, until: float) -> Retries:
         """Returns the retries of a request to the learner, which go on up to ``until``."""
         silence = max(_LEARNER_SECONDS, (until - now) / _LEARNER_TRIES)
-        beat, kinds = self.repeat_seconds / 2, int(self.is_patient)
+        beat = self.repeat_seconds / 2
+        kinds = 1 if self.is_patient else 0
         return Retries(out, alarm, beat=beat, patience=silence, until=until, kinds=kinds)
 
 
@@ -71,12 +74,15 @@ class PeerSchedule(Timeouts):
     """The deadlines that a peer follows. All its parts read them, and only ``early_phases`` calls ``follow``."""
 
     def __init__(self, manifest: Manifest) -> None:
-        self.deadlines, self.timetable = manifest.deadlines, b""
-        self.period, self.is_patient = manifest.gossip_period, manifest.patience > 0
+        self.deadlines = manifest.deadlines
+        self.timetable = b""
+        self.period = manifest.gossip_period
+        self.is_patient = manifest.patience > 0
 
     def follow(self, timetable: bytes, deadlines: Deadlines) -> None:
         """Replaces the manifest's deadlines by those of a verified timetable."""
-        self.timetable, self.deadlines = timetable, deadlines
+        self.timetable = timetable
+        self.deadlines = deadlines
 
 
 class RetryingMachine(Timeouts, StateMachine):

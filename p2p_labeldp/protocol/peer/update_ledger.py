@@ -75,9 +75,9 @@ class UpdateLedger:
                 f"epsilon {self.spent(entry.data_id):g} of {self.budget:g} is spent; {entry.epsilon:g} more would "
                 "exceed this budget"
             )
-        for key, old in self._entries.items():
-            if key[0] == entry.run_id and old.box:
-                self._entries[key] = msgspec.structs.replace(old, box=b"")
+        for key, stored in self._entries.items():
+            if stored.run_id == entry.run_id and stored.box:
+                self._entries[key] = msgspec.structs.replace(stored, box=b"")
         self._entries[entry.run_id, entry.round] = entry
         return True
 

@@ -123,13 +123,13 @@ def test_a_member_that_answered_everyone_and_then_left_still_supplies_its_label(
 
 def with_liar(monkeypatch, reach):
     """Runs a round in which the last member claims this reach, and endorses nothing."""
-    usual = PoolRule._poll
+    usual = PoolRule._make_poll
 
     def poll(self):
         honest = usual(self)
         return GetPool(honest.roster, bytes([reach])) if self._context.keys.peer_id == IDS[LAST] else honest
 
-    monkeypatch.setattr(PoolRule, "_poll", poll)
+    monkeypatch.setattr(PoolRule, "_make_poll", poll)
     return Cluster(selections=SELF).play()
 
 
