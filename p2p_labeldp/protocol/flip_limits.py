@@ -36,13 +36,13 @@ def of_peer(policy: Policy, ledger: Ledger, label_id: str, *, num_classes: int) 
         spent = ledger.spent(label_id, num_classes=num_classes, flip_probability=flip)
         return policy.against_all_releases(spent.local_epsilon) is None and ledger.is_within_budget(spent)
 
-    least = ledger.flip_probability(label_id)  # a label that is released again must keep its flip
-    if least is None:
-        least = 0.0 if is_accepted(0.0) else planning.least_flip(is_accepted, num_classes)
+    least_flip = ledger.flip_probability(label_id)  # a label that is released again must keep its flip
+    if least_flip is None:
+        least_flip = 0.0 if is_accepted(0.0) else planning.least_flip(is_accepted, num_classes)
     if policy.colluders == 0:  # both limits are then against the learner alone
         epsilon = min(limit for limit in (policy.epsilon, policy.colluder_epsilon) if limit is not None)
-        return FlipLimits(least, epsilon, None, policy.trust_learner)
-    return FlipLimits(least, policy.epsilon, policy.colluder_epsilon, policy.trust_learner)
+        return FlipLimits(least_flip, epsilon, None, policy.trust_learner)
+    return FlipLimits(least_flip, policy.epsilon, policy.colluder_epsilon, policy.trust_learner)
 
 
 def accepted_flip(plan: RosterPlan, target_epsilon: float, limits: Collection[FlipLimits | None]) -> float:
@@ -53,16 +53,17 @@ def accepted_flip(plan: RosterPlan, target_epsilon: float, limits: Collection[Fl
     """
     if plan.num_classes == 2 or not plan.pool:  # every version has the same bound for these
         return plan.flip_probability
-    needs = [_needs(one, plan, target_epsilon) for one in limits]
+    needs = [_flips_needed_by(member_limits, plan, target_epsilon) for member_limits in limits]
     if all(enough <= plan.flip_probability for _, enough in needs):
         return plan.flip_probability
     from p2p_labeldp.legacy.earlier_rosters import planned_flip  # legacy: what the peers of 0.5.0 accept
 
-    most = planned_flip(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes)
-    return max([plan.flip_probability, *(min(enough, most) for necessary, enough in needs if necessary <= most)])
+    earlier_flip = planned_flip(plan.size, plan.holding_minimum, target_epsilon, plan.num_classes)
+    wanted_flips = [min(enough, earlier_flip) for necessary, enough in needs if necessary <= earlier_flip]
+    return max([plan.flip_probability, *wanted_flips])
 
 
-def _needs(limits: FlipLimits | None, plan: RosterPlan, target_epsilon: float) -> tuple[float, float]:
+def _flips_needed_by(limits: FlipLimits | None, plan: RosterPlan, target_epsilon: float) -> tuple[float, float]:
     """Returns two flip probabilities: below the first, a member of 0.5.0 with these limits refused its roster, and from
     the second on, the member accepts it.
 
@@ -70,7 +71,8 @@ def _needs(limits: FlipLimits | None, plan: RosterPlan, target_epsilon: float) -
     """
     if limits is None:
         return 0.0, 1.0
-    necessary, has_target = limits.least_flip, plan.rule is Rule.MALICIOUS or limits.trust_learner
+    necessary = limits.least_flip
+    has_target = plan.rule is Rule.MALICIOUS or limits.trust_learner
     if limits.epsilon is not None and not (has_target and target_epsilon <= limits.epsilon):
         necessary = max(necessary, planning.flip_for_local_epsilon(limits.epsilon, plan.num_classes))
     if limits.colluder_epsilon is None:

@@ -45,16 +45,20 @@ def unpack(data: bytes, size: int, *, longest: int = LONGEST_ANSWER) -> dict[int
     Raises:
         MalformedMessage: A letter is cut off, has an impossible length, is out of order, or is not for a member.
     """
-    letters, end, last = {}, 0, -1
+    letters = {}
+    end = 0
+    previous_place = -1
     while end < len(data):
         start = end + _HEAD_BYTES
-        place, length = int.from_bytes(data[end : start - 1]), int.from_bytes(data[start - 1 : start])
+        place = int.from_bytes(data[end : start - 1])
+        length = int.from_bytes(data[start - 1 : start])
         end = start + length
         if end > len(data):
             raise MalformedMessage("the last letter is cut off")
-        if not last < place < size:
+        if not previous_place < place < size:
             raise MalformedMessage(f"place {place} is out of order, or not one of the roster's {size}")
         if not CALL_BYTES <= length <= longest:
             raise MalformedMessage(f"a letter has {length} bytes, but {CALL_BYTES} to {longest} are allowed")
-        letters[place], last = data[start:end], place
+        letters[place] = data[start:end]
+        previous_place = place
     return letters

@@ -193,7 +193,8 @@ def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedMa
     check_public(manifest.round_key)  # peers cannot encrypt answers and reports for an invalid key
     counted = None
     if manifest.masking is not None and manifest.masking.one_group:
-        counted, clustering = clustering, replace(clustering, cluster_of_centroid=0 * clustering.cluster_of_centroid)
+        counted = clustering
+        clustering = replace(clustering, cluster_of_centroid=0 * clustering.cluster_of_centroid)
     return OpenedManifest(
         round_id=hashlib.sha256(envelope).digest(),
         learner=signed.peer_id,

@@ -60,7 +60,11 @@ def everyone(size: int) -> int:
 
 def bitmap(members: int, size: int) -> bytes:
     """Encodes a set of members of a roster with ``size`` members."""
-    return members.to_bytes((size + 7) // 8, "little")
+    return members.to_bytes(_bitmap_length(size), "little")
+
+
+def _bitmap_length(size: int) -> int:
+    return (size + 7) // 8
 
 
 def members_of(bits: bytes, size: int) -> int:
@@ -70,7 +74,8 @@ def members_of(bits: bytes, size: int) -> int:
         MalformedMessage: The length does not fit the roster, or a spare bit is set.
     """
     members = int.from_bytes(bits, "little")
-    if len(bits) != (size + 7) // 8 or members >> size:
+    has_spare_bits = members >> size != 0
+    if len(bits) != _bitmap_length(size) or has_spare_bits:
         raise MalformedMessage(f"a bitmap of {len(bits)} bytes is not a set of the roster's {size} members")
     return members
 
@@ -86,7 +91,11 @@ def may_report(*, pool: int, reach: int, me: int, selected: int, minimum: int) -
     The peer must have reached the whole pool, and not only its selected member. Otherwise a learner could block the
     calls of a peer, and know that its report can only hold one of the few remaining labels.
     """
-    return pool.bit_count() >= minimum and pool & ~reach == 0 and bool(pool >> me & pool >> selected & 1)
+    is_large_enough = pool.bit_count() >= minimum
+    is_within_reach = pool & ~reach == 0
+    if not (is_large_enough and is_within_reach):
+        return False
+    return bool((pool >> me) & (pool >> selected) & 1)  # whether the pool contains both
 
 
 def digest_of(pool: bytes) -> bytes:
@@ -96,7 +105,8 @@ def digest_of(pool: bytes) -> bytes:
 
 def endorse(roster: bytes, pool: bytes, *, keys: KeyRing) -> bytes:
     """Signs the endorsement of a pool's bitmap, for the roster with the digest ``roster``."""
-    return keys.sign(KIND, msgspec.msgpack.encode(Endorsement(roster, digest_of(pool))))
+    endorsement = Endorsement(roster, digest_of(pool))
+    return keys.sign(KIND, msgspec.msgpack.encode(endorsement))
 
 
 def open_endorsement(envelope: bytes, *, verify: Callable[..., Signed]) -> tuple[bytes, Endorsement]:
@@ -122,16 +132,16 @@ def is_certificate(endorsements: Sequence[bytes], roster: OpenedRoster, pool: by
     size = len(roster.members)
     if not majority(size) <= len(endorsements) <= size:  # checked first, because each costs a verification
         return False
-    signers = _endorsers(tuple(endorsements), roster.digest, pool, keys.verify)
+    signers = _verify_endorsements(tuple(endorsements), roster.digest, pool, keys.verify)
     return len(signers) == len(endorsements) and signers <= roster.member_set
 
 
 @lru_cache(maxsize=KEPT_ROSTERS)
-def _endorsers(
+def _verify_endorsements(
     endorsements: tuple[bytes, ...], roster: bytes, pool: bytes, verify: Callable[..., Signed]
 ) -> frozenset[bytes]:
     """Verifies a certificate once for all members in a process. Returns no signer if any endorsement is invalid."""
     try:
-        return frozenset(endorser(one, roster, pool, verify=verify) for one in endorsements)
+        return frozenset(endorser(envelope, roster, pool, verify=verify) for envelope in endorsements)
     except ProtocolError:
         return frozenset()

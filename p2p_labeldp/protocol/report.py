@@ -96,13 +96,11 @@ def report_info(round_id: bytes, roster: bytes, reporter: bytes) -> bytes:
 
 def make(features: tuple[float, ...], box: bytes, *, roster: OpenedRoster, keys: KeyRing, round_key: bytes) -> Report:
     """Encrypts a peer's features and the sealed label that it received (``box``) for the learner."""
-    round_id, digest = roster.roster.round_id, roster.digest
-    sealed = keys.seal(
-        round_key,
-        msgspec.msgpack.encode(ReportContent(features, box)),
-        info=report_info(round_id, digest, keys.peer_id),
-    )
-    return Report(round_id, digest, sealed)
+    round_id = roster.roster.round_id
+    plaintext = msgspec.msgpack.encode(ReportContent(features, box))
+    info = report_info(round_id, roster.digest, keys.peer_id)
+    sealed = keys.seal(round_key, plaintext, info=info)
+    return Report(round_id, roster.digest, sealed)
 
 
 def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: int, num_classes: int) -> AcceptedReport:
@@ -112,11 +110,13 @@ def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: in
         AuthenticationFailed: The report cannot be decrypted, or was sealed for another reporter, round or roster.
         MalformedMessage: The content does not fit the features or classes of this round.
     """
-    where = report.round_id, report.roster, reporter
-    plaintext = _open_field("Report.sealed", report.sealed, report_info(*where), keys)
+    outer_info = report_info(report.round_id, report.roster, reporter)
+    plaintext = _open_field("Report.sealed", report.sealed, outer_info, keys)
     content = decode_payload(plaintext, _content_decoder)
     check_features(content.features, dimension)
-    label = _open_field("ReportContent.box", content.box, answer_info(*where), keys)
+
+    inner_info = answer_info(report.round_id, report.roster, reporter)
+    label = _open_field("ReportContent.box", content.box, inner_info, keys)
     if len(label) != 1:
         raise MalformedMessage(f"ReportContent.box holds {len(label)} bytes; a label has one")
     if label[0] >= num_classes:
@@ -133,11 +133,11 @@ def _open_field(name: str, sealed: bytes, info: bytes, keys: KeyRing) -> bytes:
 
 def check_features(features: tuple[float, ...], dimension: int) -> None:
     """Raises ``MalformedMessage`` unless there are ``dimension`` features, each within ``LARGEST_FEATURE`` of 0."""
-    needed = f"{dimension} finite features below {LARGEST_FEATURE} are needed"
+    requirement = f"{dimension} finite features below {LARGEST_FEATURE} are needed"
     if len(features) != dimension:
-        raise MalformedMessage(f"{needed}, but there are {len(features)}")
-    if not all(math.isfinite(x) and abs(x) < LARGEST_FEATURE for x in features):
-        raise MalformedMessage(f"{needed}, but one is larger or not a number")
+        raise MalformedMessage(f"{requirement}, but there are {len(features)}")
+    if not all(math.isfinite(feature) and abs(feature) < LARGEST_FEATURE for feature in features):
+        raise MalformedMessage(f"{requirement}, but one is larger or not a number")
 
 
 def digest(report: Report) -> bytes:
@@ -176,4 +176,5 @@ def open_receipt(receipt: bytes, *, keys: KeyRing) -> tuple[bytes, ReceiptConten
 
 def receipted(receipt: bytes, *, keys: KeyRing) -> bytes:
     """Returns the digest of the report that a receipt confirms. Accepts any signer, and raises as ``open_receipt``."""
-    return open_receipt(receipt, keys=keys)[1].report
+    _, content = open_receipt(receipt, keys=keys)
+    return content.report

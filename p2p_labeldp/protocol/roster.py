@@ -121,8 +121,10 @@ def make(
     """
     check_size(len(members), adversary)
     plan = plan_for(len(members), opened.manifest, rule=Rule.of(adversary))
-    if (target := opened.manifest.target_epsilon) is not None:
-        plan = replace(plan, flip_probability=flip_limits.accepted_flip(plan, target, limits))
+    target_epsilon = opened.manifest.target_epsilon
+    if target_epsilon is not None:
+        flip_probability = flip_limits.accepted_flip(plan, target_epsilon, limits)
+        plan = replace(plan, flip_probability=flip_probability)
     roster = Roster(
         round_id=opened.round_id,
         cluster=cluster,
@@ -133,7 +135,8 @@ def make(
         adversary=adversary,
         states=states,
     )
-    return keys.sign(KIND, msgspec.msgpack.encode(roster)), plan
+    envelope = keys.sign(KIND, msgspec.msgpack.encode(roster))
+    return envelope, plan
 
 
 def check_size(size: int, adversary: Adversary | None) -> None:
@@ -165,30 +168,29 @@ def plan_for(size: int, terms: RosterParameters, *, rule: Rule | None = None) ->
     The default ``rule`` is that of the adversary in ``terms``. The learner's ``RoundParameters`` can name one, and a
     manifest cannot.
     """
-    parameters = terms
-    classes = len(parameters.classes)
-    if getattr(parameters, "masking", None) is not None:  # those that programs of version 0.1 define lack this field
-        plan = _plan(size, None, largest_flip(classes), parameters.tolerated_loss, classes, Rule.VERSION_0_2)
+    num_classes = len(terms.classes)
+    if getattr(terms, "masking", None) is not None:  # those that programs of version 0.1 define lack this field
+        pure_noise = largest_flip(num_classes)
+        plan = _plan(size, None, pure_noise, terms.tolerated_loss, num_classes, Rule.VERSION_0_2)
         return replace(plan, delta=0.0)
-    epsilon, flip = parameters.target_epsilon, parameters.flip_probability
-    return _plan(size, epsilon, flip, parameters.tolerated_loss, classes, rule or _rule(parameters))
+    rule = rule or _rule_of(terms)
+    return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, num_classes, rule)
 
 
 def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
     """Computes the privacy parameters for many cluster sizes in one much faster batch. ``plan_for`` reuses them."""
-    parameters = terms
-    if parameters.target_epsilon is not None:
+    if terms.target_epsilon is not None:
         planning.plan_rosters(
             sorted(set(sizes)),
-            parameters.target_epsilon,
-            parameters.tolerated_loss,
-            num_classes=len(parameters.classes),
-            rule=_rule(parameters),
+            terms.target_epsilon,
+            terms.tolerated_loss,
+            num_classes=len(terms.classes),
+            rule=_rule_of(terms),
         )
 
 
-def _rule(parameters: RosterParameters) -> Rule:
-    return Rule.of(getattr(parameters, "adversary", None))
+def _rule_of(terms: RosterParameters) -> Rule:
+    return Rule.of(getattr(terms, "adversary", None))
 
 
 @lru_cache(maxsize=4096)
@@ -224,38 +226,42 @@ def open_roster(
         MalformedMessage: The learner signed it, but its content is invalid.
         RosterMismatch: It is for another round or cluster, or lists a member twice.
     """
-    found = _opened(envelope, opened.learner, keys.verify)
-    roster = found.roster
-    is_expected = roster.cluster == cluster or (or_union and roster.cluster >= opened.clustering.count)
-    if roster.round_id != opened.round_id or not is_expected:
+    opened_roster = _verify_and_decode(envelope, opened.learner, keys.verify)
+    roster = opened_roster.roster
+    size = len(opened_roster.members)
+    is_union = roster.cluster >= opened.clustering.count
+    is_for_cluster = roster.cluster == cluster or (or_union and is_union)
+    if roster.round_id != opened.round_id or not is_for_cluster:
         raise RosterMismatch("the roster is for another round or cluster")
     if roster.flip_probability > largest_flip(len(opened.label_space)):
         raise MalformedMessage("flip probability above (K - 1)/K: the true label would be the least likely output")
-    if len(found.member_set) != len(found.members):
+    if len(opened_roster.member_set) != size:
         raise RosterMismatch("a member is listed twice")
     if roster.adversary is not None and opened.manifest.masking is not None:
         raise MalformedMessage("the roster of a masked sum names an adversary")
-    if len(roster.states) != (STATE_BYTES * len(found.members) if roster.adversary == "malicious" else 0):
+    expected_state_bytes = STATE_BYTES * size if roster.adversary == "malicious" else 0
+    if len(roster.states) != expected_state_bytes:
         raise MalformedMessage("the state ids do not fit the members and the adversary of the roster")
-    return found
+    return opened_roster
 
 
 @lru_cache(maxsize=KEPT_ROSTERS)
-def _opened(envelope: bytes, learner: bytes, verify: Callable[..., Signed]) -> OpenedRoster:
+def _verify_and_decode(envelope: bytes, learner: bytes, verify: Callable[..., Signed]) -> OpenedRoster:
     """Verifies and decodes a roster, once for all members in a process."""
     signed = verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES)
     if signed.peer_id != learner:
         raise AuthenticationFailed("the roster is not signed by the learner")
-    return _read(envelope, signed)
+    return _decode(envelope, signed)
 
 
-def _read(envelope: bytes, signed: Signed) -> OpenedRoster:
+def _decode(envelope: bytes, signed: Signed) -> OpenedRoster:
     roster = decode_payload(signed.payload, _decoder)
     if len(roster.members) % DIGEST_BYTES:
         raise MalformedMessage(
             f"the member list has {len(roster.members)} bytes; a multiple of {DIGEST_BYTES} is needed"
         )
-    members = tuple(roster.members[i : i + DIGEST_BYTES] for i in range(0, len(roster.members), DIGEST_BYTES))
+    starts = range(0, len(roster.members), DIGEST_BYTES)
+    members = tuple(roster.members[start : start + DIGEST_BYTES] for start in starts)
     return OpenedRoster(
         envelope=envelope,
         digest=hashlib.sha256(envelope).digest(),
@@ -267,7 +273,8 @@ def _read(envelope: bytes, signed: Signed) -> OpenedRoster:
 
 def reopen(envelope: bytes, *, keys: KeyRing) -> OpenedRoster:
     """Returns a roster that this party has verified or signed before. Raises ``ProtocolError`` if it is damaged."""
-    return _read(envelope, keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES))
+    signed = keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES)
+    return _decode(envelope, signed)
 
 
 def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
@@ -294,12 +301,12 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
     if manifest.flip_probability is not None:
         if roster.flip_probability != manifest.flip_probability:
             raise PrivacyError("the roster's flip probability is not the manifest's")
-    else:
-        target = manifest.target_epsilon
-        assert target is not None
-        rule = Rule.VERSION_0_1 if roster.adversary is None else Rule.of(roster.adversary)
-        if not fits(size, roster.holding_minimum, roster.flip_probability, target, len(opened.label_space), rule):
-            raise PrivacyError("the roster's flip probability is too small for the target epsilon")
+        return
+    assert manifest.target_epsilon is not None  # the manifest gives one of the two
+    num_classes = len(opened.label_space)
+    rule = Rule.VERSION_0_1 if roster.adversary is None else Rule.of(roster.adversary)
+    if not fits(size, roster.holding_minimum, roster.flip_probability, manifest.target_epsilon, num_classes, rule):
+        raise PrivacyError("the roster's flip probability is too small for the target epsilon")
 
 
 @lru_cache(maxsize=4096)
@@ -312,5 +319,7 @@ def fits(
     rule: Rule = Rule.VERSION_0_1,
 ) -> bool:
     """Whether a roster meets a manifest's ``epsilon`` at delta = 1/size^2. Cached."""
-    roster, delta = (size, holding_minimum, flip_probability), planning.roster_delta(size)
-    return planning.roster_fits(*roster, epsilon, delta, num_classes=num_classes, rule=rule)
+    delta = planning.roster_delta(size)
+    return planning.roster_fits(
+        size, holding_minimum, flip_probability, epsilon, delta, num_classes=num_classes, rule=rule
+    )

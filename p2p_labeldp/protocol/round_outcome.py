@@ -52,7 +52,7 @@ class Collected(msgspec.Struct, frozen=True, kw_only=True):
     """Noisy counts of a round of masked counts, ordered by cluster."""
 
 
-def _in_order(collector: Collector) -> tuple[AcceptedReport, ...]:
+def _sorted_reports(collector: Collector) -> tuple[AcceptedReport, ...]:
     return tuple(sorted(collector.reports.values(), key=lambda report: (report.ordinal, report.reporter)))
 
 
@@ -61,14 +61,17 @@ def evidence_of(collector: Collector) -> Evidence:
     return Evidence(
         manifest=collector.envelope,
         rosters=tuple((cluster, roster.envelope) for cluster, roster in sorted(collector.rosters.items())),
-        receipts=tuple((report.peer, collector.receipt_of(report.reporter)) for report in _in_order(collector)),
+        receipts=tuple((report.peer, collector.receipt_of(report.reporter)) for report in _sorted_reports(collector)),
     )
 
 
 def collected(collector: Collector) -> Collected:
     """Returns the rosters, reports and noisy counts that the learner's state machine holds."""
     rosters = [
-        CollectedRoster.of(cluster, one.plan, one.adversary) for cluster, one in sorted(collector.rosters.items())
+        CollectedRoster.of(cluster, roster.plan, roster.adversary)
+        for cluster, roster in sorted(collector.rosters.items())
     ]
-    counted = tuple(one for _, one in sorted(collector.counted.items()))
-    return Collected(rosters=tuple(rosters), reports=_in_order(collector), complete=collector.whole, counted=counted)
+    counted = tuple(counts for _, counts in sorted(collector.counted.items()))
+    return Collected(
+        rosters=tuple(rosters), reports=_sorted_reports(collector), complete=collector.whole, counted=counted
+    )

@@ -72,10 +72,11 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         """
         if not seconds or keep_join or not (self.quorum or self.mail):
             return msgspec.structs.replace(self, patience=seconds)
-        join = (
-            max(min(seconds, LONGEST_JOIN_SECONDS), 2 * self.mail) if self.quorum else self.deadlines.join + self.mail
-        )
-        later = self.slowed(1.0, joining=max(join / self.deadlines.join, 1.0))
+        if self.quorum:
+            join_seconds = max(min(seconds, LONGEST_JOIN_SECONDS), 2 * self.mail)
+        else:
+            join_seconds = self.deadlines.join + self.mail
+        later = self.slowed(1.0, joining=max(join_seconds / self.deadlines.join, 1.0))
         ends = {phase: round(end, 6) for phase, end in msgspec.structs.asdict(later.deadlines).items()}
         return msgspec.structs.replace(
             self, deadlines=Deadlines(**ends), patience=seconds, ends_joining=bool(self.quorum)
@@ -87,8 +88,10 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         The gossip period stays, because peers wait longer by themselves when exchanges take long.
         The join phase is longer by a further factor, ``joining``.
         """
-        more = (joining - 1) * factor * self.deadlines.join
-        ends = {phase: factor * end + more for phase, end in msgspec.structs.asdict(self.deadlines).items()}
+        extra_join_seconds = (joining - 1) * factor * self.deadlines.join
+        ends = {
+            phase: factor * end + extra_join_seconds for phase, end in msgspec.structs.asdict(self.deadlines).items()
+        }
         return msgspec.structs.replace(self, deadlines=Deadlines(**ends))
 
     def manifest(self, *, round_key: bytes, opened: float) -> Manifest:

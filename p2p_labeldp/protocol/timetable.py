@@ -24,14 +24,17 @@ LEAST_EXCHANGE_SECONDS = 6.0  # room for several tries of a call, and for a peer
 # time in which the rosters were accepted. The exchange needs about half of that time with one peer in each process, and
 # all of it with many peers per process. The rest is a margin for other programs.
 LOCAL_EXCHANGE_TIMES = 1.5
-SHORT_EXCHANGE_TIMES, SHORT_EXCHANGE_SECONDS = 3.0, 14.0  # up to this length, a larger margin costs little time
+SHORT_EXCHANGE_TIMES = 3.0
+SHORT_EXCHANGE_SECONDS = 14.0  # up to this length, a larger margin costs little time
 LEAST_LOCAL_EXCHANGE_SECONDS = LEAST_EXCHANGE_SECONDS
 # Between loopback addresses no call is lost, so a deployment needs no room for further tries. Its peers share one disk,
 # and write over four times as often in the exchange as for their rosters. Slow rosters thus restore the usual minimum.
-LOOPBACK_TIMES, LEAST_LOOPBACK_SECONDS = 6.0, 2.0
+LOOPBACK_TIMES = 6.0
+LEAST_LOOPBACK_SECONDS = 2.0
 _IDLE_ROSTER_SECONDS = 0.4  # part of the rosters' time that is no work: most peers take only a repeated one
 EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of up to six calls; the learner sends each member the timetable too
-REPORT_TIMES, LEAST_REPORT_SECONDS = 0.4, 0.5
+REPORT_TIMES = 0.4
+LEAST_REPORT_SECONDS = 0.5
 
 
 class Timetable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -64,23 +67,26 @@ def make(
         loopback: Whether all members have loopback addresses.
     """
     latest = opened.manifest.deadlines
-    took = max(delivery, acceptance)
-    needed = max(min(SHORT_EXCHANGE_TIMES * took, SHORT_EXCHANGE_SECONDS), LOCAL_EXCHANGE_TIMES * took)
+    roster_seconds = max(delivery, acceptance)
+    with_large_margin = min(SHORT_EXCHANGE_TIMES * roster_seconds, SHORT_EXCHANGE_SECONDS)
+    exchange_seconds = max(with_large_margin, LOCAL_EXCHANGE_TIMES * roster_seconds)
     if opened.manifest.study:
-        needed = max(needed, LEAST_LOCAL_EXCHANGE_SECONDS)
+        exchange_seconds = max(exchange_seconds, LEAST_LOCAL_EXCHANGE_SECONDS)
     else:  # over a network never shorter than in a local run, which would otherwise predict too many reports
-        least = LEAST_EXCHANGE_SECONDS
+        shortest = LEAST_EXCHANGE_SECONDS
         if loopback:
-            least = max(LEAST_LOOPBACK_SECONDS, min(least, LOOPBACK_TIMES * (took - _IDLE_ROSTER_SECONDS)))
-        needed = max(needed, least, EXCHANGE_TIMES * delivery)
-    for_all = min(EXCHANGE_SECONDS_A_MEMBER * members, latest.exchange - latest.join)
-    exchange = now + max(needed, for_all)
+            work_seconds = roster_seconds - _IDLE_ROSTER_SECONDS
+            shortest = max(LEAST_LOOPBACK_SECONDS, min(shortest, LOOPBACK_TIMES * work_seconds))
+        exchange_seconds = max(exchange_seconds, shortest, EXCHANGE_TIMES * delivery)
+    seconds_for_all_calls = min(EXCHANGE_SECONDS_A_MEMBER * members, latest.exchange - latest.join)
+    exchange = now + max(exchange_seconds, seconds_for_all_calls)
     closing = exchange + latest.closing - latest.exchange
     report = closing + max(LEAST_REPORT_SECONDS, REPORT_TIMES * delivery)
     ends = Deadlines(join=now, exchange=exchange, closing=closing, report=report)
     if exchange >= latest.exchange or report > latest.report:
         return None
-    return keys.sign(KIND, msgspec.msgpack.encode(Timetable(round_id=opened.round_id, ends=ends))), ends
+    timetable = Timetable(round_id=opened.round_id, ends=ends)
+    return keys.sign(KIND, msgspec.msgpack.encode(timetable)), ends
 
 
 def open_timetable(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest) -> Deadlines:
@@ -94,12 +100,13 @@ def open_timetable(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest) ->
     if signed.peer_id != opened.learner:
         raise AuthenticationFailed("the timetable is not signed by the learner")
     try:
-        found = decode_payload(signed.payload, _decoder)
+        timetable = decode_payload(signed.payload, _decoder)
     except ConfigurationError as exc:
         raise MalformedMessage(f"the timetable has invalid deadlines: {exc}") from exc
-    if found.round_id != opened.round_id:
+    if timetable.round_id != opened.round_id:
         raise MalformedMessage("the timetable is for another round")
-    ends, latest = found.ends, opened.manifest.deadlines
+    ends = timetable.ends
+    latest = opened.manifest.deadlines
     if ends.exchange > latest.exchange or ends.closing > latest.closing or ends.report > latest.report:
         raise MalformedMessage("the timetable ends a phase later than the manifest does")
     return ends

@@ -10,7 +10,8 @@ from p2p_labeldp.runtime.codec import Codec, explained
 from p2p_labeldp.runtime.codec import encode as encode
 
 CODEC = Codec(AnyMessage)
-decode, kind_of = CODEC.decode, CODEC.kind_of
+decode = CODEC.decode
+kind_of = CODEC.kind_of
 
 T = TypeVar("T")
 
