@@ -153,7 +153,8 @@ class Directory:
         self.clusters = clusters
         self._keys = keys
         self._round_id = round_id
-        self._expires_by, self._patience = expires_by, patience
+        self._expires_by = expires_by
+        self._patience = patience
         self._enrolment_key = enrolment_key
         self._own_key = b""
         self.is_mergeable = False  # as the peer's own record says
@@ -177,7 +178,8 @@ class Directory:
 
     def absorb(self, envelopes: tuple[bytes, ...], now: float) -> tuple[int, list[str]]:
         """Adds received records. Returns the number of new ones and the reasons for refused ones."""
-        news, refused = 0, []
+        new_count = 0
+        refusal_reasons = []
         for envelope in self.mates.others_among(envelopes):
             try:
                 entry = open_record(
@@ -194,10 +196,10 @@ class Directory:
                     self._check_one_cluster(entry)
                     if entry.content.cluster != self.cluster:
                         raise MalformedMessage("the record is for another cluster")
-                news += self.mates.add(entry)
+                new_count += self.mates.add(entry)
             except ProtocolError as exc:
-                refused.append(cause(exc))
-        return news, refused
+                refusal_reasons.append(cause(exc))
+        return new_count, refusal_reasons
 
     def _check_one_cluster(self, entry: PeerEntry) -> None:
         """Excludes a peer that signs records for two clusters, also with different sequence numbers."""
@@ -222,12 +224,13 @@ class Directory:
             return
         if cluster not in self.contacts and len(self.contacts) >= MAX_CONTACT_CLUSTERS:
             return
-        known = self.contacts.setdefault(cluster, {})
-        known.pop(peer_id, None)
-        known[peer_id] = Contact(peer_id, cluster, at)
-        if len(known) > CONTACTS_PER_CLUSTER:
-            kept = nearest(known, meeting_point(self._round_id, cluster))
-            del known[next(other for other in known if other != kept)]
+        cluster_contacts = self.contacts.setdefault(cluster, {})
+        cluster_contacts.pop(peer_id, None)
+        cluster_contacts[peer_id] = Contact(peer_id, cluster, at)
+        if len(cluster_contacts) > CONTACTS_PER_CLUSTER:
+            kept = nearest(cluster_contacts, meeting_point(self._round_id, cluster))
+            oldest = next(other for other in cluster_contacts if other != kept)
+            del cluster_contacts[oldest]
 
     def reply(self, digest: Digest, sender: bytes, rng: random.Random) -> Offer:
         """Replies to a gossip digest, in which the sender lists the records that it has.
@@ -247,11 +250,12 @@ class Directory:
             )
         point = meeting_point(self._round_id, digest.cluster)
         contacts = self.contacts.get(digest.cluster, {})
-        found = [contacts[peer] for peer in _nearest_and_random([*contacts], OWN - 1, sender, point, rng)]
-        found += self._to_ask_next(digest.cluster, sender, point, rng)
+        member_ids = _nearest_and_random(list(contacts), OWN - 1, sender, point, rng)
+        named_peers = [contacts[peer_id] for peer_id in member_ids]
+        named_peers += self._to_ask_next(digest.cluster, sender, point, rng)
         if digest.at is not None:
             self.meet(sender, digest.cluster, digest.at)
-        return Offer((), b"", tuple(found), cluster=self.cluster)
+        return Offer((), b"", tuple(named_peers), cluster=self.cluster)
 
     def _to_ask_next(self, cluster: int, sender: bytes, point: bytes, rng: random.Random) -> list[Contact]:
         """Chooses peers that may know members of ``cluster``: the nearest to its rendezvous point, and random ones."""
@@ -260,15 +264,20 @@ class Directory:
             if other_cluster != cluster:
                 others |= contacts
         chosen = _nearest_and_random([*self.mates.signers, *others], FAR, sender, point, rng)
-        named = [others.get(peer) or self.mates.get(peer) for peer in chosen]
-        return [contact_of(peer) if isinstance(peer, Entry) else peer for peer in named if peer is not None]
+        to_ask = []
+        for peer_id in chosen:
+            if peer_id in others:
+                to_ask.append(others[peer_id])
+            elif entry := self.mates.get(peer_id):
+                to_ask.append(contact_of(entry))
+        return to_ask
 
     def some_contact(self, rng: random.Random) -> Contact | None:
         """Returns a random contact of a random other cluster, or None."""
         if not self.contacts:
             return None
-        known = self.contacts[rng.choice(sorted(self.contacts))]
-        return known[rng.choice(sorted(known))]
+        cluster_contacts = self.contacts[rng.choice(sorted(self.contacts))]
+        return cluster_contacts[rng.choice(sorted(cluster_contacts))]
 
     def find(self, peer_id: bytes) -> PeerEntry | None:
         """Returns the record of a member of this peer's cluster, or None."""
@@ -281,5 +290,6 @@ def _nearest_and_random(ids: list[bytes], others: int, sender: bytes, point: byt
         ids.remove(sender)
     if not ids:
         return []
-    ids.remove(first := nearest(ids, point))
-    return [first, *rng.sample(ids, min(others, len(ids)))]
+    nearest_id = nearest(ids, point)
+    ids.remove(nearest_id)
+    return [nearest_id, *rng.sample(ids, min(others, len(ids)))]

@@ -45,7 +45,8 @@ from p2p_labeldp.runtime.retries import is_final
 
 # Periods without news after which a root hands its records down unasked, and after which a member stops waiting for
 # that. A learner tells the root when to do it, so both can wait much longer in a round whose learner awaits gossip.
-QUIET_PERIODS, OVERDUE_PERIODS = 2, 6
+QUIET_PERIODS = 2
+OVERDUE_PERIODS = 6
 WAITING_PERIODS = 15
 PASS_ON_PERIODS = 0.5  # for which a member collects news before it passes them on
 MOST_SEARCHES = 6  # requests of a root to other clusters in a period; it makes one for every two members of its group
@@ -88,8 +89,11 @@ class PeerGossip:
     ) -> None:
         self.complete_roster = False  # whether only records of rostered members are missing; other clusters lack these
         self.directory = directory
-        self.own = own = next(iter(directory.mates))
+        own = next(iter(directory.mates))
+        self.own = own
         self.rng = rng
+
+        # The parts
         self.pace = Pace(machine=machine, rng=rng, period=period, slow_until=slow_until)
         self.exchanges = Exchanges(
             machine=machine, directory=directory, own=own, pace=self.pace, rng=rng, on_news=self._note_news
@@ -109,17 +113,28 @@ class PeerGossip:
             on_settled=self._settle,
             on_broken=self._fall_back,
         )
+
+        # The settings
         self._machine = machine
         self._learner = learner
-        self._enough, self._fan_out = enough, fan_out
-        self._quiet, self._overdue = (WAITING_PERIODS,) * 2 if awaited else (QUIET_PERIODS, OVERDUE_PERIODS)
+        self._minimum_size = enough
+        self._fan_out = fan_out
+        self._quiet_periods = WAITING_PERIODS if awaited else QUIET_PERIODS
+        self._overdue_periods = WAITING_PERIODS if awaited else OVERDUE_PERIODS
         self._hurry_from = deadline - TICKS_A_PHASE * period  # later, random partners would not have enough time
         self._on_news = on_news
+
+        # The progress of gossip
         self._news_at = math.inf  # when it began to gossip, or last got a new record
-        self._settled = self._falls_back = self._skips = False
-        self._confirmed = False  # whether the learner has the same records
-        self._random_at = math.inf  # when its next exchange with a random partner is due
-        self._searches = self._follow_ups = 0  # that are left in this period
+        self._is_settled = False
+        self._is_confirmed = False  # whether the learner has the same records
+        self._falls_back = False
+        self._random_exchange_at = math.inf  # when its next exchange with a random partner is due
+
+        # The current period
+        self._skips_tick = False
+        self._searches_left = 0
+        self._follow_ups_left = 0
 
     @property
     def told_by(self) -> set[bytes]:
@@ -133,23 +148,27 @@ class PeerGossip:
         self._news_at = min(self._news_at, now)
         # On a busy computer, all peers wait for replies, and more requests would delay these. So a peer that waits
         # skips every second tick, unless it knows no other member.
-        self._skips = bool(self.exchanges.pending) and not self._skips and len(self.directory.mates) > 1
-        if self._skips:
+        waits_for_replies = self.exchanges.pending > 0
+        self._skips_tick = waits_for_replies and not self._skips_tick and len(self.directory.mates) > 1
+        if self._skips_tick:
             self.pace.wait(now)
             return
-        self._follow_ups = FOLLOW_UPS
+        self._follow_ups_left = FOLLOW_UPS
         self._tree.pass_on(self._pass_on_soon, now)
-        searches = self._tree.is_root and not self._confirmed and not self.complete_roster
-        if searches:
+        is_searching = self._tree.is_root and not self._is_confirmed and not self.complete_roster
+        if is_searching:
             self._lead(now)
-        elif searches := self.directory.clusters == 1 and self._lacks_a_contact(now):
-            self._searches = 1
+        elif self.directory.clusters == 1 and self._lacks_a_contact(now):
+            is_searching = True
+            self._searches_left = 1
             self._search(now)
         elif self.complete_roster or now >= self._next_random_exchange:
-            self._falls_back = not self._settled
+            self._falls_back = not self._is_settled
             self._ask_anybody(now)
-        if searches or self._falls_back or self.complete_roster:
-            self.pace.slow_down(now, allowed=len(self.directory.mates) >= self._enough and not self._is_recent(now))
+
+        if is_searching or self._falls_back or self.complete_roster:
+            knows_enough = len(self.directory.mates) >= self._minimum_size
+            self.pace.slow_down(now, allowed=knows_enough and not self._is_searching_root(now))
         else:
             self.pace.sleep(until=self._next_random_exchange)
 
@@ -157,7 +176,7 @@ class PeerGossip:
         """Whether to ask a first contact. One that never replies must not keep this peer from the fallback."""
         return not self.complete_roster and now < self._next_random_exchange and self._other_clusters.has_first_contacts
 
-    def _is_recent(self, now: float) -> bool:
+    def _is_searching_root(self, now: float) -> bool:
         """Whether this peer is a root whose search has begun or had success not long ago."""
         return self._tree.is_root and now < self._news_at + WAITING_PERIODS * self.pace.period
 
@@ -165,9 +184,9 @@ class PeerGossip:
     def _next_random_exchange(self) -> float:
         if self._falls_back:
             return 0.0
-        if self._settled:
-            return self._random_at
-        return min(self._news_at + self._overdue * self.pace.period, self._hurry_from)
+        if self._is_settled:
+            return self._random_exchange_at
+        return min(self._news_at + self._overdue_periods * self.pace.period, self._hurry_from)
 
     @property
     def _is_busy(self) -> bool:
@@ -175,15 +194,16 @@ class PeerGossip:
 
     def _lead(self, now: float) -> None:
         """Searches for further members, or hands the records down if this root has found none for a while."""
-        members = len(self.directory.mates)
-        if members >= max(2, self._enough) and now >= self._news_at + self._quiet * self.pace.period:
+        member_count = len(self.directory.mates)
+        is_quiet = now >= self._news_at + self._quiet_periods * self.pace.period
+        if is_quiet and member_count >= max(2, self._minimum_size):
             self._tree.hand_down(now)
-        if not self._is_recent(now):  # one request is enough after so long
+        if not self._is_searching_root(now):  # one request is enough after so long
             self._ask_anybody(now)
             return
         if now >= self._next_random_exchange:  # two roots can know the same members without knowing each other
             self._ask_member(now)
-        self._searches = self._fan_out * min(1 + members // 2, MOST_SEARCHES)
+        self._searches_left = self._fan_out * min(1 + member_count // 2, MOST_SEARCHES)
         for _ in range(self._fan_out):
             self._search(now)
 
@@ -191,42 +211,54 @@ class PeerGossip:
         """Merges with a member that another peer has named, or else asks a peer of another cluster to name one."""
         if self._is_busy:
             return
-        if self._follow_ups and (named := self._other_clusters.next_of_ours()) is not None:
-            self._follow_ups -= 1
-            self._merge(named, now, records=bounded([entry.envelope for entry in self.directory.mates]))
-        elif self._searches and (outsider := self._other_clusters.next()) is not None:
-            self._searches -= 1
+        named_member = self._other_clusters.next_of_ours() if self._follow_ups_left else None
+        if named_member is not None:
+            self._follow_ups_left -= 1
+            records = bounded([entry.envelope for entry in self.directory.mates])
+            self._merge(named_member, now, records=records)
+            return
+        outsider = self._other_clusters.next() if self._searches_left else None
+        if outsider is not None:
+            self._searches_left -= 1
             self._merge(outsider, now)
 
     def _ask_anybody(self, now: float) -> None:
         """Asks a random member. Without news it sometimes asks another cluster instead, because only those can name
         members that none of the known ones has heard of."""
-        members = len(self.directory.mates)
-        self._random_at = now + WAITING_PERIODS * self.pace.period
-        seeks = not self.complete_roster and (members < self._enough or self.pace.quiet or self._settled)
+        member_count = len(self.directory.mates)
+        self._random_exchange_at = now + WAITING_PERIODS * self.pace.period
+        may_lack_members = member_count < self._minimum_size or self.pace.quiet or self._is_settled
+        seeks_members = may_lack_members and not self.complete_roster
         for _ in range(self._fan_out):
-            if members < 2 or (seeks and self.rng.random() < min(STRANGER_SHARE, SEEKERS / members)):
-                self._searches, open_before = 1, self.exchanges.pending
+            if member_count < 2 or (seeks_members and self.rng.random() < min(STRANGER_SHARE, SEEKERS / member_count)):
+                self._searches_left = 1
+                open_before = self.exchanges.pending
                 self._search(now)
                 if self.exchanges.pending > open_before:
                     continue
             self._ask_member(now)
 
     def _ask_member(self, now: float) -> None:
-        if not self._is_busy and (entry := self.directory.mates.any_but(self.own.signer, self.rng)) is not None:
+        if self._is_busy:
+            return
+        entry = self.directory.mates.any_but(self.own.signer, self.rng)
+        if entry is not None:
             self._merge(address_of(entry), now)
 
     def ask_members(self, number: int, records: tuple[bytes, ...], now: float) -> None:
         """Adds ``records``, then gossips with up to ``number`` random members that have not replied yet."""
         self.take_records(records, now)
-        others = [entry for entry in self.directory.mates if entry.signer not in self.told_by | {self.own.signer}]
-        others = [entry for entry in others if has_port(entry.content.host)]
-        for entry in self.rng.sample(others, max(0, min(number, len(others)))):
+        excluded = self.told_by | {self.own.signer}
+        candidates = [
+            entry for entry in self.directory.mates if entry.signer not in excluded and has_port(entry.content.host)
+        ]
+        count = max(0, min(number, len(candidates)))
+        for entry in self.rng.sample(candidates, count):
             if not self._is_busy:
                 self._merge(address_of(entry), now)
 
     def _merge(self, to: Address, now: float, *, records: tuple[bytes, ...] = ()) -> None:
-        sent = self._tree.unsent()
+        unsent = self._tree.unsent()
 
         def on_reply(reply: AnyMessage | None, now: float) -> None:
             if not is_final(reply):  # no process, or no round so far
@@ -236,10 +268,11 @@ class PeerGossip:
             if not isinstance(reply, Offer):
                 return
             self._other_clusters.heard(to, reply)
-            self._tree.note_merge(to.peer_id, sent)
+            self._tree.note_merge(to.peer_id, unsent)
             if reply.wanted:  # the partner lacked records, so gossip is not finished
                 self.pace.quiet = 0
-            if self._tree.is_root or (reply.contacts and (self._falls_back or self._settled)):
+            follows_contacts = self._falls_back or self._is_settled
+            if self._tree.is_root or (reply.contacts and follows_contacts):
                 self._search(now)
 
         self.exchanges.merge(to, on_reply, now, records=records)
@@ -248,9 +281,11 @@ class PeerGossip:
 
     def _note_news(self, entries: list[PeerEntry], sender: bytes | None, now: float) -> None:
         self._tree.note_news(entries, sender)
-        if self._settled and not self._tree.is_root:
+        if self._is_settled and not self._tree.is_root:
             self._falls_back = True  # unless these very records come down
-        self._news_at, self._settled, self._confirmed = now, False, False
+        self._news_at = now
+        self._is_settled = False
+        self._is_confirmed = False
         if self._falls_back or self._tree.is_root:
             self.pace.restore(now)
         self._pass_on_soon(now)
@@ -261,11 +296,13 @@ class PeerGossip:
             self.pace.hasten(now, PASS_ON_PERIODS)
 
     def _settle(self, now: float) -> None:
-        self._settled, self._falls_back = True, False
-        self._random_at = now + WAITING_PERIODS * self.pace.period
+        self._is_settled = True
+        self._falls_back = False
+        self._random_exchange_at = now + WAITING_PERIODS * self.pace.period
 
     def _fall_back(self, now: float) -> None:
-        self._settled, self._falls_back = False, True
+        self._is_settled = False
+        self._falls_back = True
         self.pace.restore(now)
 
     def compared(self, now: float, *, complete: bool) -> None:
@@ -273,7 +310,7 @@ class PeerGossip:
 
         The learner asks the root first. So another member that differs has missed the records that came down.
         """
-        self._confirmed = complete
+        self._is_confirmed = complete
         if complete and self._tree.is_root:
             self._tree.hand_down(now)
         if complete:
@@ -289,8 +326,8 @@ class PeerGossip:
 
     def take_records(self, records: tuple[bytes, ...], now: float) -> None:
         """Adds records that came with a roster. A peer that signed contradictory records is excluded."""
-        news, refused = self.directory.absorb(records, now)
-        self._tree.note_members(self.directory.mates.newest(news))
+        new_count, refused = self.directory.absorb(records, now)
+        self._tree.note_members(self.directory.mates.newest(new_count))
         self.exchanges.reject(refused, now)
 
     # -- replies ---------------------------------------------------------------------------------------------------
@@ -317,4 +354,6 @@ class PeerGossip:
         if not self.own.content.round_id.startswith(message.round_id):
             return Refusal("another_round")
         refused = self.exchanges.absorb(message.records, None, now)
-        return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
+        if refused:
+            return self._machine.refusal_with("bad_record", refused[0])
+        return Done()

@@ -69,19 +69,25 @@ class Exchanges:
         at = None if to.peer_id in self._directory.mates else self._place
         have = self._directory.mates.have(salt)
         cluster = self._directory.cluster
-        self._open(to, Digest(self.round_start, Topic.DIRECTORY, cluster, have, records, salt, at), then, now)
+        digest = Digest(self.round_start, Topic.DIRECTORY, cluster, have, records, salt, at)
+        self._start_exchange(to, digest, then, now)
 
     def compare(self, to: Address, then: OnReply, now: float, *, records: tuple[bytes, ...] = ()) -> None:
         """Asks a member whether it has the same records as this peer, after it has added ``records``."""
         salt = draw_salt(self._rng)
-        whole, cluster = self._directory.mates.root(salt), self._directory.cluster
-        self._open(to, Digest(self.round_start, Topic.DIRECTORY, cluster, b"", records, salt, None, whole), then, now)
+        set_hash = self._directory.mates.root(salt)
+        cluster = self._directory.cluster
+        digest = Digest(self.round_start, Topic.DIRECTORY, cluster, b"", records, salt, None, set_hash)
+        self._start_exchange(to, digest, then, now)
 
-    def _open(self, to: Address, digest: Digest, then: OnReply, began: float) -> None:
+    def _start_exchange(self, to: Address, digest: Digest, then: OnReply, began: float) -> None:
+        is_merge = not digest.root  # otherwise it is a comparison
+
         def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
-            self.pending -= not digest.root
+            if is_merge:
+                self.pending -= 1
             self.note_reply(reply, reason, seconds=now - began)
-            if isinstance(reply, Offer) and not (reply.differs and digest.root):
+            if isinstance(reply, Offer) and (is_merge or not reply.differs):
                 self.absorb(reply.records, to.peer_id, now)
                 if to.peer_id in self._directory.mates:
                     self.told_by.add(to.peer_id)
@@ -89,14 +95,14 @@ class Exchanges:
                     self.send(to, Push(self.round_start, Topic.DIRECTORY, wanted), now)
             then(reply, now)
 
-        self.pending += not digest.root
+        if is_merge:
+            self.pending += 1
         self.send(to, digest, began, on_reply)
 
     def send(self, to: Address, message: Message, now: float, then: Continuation = lambda *_: None) -> None:
         """Sends one request, with the timeout of gossip."""
-        self._machine.send(
-            to, message, then, now, now + max(MIN_PATIENCE_SECONDS, PATIENCE_PERIODS * self._pace.period)
-        )
+        timeout = max(MIN_PATIENCE_SECONDS, PATIENCE_PERIODS * self._pace.period)
+        self._machine.send(to, message, then, now, now + timeout)
 
     def note_reply(self, reply: AnyMessage | None, reason: str, *, seconds: float) -> None:
         """Notes how many seconds a partner took to reply, or the ``reason`` why it has not replied."""
@@ -117,10 +123,10 @@ class Exchanges:
         if not envelopes:
             return []
         excluded = self._directory.mates.excluded
-        news, refused = self._directory.absorb(envelopes, now)
+        new_count, refused = self._directory.absorb(envelopes, now)
         self.reject(refused, now)
-        if news or self._directory.mates.excluded > excluded:
-            self._on_news(self._directory.mates.newest(news), sender, now)
+        if new_count or self._directory.mates.excluded > excluded:
+            self._on_news(self._directory.mates.newest(new_count), sender, now)
         return refused
 
     def reject(self, reasons: list[str], now: float) -> None:

@@ -43,7 +43,8 @@ class OtherClusters:
         self._directory = directory
         self._me = me
         self._first = frozenset(first_contacts)
-        self._first_to_ask = sorted(first_contacts, key=lambda one: -distance(one.peer_id, point))  # from the end
+        # The nearest is last, because contacts are taken from the end.
+        self._first_to_ask = sorted(first_contacts, key=lambda address: -distance(address.peer_id, point))
         self._point = point
         self._rng = rng
         self._nearest: list[Address] = []  # peers that replied, nearest to the rendezvous point first
@@ -53,7 +54,7 @@ class OtherClusters:
     @property
     def has_first_contacts(self) -> bool:
         """Whether there is a configured contact that was not asked yet, and that is no known member."""
-        self._first_to_ask = [one for one in self._first_to_ask if one.peer_id not in self._directory.mates]
+        self._first_to_ask = [address for address in self._first_to_ask if address.peer_id not in self._directory.mates]
         return bool(self._first_to_ask)
 
     def next(self) -> Address | None:
@@ -64,7 +65,7 @@ class OtherClusters:
         """
         if self.has_first_contacts:
             return self._first_to_ask.pop()
-        lead = self._lead()
+        lead = self._pop_lead()
         if lead is not None:
             return address_at(lead)
         if self._nearest and self._rng.random() < MEETING_SHARE:
@@ -74,10 +75,10 @@ class OtherClusters:
 
     def next_of_ours(self) -> Address | None:
         """Returns a member of this peer's cluster that another peer named and that was not asked yet, or None."""
-        lead = self._lead(of_ours=True)
+        lead = self._pop_lead(of_ours=True)
         return None if lead is None else address_at(lead)
 
-    def _lead(self, *, of_ours: bool = False) -> Contact | None:
+    def _pop_lead(self, *, of_ours: bool = False) -> Contact | None:
         """Removes and returns the next contact that other peers named, skipping known members; None if there is none.
         With ``of_ours``, only contacts said to be in this peer's cluster count."""
         self._leads = [lead for lead in self._leads if lead.peer_id not in self._directory.mates]

@@ -134,17 +134,17 @@ def salted_ids(words: bytes | memoryview, salt: int) -> tuple[bytes, ...]:
     ``words`` has the ``word_of`` each record as a 64-bit integer, in native byte order.
     """
     salted = np.frombuffer(words, dtype=np.uint64) * np.uint64(2 * salt + 1)  # uint64 wraps modulo 2^64
-    return _cut(salted.astype(">u8").tobytes(), WORD_BYTES)
+    return _ids_at_stride(salted.astype(">u8").tobytes(), WORD_BYTES)
 
 
 def split_ids(ids: bytes) -> tuple[bytes, ...]:
     """Splits the salted ids of a digest. Raises ``MalformedMessage`` if the last one is incomplete."""
     if len(ids) % SALTED_ID_BYTES:
         raise MalformedMessage(f"{len(ids)} bytes of salted ids; a multiple of {SALTED_ID_BYTES} is needed")
-    return _cut(ids, SALTED_ID_BYTES)
+    return _ids_at_stride(ids, SALTED_ID_BYTES)
 
 
-def _cut(data: bytes, width: int) -> tuple[bytes, ...]:
+def _ids_at_stride(data: bytes, width: int) -> tuple[bytes, ...]:
     """Splits ``data`` into pieces of ``width`` bytes, and returns the salted id at the start of each piece."""
     count = len(data) // width
     if count > MANY_IDS:
@@ -170,7 +170,7 @@ class GossipSet(Generic[Content]):
         self._words = array("Q")  # ``word`` of each entry, in the same order
         self._by_signer: dict[bytes, Entry[Content]] = {}
         self._envelopes: set[bytes] = set()
-        self._sorted: bytes | None = None  # all names; None after a change
+        self._sorted_names: bytes | None = None  # all names; None after a change
         self._older: dict[bytes, dict[int, Entry[Content]]] = {}  # signer -> sequence -> replaced record
         self._excluded: set[bytes] = set()
         self._refused: set[bytes] = set()  # names of contradictory or older records, which are not requested again
@@ -205,10 +205,12 @@ class GossipSet(Generic[Content]):
 
     def any_but(self, signer: bytes, rng: random.Random) -> Entry[Content] | None:
         """Draws a record uniformly from those of other signers. None if there is none."""
-        if len(self._entries) == (signer in self._by_signer):
+        has_only_signer = len(self._entries) == 1 and signer in self._by_signer
+        if not self._entries or has_only_signer:
             return None
-        while (entry := rng.choice(self._entries)).signer == signer:
-            pass
+        entry = rng.choice(self._entries)
+        while entry.signer == signer:
+            entry = rng.choice(self._entries)
         return entry
 
     @property
@@ -255,7 +257,7 @@ class GossipSet(Generic[Content]):
         self._entries.append(entry)
         self._envelopes.add(entry.envelope)
         self._words.append(entry.word)
-        self._sorted = None
+        self._sorted_names = None
         return True
 
     def _replace(self, known: Entry[Content], entry: Entry[Content]) -> None:
@@ -280,11 +282,9 @@ class GossipSet(Generic[Content]):
             for held in (known, earlier, entry):
                 self._contradicted[held.name] = [record.envelope for record in (earlier, entry) if record is not held]
         self.strike(entry.signer)
-        raise AuthenticationFailed(
-            "two different records with the same sequence number"
-            if equivocates
-            else f"more than {MAX_OLDER} records replaced"
-        )
+        if equivocates:
+            raise AuthenticationFailed("two different records with the same sequence number")
+        raise AuthenticationFailed(f"more than {MAX_OLDER} records replaced")
 
     def strike(self, signer: bytes) -> None:
         """Excludes a signer: removes its record and refuses later ones."""
@@ -300,7 +300,7 @@ class GossipSet(Generic[Content]):
         self._entries.remove(entry)
         self._envelopes.remove(entry.envelope)
         self._words = array("Q", [remaining.word for remaining in self])
-        self._sorted = None
+        self._sorted_names = None
 
     def _refuse(self, name: bytes) -> None:
         if len(self._refused) < 4 * self._capacity:  # further ones are only verified again
@@ -312,9 +312,9 @@ class GossipSet(Generic[Content]):
 
     def root(self, salt: int) -> bytes:
         """Returns a salted hash of the whole set. Two sets with the same root are equal."""
-        if self._sorted is None:
-            self._sorted = b"".join(sorted([entry.name for entry in self]))
-        return hashlib.sha256(salt.to_bytes(8, "big") + self._sorted).digest()[:ROOT_BYTES]
+        if self._sorted_names is None:
+            self._sorted_names = b"".join(sorted([entry.name for entry in self]))
+        return hashlib.sha256(salt.to_bytes(8, "big") + self._sorted_names).digest()[:ROOT_BYTES]
 
     def answer(self, digest: Digest) -> Offer:
         """Returns the reply to a digest: the records that its sender lacks, and the salted ids that this set lacks.
@@ -333,12 +333,13 @@ class GossipSet(Generic[Content]):
 
         If the other set has one of two contradictory records, it gets the second too, and so also excludes the signer.
         """
-        theirs, ours = set(split_ids(have)), salted_ids(self._words.tobytes(), salt)
-        proofs = [proof for name, proof in self._contradicted.items() if salted_id(name, salt) in theirs]
+        their_ids = set(split_ids(have))
+        our_ids = salted_ids(self._words.tobytes(), salt)
+        proofs = [proof for name, proof in self._contradicted.items() if salted_id(name, salt) in their_ids]
         lacking = [envelope for proof in proofs for envelope in proof]
-        if not theirs.issuperset(ours):
-            lacking += [self._entries[i].envelope for i, record_id in enumerate(ours) if record_id not in theirs]
-        wanted = theirs.difference(ours)
+        if not their_ids.issuperset(our_ids):
+            lacking += [self._entries[i].envelope for i, record_id in enumerate(our_ids) if record_id not in their_ids]
+        wanted = their_ids.difference(our_ids)
         if wanted:
             wanted.difference_update([salted_id(name, salt) for name in self._refused])
         return bounded(lacking), b"".join(sorted(wanted))
@@ -348,8 +349,8 @@ class GossipSet(Generic[Content]):
         wanted = set(split_ids(ids))
         if not wanted:
             return ()
-        ours = salted_ids(self._words.tobytes(), salt)
-        return bounded([self._entries[i].envelope for i, record_id in enumerate(ours) if record_id in wanted])
+        our_ids = salted_ids(self._words.tobytes(), salt)
+        return bounded([self._entries[i].envelope for i, record_id in enumerate(our_ids) if record_id in wanted])
 
 
 def bounded(envelopes: list[bytes]) -> tuple[bytes, ...]:

@@ -34,20 +34,25 @@ def distance(peer_id: bytes, point: bytes) -> int:
 
 def nearest_first(ids: Iterable[bytes], point: bytes) -> list[bytes]:
     """Sorts ids by their XOR distance to ``point``."""
-    target, number = int.from_bytes(point), int.from_bytes  # whole ids give the order of `distance`, and are faster
-    return sorted(ids, key=lambda peer_id: number(peer_id) ^ target)
+    target = int.from_bytes(point)  # whole ids give the order of `distance`, and are faster
+    to_number = int.from_bytes  # looked up once
+    return sorted(ids, key=lambda peer_id: to_number(peer_id) ^ target)
 
 
 def nearest(ids: Iterable[bytes], point: bytes) -> bytes:
     """Returns the first id of ``nearest_first``, without sorting them. There must be at least one."""
     to_point = int.from_bytes(point).__xor__
-    return to_point(min(map(to_point, map(int.from_bytes, ids)))).to_bytes(len(point))
+    distances = map(to_point, map(int.from_bytes, ids))
+    nearest_id = to_point(min(distances))  # a second exclusive or turns the distance back into the id
+    return nearest_id.to_bytes(len(point))
 
 
 def rank(peer_id: bytes, ids: Iterable[bytes], point: bytes) -> int:
     """Returns how many of ``ids`` are nearer to ``point`` than ``peer_id`` is, without sorting them."""
     to_point = int.from_bytes(point).__xor__
-    return sum(map(to_point(int.from_bytes(peer_id)).__gt__, map(to_point, map(int.from_bytes, ids))))
+    own_distance = to_point(int.from_bytes(peer_id))
+    distances = map(to_point, map(int.from_bytes, ids))
+    return sum(map(own_distance.__gt__, distances))
 
 
 def hubs(members: Collection[bytes], point: bytes) -> list[bytes]:

@@ -21,7 +21,7 @@ succeed: ``dissemination`` falls back on random partners if it does not.
 """
 
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, PeerRecord, address_of
@@ -65,19 +65,24 @@ class Tree:
         self._machine = machine
         self._exchanges = exchanges
         self._members = members
-        self._me, self._point = me, point
+        self._me = me
+        self._point = point
         self._period = period
         self._rng = rng
-        self._on_settled, self._on_broken = on_settled, on_broken
+        self._on_settled = on_settled
+        self._on_broken = on_broken
+
+        # The way up
         self._nearest = me
         self._parent: bytes | None = None
-        self._unsent: dict[bytes, bytes | None] = {
-            me: None
-        }  # signer of a record that the parent may lack -> its sender
-        self._passing = False  # whether an exchange with the parent is open
+        # For each record that the parent may lack: its signer, and the member that sent it.
+        self._unsent: dict[bytes, bytes | None] = {me: None}
+        self._is_exchanging = False  # whether an exchange with the parent is open
         self._failures = 0
-        self._handed = b""  # hash of the set that this member has handed down
-        self._added = 1  # records since then
+
+        # The way down
+        self._handed_down_hash = b""  # of the set that this member has handed down
+        self._added_count = 1  # records since then
 
     @property
     def is_root(self) -> bool:
@@ -94,7 +99,7 @@ class Tree:
     @property
     def has_handed_down(self) -> bool:
         """Whether this member has handed down the very records that it has now."""
-        return bool(self._handed) and self._handed == self._members.root(0)
+        return bool(self._handed_down_hash) and self._handed_down_hash == self._members.root(0)
 
     # -- up --------------------------------------------------------------------------------------------------------
 
@@ -107,7 +112,7 @@ class Tree:
     def note_members(self, entries: list[PeerEntry]) -> list[bytes]:
         """Notes new records without passing them on. Returns their signers."""
         signers = [entry.signer for entry in entries]
-        self._added += len(signers)
+        self._added_count += len(signers)
         self._nearest = nearest([self._nearest, *signers], self._point)
         return signers
 
@@ -119,23 +124,30 @@ class Tree:
         """Notes that ``member`` has the records of ``sent``. If it can be the parent, passing them on is now its
         job."""
         is_nearer = distance(member, self._point) < distance(self._me, self._point)
-        if member in self._members and (member == self._parent or (self._parent is None and is_nearer)):
-            done = set(sent)
-            self._unsent = {one: by for one, by in self._unsent.items() if by != member and one not in done}
-            self._parent, self._failures = self._nearest, 0
+        can_be_parent = member == self._parent or (self._parent is None and is_nearer)
+        if member in self._members and can_be_parent:
+            delivered = set(sent)
+            self._unsent = {
+                signer: sender
+                for signer, sender in self._unsent.items()
+                if sender != member and signer not in delivered
+            }
+            self._parent = self._nearest
+            self._failures = 0
 
     def pass_on(self, then: Callable[[float], None], now: float) -> None:
         """Sends the parent the records that it may lack. ``then`` is called with ``now`` when that has ended."""
-        if self._passing or not self.has_news:
+        if self._is_exchanging or not self.has_news:
             return
         if self._parent is None or self._parent not in self._members:
             self._parent = self._nearest
-        parent, sent = self._members.get(self._parent), self.unsent()
+        parent = self._members.get(self._parent)
+        sent = self.unsent()
         assert parent is not None
-        entries = [entry for signer in sent if signer != parent.signer and (entry := self._members.get(signer))]
+        entries = self._entries_of(signer for signer in sent if signer != parent.signer)
 
         def on_reply(reply: AnyMessage | None, now: float) -> None:
-            self._passing = False
+            self._is_exchanging = False
             if isinstance(reply, Offer) and not reply.wanted:
                 self.note_merge(parent.signer, sent)
             else:  # a push can be lost too, so only the next reply shows that the parent lacks nothing
@@ -144,7 +156,7 @@ class Tree:
                     self._on_broken(now)
             then(now)
 
-        self._passing = True
+        self._is_exchanging = True
         self._exchanges.merge(address_of(parent), on_reply, now, records=self._with_proofs(entries))
 
     # -- down ------------------------------------------------------------------------------------------------------
@@ -154,7 +166,8 @@ class Tree:
 
         That is needed if the records were too many to send unasked, or if this member has missed earlier ones.
         """
-        entry, known = self._members.get(sender), len(self._members)
+        entry = self._members.get(sender)
+        count_before = len(self._members)
         if entry is None:
             return
         if self._members.root(digest.salt) == digest.root:
@@ -164,44 +177,55 @@ class Tree:
             return
 
         def on_reply(reply: AnyMessage | None, now: float) -> None:
-            self._passing = False
+            self._is_exchanging = False
             if not isinstance(reply, Offer):
                 self._on_broken(now)
-            elif len(self._members) > known:
+            elif len(self._members) > count_before:
                 self.take_hand_down(digest, sender, now)
 
-        if not self._passing:
-            self._passing = True
+        if not self._is_exchanging:
+            self._is_exchanging = True
             self._exchanges.merge(address_of(entry), on_reply, now)
 
     def hand_down(self, now: float) -> None:
         """Settles, and sends the new records to this member's children, unless it has done so for the same records."""
         if self.has_handed_down:
             return
-        self._handed, self._unsent, self._failures = self._members.root(0), {}, 0
+        self._handed_down_hash = self._members.root(0)
+        self._unsent = {}
+        self._failures = 0
         self._on_settled(now)
-        first = rank(self._me, self._members.signers, self._point) * CHILDREN + 1
-        order = nearest_first(self._members.signers, self._point) if first < len(self._members) else []
-        children = [entry for child in order[first : first + CHILDREN] if (entry := self._members.get(child))]
-        added, self._added = self._added, 0
-        records = self._to_hand_down(added) if children else ()
+        first_child = rank(self._me, self._members.signers, self._point) * CHILDREN + 1
+        order = nearest_first(self._members.signers, self._point) if first_child < len(self._members) else []
+        children = self._entries_of(order[first_child : first_child + CHILDREN])
+        added = self._added_count
+        self._added_count = 0
+        records = self._records_to_hand_down(added) if children else ()
         for child in children:
-            self._send_down(address_of(child), records, self._handed, TRIES, now)
+            self._send_down(address_of(child), records, self._handed_down_hash, TRIES, now)
         if not children:
             self._machine.set_alarm(WITNESS_ALARM, now + WITNESS_PERIODS * self._period, self._ask_witness)
 
-    def _to_hand_down(self, added: int) -> tuple[bytes, ...]:
+    def _records_to_hand_down(self, added: int) -> tuple[bytes, ...]:
         """Returns the new records unless they are too many, and this member's own, so that a child can ask it."""
-        entries = [self._members.get(self._me), *self._members.newest(added if added <= MOST_UNASKED else 0)]
-        return self._with_proofs([entry for entry in entries if entry is not None])
+        entries = self._entries_of([self._me])
+        if added <= MOST_UNASKED:
+            entries += self._members.newest(added)
+        return self._with_proofs(entries)
+
+    def _entries_of(self, signers: Iterable[bytes]) -> list[PeerEntry]:
+        """Returns the records of these signers, except those of excluded ones."""
+        return [entry for entry in map(self._members.get, signers) if entry is not None]
 
     def _with_proofs(self, entries: list[PeerEntry]) -> tuple[bytes, ...]:
         return bounded([*self._members.proofs, *dict.fromkeys(entry.envelope for entry in entries)])
 
-    def _send_down(self, child: Address, records: tuple[bytes, ...], handed: bytes, tries: int, now: float) -> None:
+    def _send_down(
+        self, child: Address, records: tuple[bytes, ...], set_hash: bytes, tries_left: int, now: float
+    ) -> None:
         def on_reply(reply: AnyMessage | None, now: float) -> None:
-            if not isinstance(reply, Offer) and tries > 1 and self._members.root(0) == handed:
-                self._send_down(child, records, handed, tries - 1, now)
+            if not isinstance(reply, Offer) and tries_left > 1 and self._members.root(0) == set_hash:
+                self._send_down(child, records, set_hash, tries_left - 1, now)
 
         self._exchanges.compare(child, on_reply, now, records=records)
 
