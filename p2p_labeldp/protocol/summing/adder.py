@@ -54,19 +54,26 @@ class Adder:
     """
 
     def __init__(self, terms: SumTerms, *, keys: KeyRing, round_keys: KeyRing, dimension: int = 0) -> None:
-        self.parameters = parameters = terms
+        self.parameters = terms
         self.step = Step.DEALING
-        self.waiting = set(range(parameters.group.size))  # members whose reply in this step is missing
+        self.waiting = set(range(terms.group.size))  # members whose reply in this step is missing
         self.reports: dict[int, Report] = {}  # of the summed members
         self.features: dict[int, tuple[float, ...]] = {}
         self.total: npt.NDArray[np.int64] | None = None
         self.failure: Reason | None = None
-        self._keys, self._round_keys, self._dimension = keys, round_keys, dimension
-        self._masked = np.zeros(parameters.length, dtype=np.uint32)
+        self._keys = keys
+        self._round_keys = round_keys
+        self._dimension = dimension
+
+        # What the steps have collected
+        self._masked = np.zeros(terms.length, dtype=np.uint32)
         self._deals: dict[int, Deal] = {}
         self._tags: dict[int, bytes] = {}
         self._shares: dict[int, bytes] = {}
-        self._dealers = self._summed = b""  # the signed lists
+
+        # The signed lists
+        self._dealers = b""
+        self._summed = b""
 
     def request(self, place: int) -> Message:
         """Returns the current step's request to the member with the roster index ``place``."""
@@ -79,7 +86,8 @@ class Adder:
             case Step.CONFIRMING:
                 return Summands(self._summed)
             case _:
-                index, no_tag = list(self.reports).index(place), bytes(TAG_BYTES)
+                index = list(self.reports).index(place)
+                no_tag = bytes(TAG_BYTES)
                 tags = (piece(self._tags.get(member, b""), index, TAG_BYTES) or no_tag for member in self.reports)
                 return Confirmations(b"".join(tags))
 
@@ -126,22 +134,25 @@ class Adder:
         """Starts the next step with the members that have replied. If too few have, the sum ends with a ``failure``."""
         replied, needed, failure = self._turnout()
         if len(replied) < needed:
-            self.step, self.waiting, self.failure = Step.ENDED, set(), failure
+            self.step = Step.ENDED
+            self.waiting = set()
+            self.failure = failure
             return
-        self.step, self.waiting = Step(self.step + 1), replied
+        self.step = Step(self.step + 1)
+        self.waiting = replied
         if self.step is Step.MASKING:
             self._deals = dict(sorted(self._deals.items()))
             mask_keys = tuple(deal.mask_key for deal in self._deals.values())
-            listed = MemberList(self.parameters.roster, tuple(self._deals), mask_keys)
-            self._dealers = lists.sign_list(lists.DEALERS, listed, self._keys)
+            member_list = MemberList(self.parameters.roster, tuple(self._deals), mask_keys)
+            self._dealers = lists.sign_list(lists.DEALERS, member_list, self._keys)
         elif self.step is Step.CONFIRMING:
             self.reports = dict(sorted(self.reports.items()))
-            listed = MemberList(lists.digest(self._dealers), tuple(self.reports))
-            self._summed = lists.sign_list(lists.SUMMED, listed, self._keys)
+            member_list = MemberList(lists.digest(self._dealers), tuple(self.reports))
+            self._summed = lists.sign_list(lists.SUMMED, member_list, self._keys)
         elif self.step is Step.ENDED:
             self.waiting = set()
             try:
-                self.total = self._unmasked()
+                self.total = self._unmask_sum()
             except MalformedMessage:
                 self.failure = Reason.BAD_SUM
 
@@ -152,24 +163,28 @@ class Adder:
         check_features(content.features, self._dimension)
         lists.check_length(content.numbers, size=NUMBER_BYTES, count=self.parameters.length)
         self._masked += np.frombuffer(content.numbers, dtype="<u4")
-        self.reports[place], self.features[place] = report, content.features
+        self.reports[place] = report
+        self.features[place] = content.features
 
     def _take_shares(self, place: int, reply: Shares) -> None:
         shares = self._open("opened shares", place, reply.sealed)
         lists.check_length(shares, size=SHARE_BYTES, count=len(self._deals))
         for index, (dealer, deal) in enumerate(self._deals.items()):
-            at = (SEED if dealer in self.reports else MASK_KEY) * self.parameters.group.size + place
-            if lists.digest(piece(shares, index, SHARE_BYTES)) != piece(deal.share_digests, at, DIGEST_BYTES):
+            secret_kind = SEED if dealer in self.reports else MASK_KEY
+            digest_index = secret_kind * self.parameters.group.size + place
+            expected_digest = piece(deal.share_digests, digest_index, DIGEST_BYTES)
+            if lists.digest(piece(shares, index, SHARE_BYTES)) != expected_digest:
                 name = self.parameters.members[dealer].hex()[:16]
                 raise MalformedMessage(f"the share of member {name}'s secret does not match that member's digest")
         self._shares[place] = shares
         if len(self._shares) == self.parameters.group.quorum:
             self.waiting.clear()
 
-    def _unmasked(self) -> npt.NDArray[np.int64]:
+    def _unmask_sum(self) -> npt.NDArray[np.int64]:
         """Returns the sum without masks: subtracts each summed member's own mask, and cancels the pair masks shared
         with members that dealt shares but are not in the sum."""
-        total, parameters = self._masked.copy(), self.parameters
+        total = self._masked.copy()
+        parameters = self.parameters
         summed = {place: self._deals[place].mask_key for place in self.reports}
         for index, (dealer, deal) in enumerate(self._deals.items()):
             shares = {holder + 1: piece(held, index, SHARE_BYTES) for holder, held in self._shares.items()}

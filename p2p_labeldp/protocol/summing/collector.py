@@ -93,9 +93,9 @@ class SumCollector(Collector):
 
     def retell(self, log: Iterable[Event]) -> Iterator[Event]:
         """Returns the public events before the last restart, those of the sums included."""
-        known = list(log)
-        yield from super().retell(known)
-        yield from (event for event in known if isinstance(event, Counted | SumEnded))
+        events = list(log)
+        yield from super().retell(events)
+        yield from (event for event in events if isinstance(event, Counted | SumEnded))
 
     def _recall(self, event: Event) -> None:
         super()._recall(event)
@@ -123,16 +123,19 @@ class SumCollector(Collector):
 
     def awaited(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each group waits, if that group has made no progress for a while."""
-        return {group: missing for group, one in self._sums.items() if (missing := one.awaited(now))}
+        missing_by_group = {group: group_sum.awaited(now) for group, group_sum in self._sums.items()}
+        return {group: missing for group, missing in missing_by_group.items() if missing}
 
     def _note_leaver(self, member: bytes, is_gone: bool) -> None:
         super()._note_leaver(member, is_gone)
-        if (one := self._sums.get(self._cluster_of.get(member, -1))) is not None:
-            one.note_leaver(member, is_gone=is_gone)
+        group_sum = self._sums.get(self._cluster_of.get(member, -1))
+        if group_sum is not None:
+            group_sum.note_leaver(member, is_gone=is_gone)
 
     def _still_waiting(self) -> list[Address]:
         unfinished = (roster for group, roster in self.rosters.items() if group not in self.ended)
-        return [*super()._still_waiting(), *(self.addresses[one] for roster in unfinished for one in roster.members)]
+        members = (member for roster in unfinished for member in roster.members)
+        return [*super()._still_waiting(), *(self.addresses[member] for member in members)]
 
     def _on_rosters_delivered(self, now: float) -> None:
         """Starts the masked sums at once. They need no timetable: each step ends when its replies have arrived."""
@@ -140,7 +143,8 @@ class SumCollector(Collector):
 
     def _enter(self, roster: ClusterRoster, signed_at: float) -> None:
         super()._enter(roster, signed_at)
-        group, ends = roster.cluster, self._deadlines
+        group = roster.cluster
+        ends = self._deadlines
         try:
             parameters = counts.terms_of(self.opened, roster=roster.digest, members=roster.members)
         except (ClusterTooSmall, ConfigurationError) as exc:  # its members do not accept the roster
@@ -163,25 +167,27 @@ class SumCollector(Collector):
             if group in self._sums:
                 self._sums[group].tick(now)
             elif group not in self.ended:
-                small = len(self.rosters[group].members) < self.opened.manifest.minimum_size
-                failure = Reason.CLUSTER_TOO_SMALL if small else Reason.POLICY
+                is_too_small = len(self.rosters[group].members) < self.opened.manifest.minimum_size
+                failure = Reason.CLUSTER_TOO_SMALL if is_too_small else Reason.POLICY
                 self._persist_and_apply(SumEnded(peer=self.name, at=now, group=group, failure=failure))
-        to_notify, self._to_notify = self._to_notify, []
+        to_notify = self._to_notify
+        self._to_notify = []
         for member in to_notify:
-            self._notices.add(partial(self._notice, member), now)
+            self._notices.add(partial(self._make_notice_try, member), now)
         self.set_alarm(ALARM, now + self._beat)
 
     def _on_sum(self, group: int, now: float) -> None:
         adder = self._sums[group].adder
-        failure = adder.failure or self._count(group, adder, now)
+        failure = adder.failure or self._store_counts(group, adder, now)
         self._persist_and_apply(SumEnded(peer=self.name, at=now, group=group, failure=failure))
         self.hasten_alarm(ALARM, now)
 
-    def _count(self, group: int, adder: Adder, now: float) -> Reason | None:
+    def _store_counts(self, group: int, adder: Adder, now: float) -> Reason | None:
         """Stores a group's noisy counts and reports, except those stored before a restart. Returns ``BAD_SUM`` if the
         counts are implausible or a member's features are invalid, otherwise None."""
         assert adder.total is not None
-        mechanism, clusters = counts.mechanism_of(self.opened), counts.clusters_of(self.opened, group)
+        mechanism = counts.mechanism_of(self.opened)
+        clusters = counts.clusters_of(self.opened, group)
         places: list[list[int]] = [[] for _ in clusters]
         try:
             for place in adder.reports:
@@ -198,12 +204,13 @@ class SumCollector(Collector):
                     Counted(peer=self.name, at=now, cluster=cluster, members=len(members), counts=tuple(row))
                 )
             for place, label in zip(members, drawn_labels(row, size=len(members), cluster=cluster), strict=True):
-                if (member := adder.parameters.members[place]) not in self.reports:
+                member = adder.parameters.members[place]
+                if member not in self.reports:
                     content = AcceptedReport(features=adder.features[place], label=label)
                     self._accept(adder.reports[place], content, sender=member, cluster=cluster, now=now)
         return None
 
-    def _notice(self, member: bytes) -> Try:
+    def _make_notice_try(self, member: bytes) -> Try:
         """Returns the request that tells a member its receipt, or the reason why it gets none."""
         failure = self.ended[self._cluster_of[member]].failure or Reason.NOT_SUMMED
         notice = Receipt(self.receipt_of(member)) if member in self.reports else NoSum(failure)

@@ -59,20 +59,24 @@ class GroupSum:
         self._addresses = addresses
         self._deadlines = deadlines
         self._ended = ended
-        patience = min(b - a for a, b in pairwise(deadlines)) / TRIES
+        patience = min(end - start for start, end in pairwise(deadlines)) / TRIES
         self._new_retries = partial(
             Retries, machine, f"sum {group}", beat=beat, patience=patience, at_once=AT_ONCE, kinds=patient
         )
-        self._patient, self._beat = patient, beat
-        self._lost: set[int] = set()
-        self._began = self._news_at = self._ticked_at = 0.0  # of the current step
-        self._retries: Retries | None = None  # of the current step, once it has begun
+        self._patient = patient
+        self._beat = beat
+        self._left_places: set[int] = set()
+
+        # The current step
+        self._began = 0.0
+        self._news_at = 0.0
+        self._ticked_at = 0.0
+        self._retries: Retries | None = None  # None until the step has begun
 
     def recall(self, fact: Replied | StepEnded) -> None:
         """Applies a stored reply or end of a step to the sum, to restore its state after a restart."""
-        event = fact
-        if isinstance(event, Replied):
-            self.adder.take(event.place, wire.decode(event.reply))
+        if isinstance(fact, Replied):
+            self.adder.take(fact.place, wire.decode(fact.reply))
         else:
             self.adder.end_step()
 
@@ -89,9 +93,11 @@ class GroupSum:
             self._ended(now)
         elif self._retries is None:
             self._retries = self._new_retries()
-            self._began = self._news_at = self._ticked_at = now
+            self._began = now
+            self._news_at = now
+            self._ticked_at = now
             for place in sorted(adder.waiting):
-                self._retries.add(partial(self._try, place), now)
+                self._retries.add(partial(self._make_try, place), now)
 
     def _is_overdue(self, now: float) -> bool:
         if not self._patient:
@@ -99,7 +105,7 @@ class GroupSum:
         if self._retries is None or now > self._ticked_at + self._beat + waiting.PAUSE_SECONDS:
             self._news_at = now  # the learner itself was down or frozen
         self._ticked_at = now
-        if self.adder.waiting <= self._lost:
+        if self.adder.waiting <= self._left_places:
             return True
         return self.adder.has_enough and now >= self._news_at + waiting.quiet_after(self._news_at - self._began)
 
@@ -110,25 +116,32 @@ class GroupSum:
 
     def note_leaver(self, member: bytes, *, is_gone: bool) -> None:
         """Stops waiting for a member that has left, or waits for it again."""
-        place = {self.adder.parameters.members.index(member)}
-        self._lost = self._lost | place if is_gone else self._lost - place
+        place = self.adder.parameters.members.index(member)
+        if is_gone:
+            self._left_places.add(place)
+        else:
+            self._left_places.discard(place)
 
     def awaited(self, now: float) -> list[bytes]:
         """Returns the members whose reply is missing, if no other has come for a while."""
-        stalled = self._retries is not None and now >= self._news_at + waiting.QUIET_SECONDS
-        return [self.adder.parameters.members[place] for place in sorted(self.adder.waiting)] if stalled else []
+        is_stalled = self._retries is not None and now >= self._news_at + waiting.QUIET_SECONDS
+        if not is_stalled:
+            return []
+        return [self.adder.parameters.members[place] for place in sorted(self.adder.waiting)]
 
-    def _try(self, place: int) -> Try:
+    def _make_try(self, place: int) -> Try:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             if reply is not None and is_final(reply) and not self._out.over:
-                self._take(place, reply, now)
+                self._take_reply(place, reply, now)
                 if not self.adder.waiting:
                     self.tick(now)
 
-        return self._addresses[self.adder.parameters.members[place]], self.adder.request(place), on_reply
+        member = self.adder.parameters.members[place]
+        return self._addresses[member], self.adder.request(place), on_reply
 
-    def _take(self, place: int, reply: AnyMessage, now: float) -> None:
-        machine, self._news_at = self._out, now
+    def _take_reply(self, place: int, reply: AnyMessage, now: float) -> None:
+        machine = self._out
+        self._news_at = now
         try:
             self.adder.take(place, reply)
         except ProtocolError as exc:

@@ -25,9 +25,13 @@ from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.messages import MAX_GROUP_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 
-DEALERS, SUMMED = "dealers", "summed"  # kinds of signed lists
+# Kinds of signed lists
+DEALERS = "dealers"
+SUMMED = "summed"
+# Order of a dealer's two secrets, and of their shares
+SEED = 0
+MASK_KEY = 1
 BOX_BYTES = 2 * SHARE_BYTES + TAG_BYTES
-SEED, MASK_KEY = 0, 1  # order of a dealer's two secrets, and of their shares
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,7 +74,8 @@ class SumTerms:
             dealers: Digest of the list of members that sent secret shares. Masks made with different lists do not
                 cancel.
         """
-        total, info = np.zeros(self.length, dtype=np.uint32), self.info("pair mask", dealers)
+        total = np.zeros(self.length, dtype=np.uint32)
+        info = self.info("pair mask", dealers)
         for other, public in others.items():
             if other != place:
                 pair = self.members[min(place, other)] + self.members[max(place, other)]
@@ -115,14 +120,15 @@ def open_list(kind: str, envelope: bytes, *, part_of: bytes, keys: KeyRing, lear
     signed = keys.verify(kind, envelope, max_bytes=MAX_GROUP_BYTES)
     if signed.peer_id != learner:
         raise AuthenticationFailed("the list is not signed by the learner")
-    listed = decode_payload(signed.payload, _decoder)
-    if listed.part_of != part_of:
+    member_list = decode_payload(signed.payload, _decoder)
+    if member_list.part_of != part_of:
         raise RosterMismatch("the list belongs to another roster, or to other dealers")
-    if list(listed.places) != sorted(set(listed.places)):
+    if list(member_list.places) != sorted(set(member_list.places)):
         raise MalformedMessage("the list has a member twice, or is out of order")
-    if len(listed.mask_keys) != (len(listed.places) if kind == DEALERS else 0):
+    expected_keys = len(member_list.places) if kind == DEALERS else 0
+    if len(member_list.mask_keys) != expected_keys:
         raise MalformedMessage("the list of members has the wrong number of mask keys")
-    return listed
+    return member_list
 
 
 def digest(data: bytes) -> bytes:

@@ -53,65 +53,76 @@ class Member:
     """
 
     def __init__(self, terms: SumTerms, *, keys: KeyRing, secret: bytes, channels: dict[int, bytes]) -> None:
-        self.parameters = parameters = terms
+        self.parameters = terms
         self._keys = keys
         self._channels = channels
-        self._place = parameters.members.index(keys.peer_id)
-        self._secret = derive_seed(secret, f"sum {parameters.round_id.hex()} {parameters.roster.hex()}")
-        self._seed, self._key_secret = derive_seed(self._secret, "seed"), derive_seed(self._secret, "mask key")
+        self._place = terms.members.index(keys.peer_id)
+
+        # The secrets of this sum
+        self._secret = derive_seed(secret, f"sum {terms.round_id.hex()} {terms.roster.hex()}")
+        self._seed = derive_seed(self._secret, "seed")
+        self._key_secret = derive_seed(self._secret, "mask key")
         self._mask_key = PairKey(self._key_secret)
+        self._masks = terms.own_mask(self._seed)
+
+        # What it has accepted from the learner
         self._accepted: dict[str, bytes] = {}  # digest of the one list of each kind
         self._held: dict[int, bytes] = {}  # two shares of each dealer
-        self._masks = parameters.own_mask(self._seed)
         self._summed: tuple[int, ...] = ()
 
     @cached_property
     def deal(self) -> Deal:
         """Encrypted shares of this member's seed and mask key for each member, with digests by which the learner
         recognises false shares."""
-        parameters, me, public = self.parameters, self._keys.peer_id, self._mask_key.public
-        seeds, keys = (
-            secret_sharing.split(
-                secret,
-                holders=parameters.group.size,
-                threshold=parameters.group.quorum,
-                randomness=derive_seed(self._secret, f"shares {which}"),
-            )
-            for which, secret in ((SEED, self._seed), (MASK_KEY, self._key_secret))
-        )
-        encrypted_shares, info = [bytes(BOX_BYTES)] * parameters.group.size, parameters.info("shares")
+        parameters = self.parameters
+        me = self._keys.peer_id
+        public = self._mask_key.public
+        seed_shares = self._split(self._seed, SEED)
+        key_shares = self._split(self._key_secret, MASK_KEY)
+        encrypted_shares = [bytes(BOX_BYTES)] * parameters.group.size
+        info = parameters.info("shares")
         for holder, shared in self._channels.items():
-            bound = box_binding(info, me, parameters.members[holder], public)
-            encrypted_shares[holder] = pair_masks.encrypt(shared, seeds[holder] + keys[holder], info=bound)
-        return Deal(
-            public, lists.digest(self._seed), b"".join(encrypted_shares), b"".join(map(lists.digest, seeds + keys))
-        )
+            binding = box_binding(info, me, parameters.members[holder], public)
+            both_shares = seed_shares[holder] + key_shares[holder]
+            encrypted_shares[holder] = pair_masks.encrypt(shared, both_shares, info=binding)
+        share_digests = b"".join(map(lists.digest, seed_shares + key_shares))
+        return Deal(public, lists.digest(self._seed), b"".join(encrypted_shares), share_digests)
+
+    def _split(self, secret: bytes, kind: int) -> list[bytes]:
+        """Returns one share of the secret for each member. ``kind`` is ``SEED`` or ``MASK_KEY``."""
+        group = self.parameters.group
+        randomness = derive_seed(self._secret, f"shares {kind}")
+        return secret_sharing.split(secret, holders=group.size, threshold=group.quorum, randomness=randomness)
 
     def take_dealers(self, message: Dealers) -> bool:
         """Accepts the list of members that sent secret shares, and decrypts the shares. False for a repeated list."""
-        parameters, digest = self.parameters, lists.digest(message.listed)
+        parameters = self.parameters
+        digest = lists.digest(message.listed)
         if self._accepted.get(lists.DEALERS) == digest:
             return False
-        listed = self._open(lists.DEALERS, message.listed, part_of=parameters.roster, among=self._channels)
-        lists.check_length(message.boxes, size=BOX_BYTES, count=len(listed.places))
-        mask_keys = dict(zip(listed.places, listed.mask_keys, strict=True))
-        held, info = {}, parameters.info("shares")
+        dealers = self._open(lists.DEALERS, message.listed, part_of=parameters.roster, among=self._channels)
+        lists.check_length(message.boxes, size=BOX_BYTES, count=len(dealers.places))
+        mask_keys = dict(zip(dealers.places, dealers.mask_keys, strict=True))
+        held = {}
+        info = parameters.info("shares")
         for index, (dealer, public) in enumerate(mask_keys.items()):
             encrypted_shares = piece(message.boxes, index, BOX_BYTES)
-            bound = box_binding(info, parameters.members[dealer], self._keys.peer_id, public)
+            binding = box_binding(info, parameters.members[dealer], self._keys.peer_id, public)
             try:
-                held[dealer] = pair_masks.decrypt(self._channels[dealer], encrypted_shares, info=bound)
+                held[dealer] = pair_masks.decrypt(self._channels[dealer], encrypted_shares, info=binding)
             except AuthenticationFailed as exc:
                 name = parameters.members[dealer].hex()[:16]
                 raise AuthenticationFailed(f"the shares or the mask key of member {name} are not authentic") from exc
         self._masks = self._masks + parameters.pair_masks(self._place, self._mask_key, mask_keys, dealers=digest)
-        self._accepted[lists.DEALERS], self._held = digest, held
+        self._accepted[lists.DEALERS] = digest
+        self._held = held
         return True
 
     def report(self, values: npt.NDArray[np.int64], features: tuple[float, ...] = ()) -> Report:
         """Masks and seals the member's vector. Send only one vector per sum: two would reveal their difference."""
         assert self._held  # otherwise there are no pair masks
-        parameters, numbers = self.parameters, (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
+        parameters = self.parameters
+        numbers = (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
         content = msgspec.msgpack.encode(MaskedVector(features, numbers))
         return Report(parameters.round_id, parameters.roster, self._seal("vector", content))
 
@@ -136,10 +147,11 @@ class Member:
         shares, it is the share of its mask key.
         """
         lists.check_length(message.tags, size=TAG_BYTES, count=len(self._summed))
-        expected = self._tags(outgoing=False)
-        self._check_quorum(
-            sum(hmac.compare_digest(tag, piece(message.tags, index, TAG_BYTES)) for index, tag in enumerate(expected))
+        confirmed = sum(
+            hmac.compare_digest(expected_tag, piece(message.tags, index, TAG_BYTES))
+            for index, expected_tag in enumerate(self._tags(outgoing=False))
         )
+        self._check_quorum(confirmed)
         summed = set(self._summed)
         shares = (
             piece(both, SEED if dealer in summed else MASK_KEY, SHARE_BYTES) for dealer, both in self._held.items()
@@ -147,14 +159,14 @@ class Member:
         return Shares(self._seal("opened shares", b"".join(shares)))
 
     def _open(self, kind: str, envelope: bytes, *, part_of: bytes, among: Container[int]) -> MemberList:
-        listed = lists.open_list(kind, envelope, part_of=part_of, keys=self._keys, learner=self.parameters.learner)
-        if not all(place in among for place in listed.places):
+        member_list = lists.open_list(kind, envelope, part_of=part_of, keys=self._keys, learner=self.parameters.learner)
+        if not all(place in among for place in member_list.places):
             raise RosterMismatch("the list has a member that does not take part in the sum")
-        if self._place not in listed.places:
+        if self._place not in member_list.places:
             raise RosterMismatch("this peer is not in the list")
         self._check_first(kind)
-        self._check_minimum(len(listed.places))
-        return listed
+        self._check_minimum(len(member_list.places))
+        return member_list
 
     def _check_first(self, kind: str) -> None:
         if kind in self._accepted:
@@ -174,17 +186,18 @@ class Member:
     def _tags(self, *, outgoing: bool) -> list[bytes]:
         """Returns the confirmation tags that this member sends to (``outgoing``) or expects from each summed member. A
         tag depends on its direction, so the learner cannot pass a member's own tag back to it as a confirmation."""
-        me, members = self._keys.peer_id, self.parameters.members
+        me = self._keys.peer_id
+        members = self.parameters.members
         info = self.parameters.info("confirmation", self._accepted.get(lists.SUMMED, b""))
-        return [
-            pair_masks.tag(self._channels[peer], info=info + (me + members[peer] if outgoing else members[peer] + me))
-            for peer in self._summed
-        ]
+        tags = []
+        for place in self._summed:
+            direction = me + members[place] if outgoing else members[place] + me
+            tags.append(pair_masks.tag(self._channels[place], info=info + direction))
+        return tags
 
     def _seal(self, purpose: str, content: bytes) -> bytes:
-        return self._keys.seal(
-            self.parameters.round_key, content, info=self.parameters.info(purpose, self._keys.peer_id)
-        )
+        info = self.parameters.info(purpose, self._keys.peer_id)
+        return self._keys.seal(self.parameters.round_key, content, info=info)
 
 
 def box_binding(info: bytes, dealer: bytes, holder: bytes, mask_key: bytes) -> bytes:

@@ -54,19 +54,20 @@ class GroupCheck(RosterCheck):
             raise PrivacyError("the roster's parameters are not those of a masked sum")
 
     def check_limits(self, pending: OpenedRoster) -> Approval | Objection:
-        opened, mechanism = self._opened, counts.mechanism_of(self._opened)
+        opened = self._opened
+        mechanism = counts.mechanism_of(self._opened)
         group = counts.terms_of(opened, roster=pending.digest, members=pending.members).group
         if about := self._policy.against_sum(mechanism, group):
             return Objection(Reason.POLICY, about)
         assert opened.manifest.target_epsilon is not None
-        local = masked_sums.local_epsilon(mechanism, group)
-        before = self._ledger.spent(self._label_id, num_classes=len(opened.label_space))
+        local_epsilon = masked_sums.local_epsilon(mechanism, group)
+        spent_before = self._ledger.spent(self._label_id, num_classes=len(opened.label_space))
         spent = Spent(
-            releases=before.releases + 1,
-            epsilon=total(before.epsilon, opened.manifest.target_epsilon),
-            local_epsilon=total(before.local_epsilon, local),
+            releases=spent_before.releases + 1,
+            epsilon=total(spent_before.epsilon, opened.manifest.target_epsilon),
+            local_epsilon=total(spent_before.local_epsilon, local_epsilon),
         )
-        return self._within_total(Approval(spent, local, group.colluders))
+        return self._within_total(Approval(spent, local_epsilon, group.colluders))
 
 
 class SummingPeer(Peer):
@@ -102,7 +103,8 @@ class SummingPeer(Peer):
         if self.over:
             return Done() if isinstance(message, Receipt | NoSum) else Refusal("takes_no_part")
         if isinstance(message, NoSum):
-            self.end(Outcome.INVALID if message.reason is Reason.BAD_SUM else Outcome.ABSTAINED, message.reason, now)
+            outcome = Outcome.INVALID if message.reason is Reason.BAD_SUM else Outcome.ABSTAINED
+            self.end(outcome, message.reason, now)
             return Done()
         if self._member is None:
             return Refusal("not_ready", retry=True)
@@ -117,7 +119,8 @@ class SummingPeer(Peer):
     def end(self, outcome: Outcome, reason: Reason | None, now: float, *, receipt: bytes = b"") -> None:
         """Ends the round for this peer, and forgets shares and masks."""
         super().end(outcome, reason, now, receipt=receipt)
-        self._member = self._report = None
+        self._member = None
+        self._report = None
 
     def _reply(self, member: Member, message: Request, now: float) -> Message:
         match message:
@@ -142,7 +145,9 @@ class SummingPeer(Peer):
 
     def _release(self, member: Member, now: float) -> Report:
         """Spends the label, and returns it with this peer's share of the noise, masked and sealed."""
-        parameters, example, opened = member.parameters, self.example, self.opened
+        parameters = member.parameters
+        example = self.example
+        opened = self.opened
         mechanism = counts.mechanism_of(opened)
         assert opened.manifest.target_epsilon is not None
         release = Summed(
@@ -193,13 +198,14 @@ class SummingPeer(Peer):
         """Does nothing, because the learner starts each step of a masked sum."""
 
     def _take_part(self, accepted: OpenedRoster, since: float) -> None:
-        secret, records = self._choices().identity(), map(self.directory.find, accepted.members)
-        others = [b"" if entry is None else entry.content.sealing_key for entry in records]
+        secret = self._choices().identity()
+        records = map(self.directory.find, accepted.members)
+        channel_keys = [b"" if entry is None else entry.content.sealing_key for entry in records]
         self._member = Member(
             counts.terms_of(self.opened, roster=accepted.digest, members=accepted.members),
             keys=self.keys,
             secret=secret,
-            channels=channels(channel_key(secret, self.opened.round_id), others),
+            channels=channels(channel_key(secret, self.opened.round_id), channel_keys),
         )
 
     def _resume_part(self, past: Past, now: float) -> None:
