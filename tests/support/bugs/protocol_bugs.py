@@ -76,7 +76,7 @@ def no_memo(patch):
 
 @bug
 def second_mate_on_retry(patch):
-    next_try, randomness, tried = Calls._make_try, random.Random(1), set()
+    next_try, randomness, tried = Calls._try, random.Random(1), set()
 
     def again(self, member):
         exchange = self._peer.my.exchange
@@ -87,7 +87,7 @@ def second_mate_on_retry(patch):
             tried.add(self)
         return message and (to, message, then)
 
-    patch.setattr(Calls, "_make_try", again)
+    patch.setattr(Calls, "_try", again)
 
 
 @bug
