@@ -198,6 +198,7 @@ def _mean_terms(terms: Terms, features: Floats, groups: Integers) -> tuple[Float
     for start in range(0, len(features), _BLOCK):
         block = terms(features[start : start + _BLOCK])
         present, place = np.unique(groups[start : start + _BLOCK], return_inverse=True)
-        means[present] += sparse.csr_array((1 / sizes[present][place], (place, np.arange(len(block))))) @ block
+        average = sparse.csr_array((1 / sizes[present][place], (place, np.arange(len(block)))))
+        means[present] += np.asarray(average @ block)
         squares += float(np.square(block).sum())
     return means, squares / len(features)
