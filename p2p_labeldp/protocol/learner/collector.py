@@ -181,7 +181,7 @@ class Collector(StateMachine):
         """Returns the name by which events refer to a member."""
         return self._signer.name_of(peer_id)
 
-    def _go(self, event: str) -> None:
+    def _transition(self, event: str) -> None:
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
     # -- called by the host ----------------------------------------------------------------------------------------
@@ -256,11 +256,11 @@ class Collector(StateMachine):
             case AcceptedFrom():
                 self._keep_report(event)
                 if event.cluster not in self._pools.of:
-                    self._go("closing deadline")
+                    self._transition("closing deadline")
             case Abstained():
                 self._pools.of[event.cluster].finish(event.member, event.at)
             case Closed():
-                self._closed(event.at)
+                self._mark_closed(event.at)
                 self.whole |= event.whole
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
@@ -301,7 +301,7 @@ class Collector(StateMachine):
         """Ends the round, keeping the accepted reports. Drops the round's key, so no more can be decrypted."""
         if self.state is not CollectorState.ENDED:
             self._signer.survey.close(now)
-            self._closed(now)
+            self._mark_closed(now)
             for settled in self.settled(now):
                 self.persist(settled)
             self.persist(Closed(peer=self.name, at=now, manifest=self.envelope, whole=self.whole))
@@ -324,9 +324,9 @@ class Collector(StateMachine):
             return self._signer.recorded_addresses()
         return [self.addresses[member] for one in self._pools.of.values() for member in one.unfinished_members]
 
-    def _closed(self, at: float) -> None:
+    def _mark_closed(self, at: float) -> None:
         self.whole = self.complete or at >= self._deadlines.report + self._patience
-        self._go("end")
+        self._transition("end")
         self._round_keys = None
         self._signer.end()
 
@@ -392,7 +392,7 @@ class Collector(StateMachine):
 
     def _enter_all(self, rostered: Rostered) -> None:
         self._signer.enter(rostered)
-        self._go("rosters signed")
+        self._transition("rosters signed")
         for roster in self.rosters.values():
             self._enter(roster, rostered.at)
         for member in self._gone:
@@ -420,7 +420,7 @@ class Collector(StateMachine):
     # -- reports ---------------------------------------------------------------------------------------------------
 
     def _on_closing_deadline(self, now: float) -> None:
-        self._go("closing deadline")
+        self._transition("closing deadline")
 
     def _take_report(self, message: Report, sender: bytes, now: float) -> Message:
         if message.round_id != self.opened.round_id:

@@ -113,8 +113,8 @@ class SumCollector(Collector):
         self.persist(event)
         self._recall(event)
 
-    def _closed(self, at: float) -> None:
-        super()._closed(at)
+    def _mark_closed(self, at: float) -> None:
+        super()._mark_closed(at)
         self._sums.clear()  # they have the round's key
 
     def _on_join_deadline(self, now: float) -> None:

@@ -97,7 +97,7 @@ class SiteCollector(Collector):
             case HeardVote():
                 self.votes.add(event.vote)
                 if self.decision:
-                    self._go("closing deadline")
+                    self._transition("closing deadline")
             case Abstained():
                 self._abstained.add(event.member)
             case _:
@@ -209,6 +209,6 @@ class SiteCollector(Collector):
             )
         super().close(now)
 
-    def _closed(self, at: float) -> None:
-        super()._closed(at)
+    def _mark_closed(self, at: float) -> None:
+        super()._mark_closed(at)
         self.whole |= bool(self.decision)  # its caller has waited for late sites as long as the study allows
