@@ -1,5 +1,6 @@
 """A peer in another language, written from the protocol page, has the same bytes and reports beside our peers."""
 
+import asyncio
 import json
 import shutil
 import subprocess
@@ -12,6 +13,7 @@ from support.commands.forked import PATIENCE, Command
 from support.commands.peer_command import ADDRESS, peer_command
 from support.network.free_ports import free_ports
 
+from p2p_labeldp import open_round
 from p2p_labeldp.cli.app import main
 
 pytestmark = pytest.mark.slow
@@ -83,3 +85,25 @@ def test_it_checks_its_roster_and_reports_against_a_malicious_learner(
         assert all("agreed pool, for a malicious learner" in peer.said() for peer in peers)
     features = np.loadtxt(tmp_path / "out" / "noisy.csv", delimiter=",", skiprows=1)[:, :30]
     assert np.isclose(features, json.loads(example.read_text())["features"]).all(axis=1).any()
+
+
+@pytest.mark.processes
+@pytest.mark.filterwarnings("ignore:anyone can join")
+async def test_it_reports_in_a_merged_roster(node, tmp_path):
+    rows = [[10.0 * (row % 3)] for row in range(9)]
+    settings = {"exchange.mail": 600, "clusters.minimum_size": 3}
+    common = {"classes": ["no", "yes"], "epsilon": 1, "listen": "127.0.0.1:0"}
+    with ExitStack() as running:
+        async with open_round(rows, peers=9, clusters=3, settings=settings, **common) as learner:
+            for number, feature in enumerate([0.0, 0.0, 0.0, 10.0, 10.0, 20.0]):
+                example = tmp_path / f"{number}.json"
+                example.write_text(json.dumps({"features": [feature], "label": "no"}))
+                command = [node, PROGRAMS / "peer.mjs", example, learner.address, "none", "1"]
+                running.callback(running.enter_context(subprocess.Popen(command)).kill)  # noqa: ASYNC220
+            async with asyncio.timeout(PATIENCE):
+                while len(learner.joined) < 6:  # noqa: ASYNC110  there is no event for it
+                    await asyncio.sleep(0.1)
+                learner.start()
+                result = (await learner.result()).result
+    assert result.outcomes == {"reported": 6}
+    assert result.clusters[-1].id == 3

@@ -17,7 +17,7 @@ const address = (text) => (([id, host, port]) => ({ id: Buffer.from(id, "hex"), 
 const [exampleFile, learnerAddress, portText, maxEpsilon, ...contacts] = process.argv.slice(2);
 const [example, learner] = [JSON.parse(fs.readFileSync(exampleFile)), address(learnerAddress)];
 const NOWHERE = "not-listening.invalid";
-const [host, port] = portText === "none" ? [NOWHERE, 1] : ["127.0.0.1", Number(portText)];
+const [host, port] = portText === "none" ? [NOWHERE, 2] : ["127.0.0.1", Number(portText)];
 const [key, sealing, hasPort] = [wire.signingKey(), wire.sealingKey(), (party) => party.host !== NOWHERE];
 const listens = hasPort({ host });
 const peer = { id: key.id, state: crypto.randomBytes(8), learner: learner.id, records: new Map(), maxEpsilon: +maxEpsilon };
@@ -60,7 +60,9 @@ function learn(envelopes = []) {
     const { signer: id, content } = wire.verify("peer", envelope);
     const [roundId, cluster, host, port, sealingKey, sequence, , ordinal] = content;
     const known = peer.records.get(hex(id));
-    if (!roundId.equals(peer.roundId) || cluster !== peer.cluster || known?.sequence >= sequence) continue;
+    const mergeable = host === NOWHERE && port === 2;
+    if (cluster !== peer.cluster && !(peer.mergeable && mergeable)) continue;
+    if (!roundId.equals(peer.roundId) || known?.sequence >= sequence) continue;
     peer.records.set(hex(id), { id, cluster, host, port, sealingKey, sequence, ordinal, envelope, since: known?.since ?? now() });
   }
 }
@@ -172,7 +174,7 @@ async function join() {
   const point = example.features.map((value, i) => (value - clustering.mean[i]) / clustering.scale[i]);
   const distances = clustering.centroids.map((centroid) => centroid.reduce((sum, c, i) => sum + (c - point[i]) ** 2, 0));
   const cluster = clustering.cluster_of_centroid[distances.indexOf(Math.min(...distances))];
-  Object.assign(peer, { manifest, cluster, roundId: sha256(signed) });
+  Object.assign(peer, { manifest, cluster, mergeable: !listens, roundId: sha256(signed) });
   if (now() > deadlines.join - 2 * manifest.gossip_period) end("late", 3);
   const patience = manifest.nonce.subarray(0, 8).toString() === "patience" ? manifest.nonce.readUInt32BE(8) : 0;
   peer.limit = deadlines.report + 5 + (manifest.mail ? patience : 0);

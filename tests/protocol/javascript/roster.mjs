@@ -38,19 +38,20 @@ export function smallestPool(s, toleratedLoss) {
 }
 
 // Returns the roster, or throws with the number of the rule that it breaks.
-// `peer` has: id, state, cluster, learner, roundId, manifest, maxEpsilon, records (by id in hex) and mustList (ids).
+// `peer` has: id, state, cluster, mergeable, learner, roundId, manifest, maxEpsilon, records (by id in hex) and mustList (ids).
 export function checkRoster(envelope, peer) {
   const need = (rule, holds) => {
     if (!holds) throw new Error(`the roster breaks rule ${rule}`);
   };
   const { signer, content: roster } = verify("roster", envelope);
   const { manifest } = peer;
-  need(1, signer.equals(peer.learner) && roster.round_id.equals(peer.roundId) && roster.cluster === peer.cluster);
+  const merged = peer.mergeable && roster.cluster > Math.max(...manifest.clustering.cluster_of_centroid);
+  need(1, signer.equals(peer.learner) && roster.round_id.equals(peer.roundId) && (merged || roster.cluster === peer.cluster));
   const ids = split(roster.members, 32).map(hex);
   const [s, place, f, h] = [ids.length, ids.indexOf(hex(peer.id)), roster.flip_probability, roster.holding_minimum];
   need(2, place >= 0 && new Set(ids).size === s && peer.mustList.every((id) => ids.includes(id)));
   const members = ids.map((id) => peer.records.get(id));
-  need(3, members.every((member) => member?.cluster === peer.cluster));
+  need(3, members.every((member) => member && (merged || member.cluster === peer.cluster)));
   need(3, members.slice(1).every((next, i) => (next.ordinal - members[i].ordinal || next.id.compare(members[i].id)) > 0));
   need(7, roster.adversary === "malicious");
   need(4, roster.states?.length === 8 * s && split(roster.states, 8)[place].equals(peer.state) && s <= 4095);
