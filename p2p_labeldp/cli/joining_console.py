@@ -77,7 +77,7 @@ class JoiningConsole:
                 self._page.joined(len(presence.present), expected=presence.expected)
 
     def obey(self, line: str) -> None:
-        """Acts on a typed line. If starting would cost a peer its report, it says so and waits for a second one."""
+        """Acts on a typed line."""
         word = line.strip().strip("'\"").casefold()
         if not word or self._organiser.is_joining_over:
             return
@@ -85,10 +85,13 @@ class JoiningConsole:
             self._answer(f"only '{START}' can be typed here; it ends joining")
             return
         try:
-            costs = self._organiser.costs_of_start()
+            self._start()
         except ConfigurationError as refusal:
             self._answer(f"not started: {refusal}")
-            return
+
+    def _start(self) -> None:
+        """Starts the round. If that would cost a peer its report, it first says so and waits for a second request."""
+        costs = self._organiser.costs_of_start()
         if costs and costs != self._named_costs:
             self._named_costs = costs
             self._answer(f"if you start now, {', and '.join(costs)}. Wait for them, or type '{START}' again")

@@ -23,6 +23,7 @@ from p2p_labeldp.experiment import (
     needed_members,
     preparation,
     public_round,
+    single_cluster,
     tolerated_colluders,
 )
 from p2p_labeldp.experiment.kept_events import KeptEvents
@@ -73,8 +74,8 @@ async def lead(
         say: Receives lines of progress.
         progress: Is notified of each stage and event. The number of peers is unknown and given as 0.
         out: Directory for the result.
-        warn: Receives the lines about ignored settings, and about clusters that wait for missing members or are not
-            merged. By default ``say`` does.
+        warn: Receives the lines about ignored settings, a single cluster, and clusters that wait for missing members or
+            are not merged. By default ``say`` does.
         how_to_end: Tells the operator in those lines what ends the round.
         joined_text: Returns who has joined, for the lines of progress; or None if their number is enough.
 
@@ -97,7 +98,9 @@ async def lead(
     if setup.proposal is not None and not resumed:
         opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
     stored = [] if setup.store is None else setup.store.facts()
-    ignored = ignored_settings.warnings(parameters, learner.signed_manifest(setup), stored, keys)
+    warnings = ignored_settings.warnings(parameters, learner.signed_manifest(setup), stored, keys)
+    if not resumed and (announcement := single_cluster.announcement(prepared)):
+        warnings.append(announcement)
     kept = KeptEvents()
 
     def train(collected: Collected, seen: Sequence[Event]) -> Run:
@@ -137,7 +140,7 @@ async def lead(
         what = "it resumes its interrupted round" if resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}")
         say(f"classes: {','.join(parameters.classes)}")
-        for text in ignored:
+        for text in warnings:
             (warn or say)("warning: " + text)
         if parameters.mail:
             say(f"peers need no open port; a cluster waits {duration(parameters.mail)} for a member that is away")

@@ -83,3 +83,34 @@ async def test_a_restart_warns_that_it_keeps_the_signed_quorum(caplog):
     assert "ignored" not in caplog.text
     async with learner_of(clusters=1, peers=11):
         assert "exchange.quorum=11 is ignored, because the round was signed with 12; to go on" in caplog.text
+
+
+@on_own_clock
+async def test_a_round_of_one_cluster_announces_its_margin_and_gives_the_shares(caplog):
+    async with learner_of(clusters=1) as learner:
+        assert "the model cannot use the features" in caplog.text
+        assert "within about 33 percentage points if 12 peers report" in caplog.text
+        peers = await join(learner, [0] * 8)
+        learner.start()
+        await asyncio.gather(*peers)
+        done = await learner.result()
+    assert [share.label for share in done.result.shares] == ["0", "1"]
+    assert "share of '1': " in repr(done)
+
+
+@on_own_clock
+@pytest.mark.parametrize("kind", ["resampling", "masked_counts"])
+async def test_a_round_with_only_a_refused_roster_has_spent_nothing(kind):
+    settings = {
+        "clusters.minimum_size": 4,
+        "exchange.deadlines.join": 10,
+        "exchange.patience": 0,
+        "mechanism.kind": kind,
+    }
+    async with learner_of(clusters=1, settings=settings) as learner:
+        await asyncio.gather(*await join(learner, [0, 0, 0], listen="127.0.0.1:0"))
+        result = (await learner.result()).result
+    assert (result.views, result.peers, result.turnout.labels_at_risk) == ([], 0, 0)
+    assert "too few members joined" in losses.lines(result)[-1]
+    assert main(["verify", "out"]) == 0
+    assert main(["report", "out"]) == 0

@@ -1,11 +1,13 @@
 """The organiser of a round with mail ends joining before the quorum is there."""
 
+import msgspec
 import pytest
-from support.rounds.mail_round import HOUR, MailRound
+from support.rounds.mail_round import HOUR, LEARNER, MailRound
 from support.rounds.sparse_round import SparseRound
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome
+from p2p_labeldp.experiment import ignored_settings
 
 pytestmark = pytest.mark.slow
 
@@ -76,3 +78,18 @@ def test_a_start_counts_on_merging_but_not_on_a_single_merged_roster():
     with pytest.raises(ConfigurationError, match="merging them would leave a single roster"):
         start(played)
     assert len(start(played.play(10, peers=[6, 7])).restart_learner().wait(60).reports) == 8
+
+
+def test_a_restart_names_the_adversary_only_once_the_rosters_have_another():
+    played = MailRound(3, 0, mail=0)
+    changed = msgspec.structs.replace(played.terms, adversary="curious")
+
+    def warnings(given):
+        return ignored_settings.warnings(given, played.opened.manifest, played.stores[None].facts(), LEARNER)
+
+    assert not warnings(changed)
+    played.play(30)
+    assert not warnings(played.terms)
+    assert warnings(changed) == [
+        "exchange.adversary=curious is ignored, because the rosters were signed with malicious"
+    ]
