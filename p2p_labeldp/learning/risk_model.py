@@ -31,6 +31,7 @@ from p2p_labeldp.learning.terms import Floats, Terms
 _C = 0.03  # inverse strength of the L2 penalty; it can be strong, because recalibration restores the scale
 _UNREPORTED = 0.5  # weight of the one example that a class without a report gets
 _BLOCK = 20_000  # rows whose terms are computed at once
+_MANY_EXAMPLES = 50_000  # distinct rows above which they have single precision, which nearly halves time and memory
 
 
 class RiskModel(Pipeline):  # type: ignore[misc]  # scikit-learn has no types
@@ -184,16 +185,19 @@ def _multinomial(means: Floats, reports: FlippedReports, chosen: Mask, c: float)
     rows = means if has_one_pair_each else means[clusters]  # this saves a copy of a large table
     unreported = np.setdiff1d(np.arange(reports.classes), labels)
     if len(unreported):  # each gets one example, at the mean of all rows, so that the model knows it
-        rows = np.vstack([rows, np.zeros((len(unreported), rows.shape[1]))])
+        rows = np.vstack([rows, np.zeros((len(unreported), rows.shape[1]), rows.dtype)])
         labels = np.r_[labels, unreported]
         weights = np.r_[weights, np.full(len(unreported), _UNREPORTED)]
-    return _fitted(rows, labels, weights, c)
+    model = _fitted(rows, labels, weights, c)
+    model.coef_ = model.coef_.astype(np.float64)
+    model.intercept_ = model.intercept_.astype(np.float64)
+    return model
 
 
 def _mean_terms(terms: Terms, features: Floats, groups: Integers) -> tuple[Floats, float]:
     """Returns the mean terms of each cluster, shape (C, t), and the sum of the terms' variances among the rows."""
     sizes = np.bincount(groups)
-    means = np.zeros((len(sizes), len(terms.columns)))
+    means = np.zeros((len(sizes), len(terms.columns)), np.float32 if len(sizes) > _MANY_EXAMPLES else np.float64)
     squares = 0.0
     for start in range(0, len(features), _BLOCK):
         block = terms(features[start : start + _BLOCK])

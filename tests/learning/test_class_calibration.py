@@ -15,6 +15,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.experiment import public_round, training
 from p2p_labeldp.learning import erm
 from p2p_labeldp.learning.class_calibration import FlippedReports
+from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import NoisyReports
@@ -123,6 +124,15 @@ def test_a_large_table_is_recalibrated_on_some_members_of_every_cluster():
     reports = FlippedReports.of(clusters, clusters % 4, 0.2, 4)
     assert np.bincount(clusters[reports.sampled_rows()]).tolist() == [32] * 1000 + [2]
     assert len(list(reports.folds())) == 1
+
+
+@pytest.mark.slow
+def test_many_true_labels_are_fitted_well_in_single_precision():
+    features, labels, clusters = people(60_000, 0)
+    true = NoisyReports(peers=range(len(labels)), clusters=clusters, features=features, labels=labels)
+    model = fitted(true, mechanism=NoPrivacy(num_classes=4))
+    assert model[-1].coef_.dtype == np.float64
+    assert abs(model.predict_proba(NEW) - softmax(NEW @ WEIGHTS, axis=1)).mean() < 0.01
 
 
 def test_a_copy_of_the_model_can_be_trained_again():
