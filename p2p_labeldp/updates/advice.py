@@ -31,8 +31,12 @@ from p2p_labeldp.updates.engines.interface import FederationTerms, standardised
 from p2p_labeldp.updates.mechanisms.separated import Separated
 from p2p_labeldp.updates.public_rows import PublicRows
 
-_FOLDS, _REPEATS = 5, 4
-_MOST_CELLS, _MOST_ROUNDS = 50_000, 200  # of the simulation, so that it takes seconds
+_FOLDS = 5
+_REPEATS = 4
+# The simulation is limited, so that it takes seconds.
+_MOST_CELLS = 50_000
+_MOST_ROUNDS = 200
+
 _MORE_ROWS = (2, 4, 8, 16, 32, 64, 256)
 _LARGER_EPSILONS = ((2, 1), (4, 1), (2, 2), (4, 4), (8, 8))  # factors of the central epsilon and of a report's
 _TRAINING = ("budget", "learning_rate", "sampling_rate", "max_radius", "projection", "rounds")
@@ -49,44 +53,49 @@ _AGAIN = "a further run spends privacy again"
 
 def for_a_useful_model(public: PublicRows, parameters: FederationTerms, chosen: Updates) -> list[str]:
     """Returns sentences on what would make the model useful. The same public rows and settings give the same ones."""
-    report = chosen.epsilon_direction + chosen.epsilon_magnitude
-    if PeerLedger(epsilon=report, budget=chosen.budget).spent_up:
+    report_epsilon = chosen.epsilon_direction + chosen.epsilon_magnitude
+    if PeerLedger(epsilon=report_epsilon, budget=chosen.budget).spent_up:
         return [
             f"updates.budget={chosen.budget:g} allows no report, so the model is only noise; one report needs a"
-            f" budget of {report:g}"
+            f" budget of {report_epsilon:g}"
         ]
     if parameters.rounds > _MOST_ROUNDS:
         return [f"what would help is estimated only for runs of up to {_MOST_ROUNDS} rounds"]
-    trial, peers = _Trial(public, parameters, chosen), parameters.population
+    trial = _Trial(public, parameters, chosen)
+    peers = parameters.population
     basis = f"in a simulation on the {len(public.labels):,} {public.source}"
     goal = f"a mean AUC of {USEFUL_AUC}" if len(parameters.classes) == 2 else "a useful recall"
     if trial.is_useful(peers, chosen):
         return [f"{basis}, the present rows and settings reach {goal}, so {_worse_than_expected(public)}"]
 
-    def blaming(keys: Collection[str]) -> list[str]:
+    def blame_settings(keys: Collection[str]) -> list[str]:
         """Names the first of these settings without which the run would be useful, or else all of them."""
-        for harmful in [*([key] for key in keys), *[keys] * (len(keys) > 1)]:
+        suspects: list[Collection[str]] = [[key] for key in keys]
+        if len(keys) > 1:
+            suspects.append(keys)
+        for harmful in suspects:
             if trial.is_useful(peers, trial.without(harmful)):
-                named = _settings({key: getattr(chosen, key) for key in harmful})
+                named = _format_settings({key: getattr(chosen, key) for key in harmful})
                 return [f"{basis}, the present rows reach {goal} without " + named + f"; {_AGAIN}"]
         return []
 
-    advice = blaming(trial.own(_TRAINING))
+    advice = blame_settings(trial.own(_TRAINING))
     if advice:
         return advice
-    advice = blaming(trial.own(["sigma"]))  # such a run is only noisy, so more rows would help too
-    enough = (factor * peers for factor in _MORE_ROWS if trial.is_useful(factor * peers, chosen))
-    if (rows := next(enough, None)) is None:
+    advice = blame_settings(trial.own(["sigma"]))  # such a run is only noisy, so more rows would help too
+    sufficient_sizes = (factor * peers for factor in _MORE_ROWS if trial.is_useful(factor * peers, chosen))
+    rows = next(sufficient_sizes, None)
+    if rows is None:
         nothing_helps = (
             f"{basis}, not even {_MORE_ROWS[-1]} times as many protected rows reach {goal}: either the columns say"
             " little about the label, or these rows are too few to show it"
         )
-        return advice or blaming(trial.own(_EPSILONS)) or [nothing_helps]
+        return advice or blame_settings(trial.own(_EPSILONS)) or [nothing_helps]
     more_rows = f"{basis}, about {float(f'{rows:.2g}'):,.0f} protected rows reach {goal} at this epsilon"
     return [more_rows, *(advice or [_with_larger_epsilons(trial, peers, chosen)])]
 
 
-def _settings(values: dict[str, float]) -> Wording:
+def _format_settings(values: dict[str, float]) -> Wording:
     named = {key: f"updates.{key}={value:g}" for key, value in values.items()}
     return joined(
         ", ", (Wording(text, plain=_EPSILONS.get(key, text).format(values[key])) for key, text in named.items())
@@ -103,15 +112,19 @@ def _worse_than_expected(public: PublicRows) -> str:
 
 
 def _with_larger_epsilons(trial: _Trial, peers: int, chosen: Updates) -> str:
-    for central, report in _LARGER_EPSILONS:
-        larger = {"central_epsilon": central * chosen.central_epsilon}
-        if report > 1:
-            larger |= {name: report * getattr(chosen, name) for name in ("epsilon_direction", "epsilon_magnitude")}
+    for central_factor, report_factor in _LARGER_EPSILONS:
+        larger = {"central_epsilon": central_factor * chosen.central_epsilon}
+        if report_factor > 1:
+            larger |= {
+                name: report_factor * getattr(chosen, name) for name in ("epsilon_direction", "epsilon_magnitude")
+            }
             if chosen.budget is not None:  # or the peers could afford fewer reports, or none
-                larger["budget"] = report * chosen.budget
+                larger["budget"] = report_factor * chosen.budget
         try:
             if trial.is_useful(peers, msgspec.structs.replace(chosen, sigma=None, **larger)):
-                settings = _settings(larger) + " and no updates.sigma" * (chosen.sigma is not None)
+                settings = _format_settings(larger)
+                if chosen.sigma is not None:
+                    settings += " and no updates.sigma"
                 return "with the present rows it takes " + settings + f"; {_AGAIN}"
         except ConfigurationError:  # an epsilon above the mechanism's limit
             break
@@ -122,23 +135,35 @@ class _Trial:
     """Simulates the rounds on the public rows."""
 
     def __init__(self, public: PublicRows, parameters: FederationTerms, chosen: Updates) -> None:
+        self._parameters = parameters
+        self._chosen = chosen
         self._rng = np.random.default_rng(0)  # everything here is public
-        sample = self._rng.permutation(len(public.labels))[: max(200, _MOST_CELLS // len(public.shift))]
+
+        sample_size = max(200, _MOST_CELLS // len(public.shift))
+        sample = self._rng.permutation(len(public.labels))[:sample_size]
         rows = standardised(np.array(public.features)[sample], parameters)
-        self._rows, self._labels = np.column_stack([rows, np.ones(len(rows))]), np.array(public.labels)[sample]
-        self._parameters, self._chosen, self._dimension = parameters, chosen, parameters.built().dimension
-        self._targets = np.eye(len(parameters.classes))[self._labels][:, int(len(parameters.classes) == 2) :]
-        self._own = [key for key in _KEYS if getattr(self._usual(set(_KEYS) - {key}), key) != getattr(chosen, key)]
+        self._rows = np.column_stack([rows, np.ones(len(rows))])
+        self._labels = np.array(public.labels)[sample]
+
+        self._dimension = parameters.built().dimension
+        one_hot = np.eye(len(parameters.classes))[self._labels]
+        self._targets = one_hot[:, 1:] if len(parameters.classes) == 2 else one_hot
+        self._unusual_keys = [key for key in _KEYS if self._is_unusual(key)]
+
+    def _is_unusual(self, key: str) -> bool:
+        """Whether the user's value differs from the one that would be chosen, given the other settings."""
+        usual = self._usual_settings(set(_KEYS) - {key})
+        return bool(getattr(usual, key) != getattr(self._chosen, key))
 
     def own(self, keys: Collection[str]) -> list[str]:
         """Returns those of the keys whose value is not the one that would be chosen for these rows."""
-        return [key for key in keys if key in self._own]
+        return [key for key in keys if key in self._unusual_keys]
 
     def without(self, keys: Collection[str]) -> Updates:
         """Returns the settings that the run would have had if the user had not given these keys."""
-        return self._usual(set(self._own) - set(keys))
+        return self._usual_settings(set(self._unusual_keys) - set(keys))
 
-    def _usual(self, kept: Collection[str]) -> Updates:
+    def _usual_settings(self, kept: Collection[str]) -> Updates:
         plain = msgspec.structs.replace(
             self._chosen, **{key: getattr(Updates(), key) for key in _KEYS if key not in kept}
         )
@@ -148,20 +173,21 @@ class _Trial:
         """Returns whether runs with so many peers and these settings give a useful model on average."""
         if np.ptp(self._labels) == 0:
             return False
-        if peers != self._parameters.population and "learning_rate" not in self._own:
+        if peers != self._parameters.population and "learning_rate" not in self._unusual_keys:
             rate = table_settings.learning_rate(settings, rows=peers, dimension=self._dimension)
             settings = msgspec.structs.replace(settings, learning_rate=rate)
-        rounds = self._rounds(peers, settings)
-        scores = [self._cross_validated(rounds, settings) for _ in range(_REPEATS)]
+        rounds = self._factors_and_noise(peers, settings)
+        scores = [self._cross_validation_scores(rounds, settings) for _ in range(_REPEATS)]
         if self._targets.shape[1] == 1:
             return bool(np.mean([auc(one[:, 0], self._labels == 1) for one in scores]) >= USEFUL_AUC)
         present = np.unique(self._labels)
         recall = np.mean([np.mean(one.argmax(axis=1)[self._labels == k] == k) for one in scores for k in present])
         return bool(recall - 1 / len(present) >= SMALL_SKILL * (1 - 1 / len(present)))
 
-    def _rounds(self, peers: int, settings: Updates) -> list[tuple[float, float]]:
+    def _factors_and_noise(self, peers: int, settings: Updates) -> list[tuple[float, float]]:
         """Returns for each round the factor of the gradient in its average, and the noise on one coordinate."""
-        parameters, rate = self._parameters, settings.sampling_rate
+        parameters = self._parameters
+        rate = settings.sampling_rate
         mechanism = Separated.calibrated(
             dimension=self._dimension,
             epsilon_direction=settings.epsilon_direction,
@@ -178,19 +204,29 @@ class _Trial:
         else:  # the tighter accountant takes seconds for each epsilon
             sigma = planned.sigma_for(epsilon=settings.central_epsilon, delta=settings.delta, accountant="rdp")
         # A peer reports only while its earlier reports have left enough of its budget.
-        most = PeerLedger(epsilon=mechanism.epsilon, budget=settings.budget).affordable
-        earlier = np.arange(settings.rounds)
-        able = np.ones(len(earlier)) if most is None else binom.cdf(min(most, len(earlier)) - 1, earlier, rate)
-        shrunk = min(1.0, projection / safe_projection(mechanism))
-        variance = shrunk**2 * mechanism.second_moment(settings.max_radius) / self._dimension / (rate * peers)
-        return [(shrunk * share, math.sqrt(sigma**2 + share * variance)) for share in np.asarray(able).tolist()]
+        affordable_reports = PeerLedger(epsilon=mechanism.epsilon, budget=settings.budget).affordable
+        earlier_rounds = np.arange(settings.rounds)
+        shares_with_budget = (
+            np.ones(len(earlier_rounds))
+            if affordable_reports is None
+            else binom.cdf(min(affordable_reports, len(earlier_rounds)) - 1, earlier_rounds, rate)
+        )
+        shrinkage = min(1.0, projection / safe_projection(mechanism))
+        variance = shrinkage**2 * mechanism.second_moment(settings.max_radius) / self._dimension / (rate * peers)
+        return [
+            (shrinkage * share, math.sqrt(sigma**2 + share * variance))
+            for share in np.asarray(shares_with_budget).tolist()
+        ]
 
-    def _cross_validated(self, rounds: list[tuple[float, float]], settings: Updates) -> Floats:
+    def _cross_validation_scores(self, rounds: list[tuple[float, float]], settings: Updates) -> Floats:
         """Returns the scores of each row, from a model that was trained on the other folds."""
-        folds, scores = self._rng.permutation(len(self._rows)) % _FOLDS, np.zeros_like(self._targets)
+        folds = self._rng.permutation(len(self._rows)) % _FOLDS
+        scores = np.zeros_like(self._targets)
         for fold in range(_FOLDS):
-            rows, targets = self._rows[folds != fold], self._targets[folds != fold]
-            weights, lengths = np.zeros((rows.shape[1], targets.shape[1])), np.linalg.norm(rows, axis=1)
+            rows = self._rows[folds != fold]
+            targets = self._targets[folds != fold]
+            weights = np.zeros((rows.shape[1], targets.shape[1]))
+            lengths = np.linalg.norm(rows, axis=1)
             for factor, noise in rounds:
                 logits = rows @ weights
                 residuals = (expit(logits) if targets.shape[1] == 1 else softmax(logits, axis=1)) - targets

@@ -71,7 +71,11 @@ async def lead(
     )
 
     def announce(address: Address) -> None:
-        what = f"it resumes its run after round {status.finished}" if log else _invitation(parameters, run.join_seconds)
+        what = (
+            f"it resumes its run after round {status.finished}"
+            if log
+            else _describe_first_wait(parameters, run.join_seconds)
+        )
         say(f"the learner is {address!s}; {what}")
         say(f"classes: {','.join(parameters.classes)}")
         say(f"private updates; these options of a peer fit the run: {peer_options(parameters)}")
@@ -128,8 +132,10 @@ async def lead(
 
 def peer_options(parameters: FederationTerms) -> str:
     """Returns the options with which a peer accepts the run, and none that reveals more."""
-    report, total = parameters.epsilon_direction + parameters.epsilon_magnitude, parameters.budget or math.inf
-    return f"--updates --max-epsilon {report:.12g} --max-local-epsilon {min(total, parameters.rounds * report):.12g}"
+    report_epsilon = parameters.epsilon_direction + parameters.epsilon_magnitude
+    budget = parameters.budget or math.inf
+    local_epsilon = min(budget, parameters.rounds * report_epsilon)
+    return f"--updates --max-epsilon {report_epsilon:.12g} --max-local-epsilon {local_epsilon:.12g}"
 
 
 def _has_too_few_reporters(aggregator: Aggregator) -> bool:
@@ -137,12 +143,14 @@ def _has_too_few_reporters(aggregator: Aggregator) -> bool:
 
     The answer is for the learner's operator alone, and is not saved.
     """
-    sampled = 1 - (1 - aggregator.opened.manifest.sampling_rate) ** aggregator.number  # at least once
-    reporters, peers = len(aggregator.participations), aggregator.records
-    return reporters < sampled * peers / 2 and bool(bdtr(reporters, peers, sampled) < _NO_CHANCE)
+    sampled_share = 1 - (1 - aggregator.opened.manifest.sampling_rate) ** aggregator.number  # at least once
+    reporters = len(aggregator.participations)
+    peers = aggregator.records
+    expected_reporters = sampled_share * peers
+    return reporters < expected_reporters / 2 and bool(bdtr(reporters, peers, sampled_share) < _NO_CHANCE)
 
 
-def _invitation(parameters: FederationTerms, join_seconds: float) -> str:
+def _describe_first_wait(parameters: FederationTerms, join_seconds: float) -> str:
     seconds = max(join_seconds, parameters.round_seconds)
     return f"the first round waits up to {seconds:.0f} s for {parameters.population:,} peers"
 
@@ -163,7 +171,8 @@ class _Status:
 
     def __init__(self, parameters: FederationTerms, say: Callable[[str], None], *, finished: int) -> None:
         self.finished = finished
-        self._parameters, self._say = parameters, say
+        self._parameters = parameters
+        self._say = say
         self._answers = ""
         self._aggregator: Aggregator | None = None
 
@@ -172,7 +181,8 @@ class _Status:
 
     def hear(self, event: Event) -> None:
         if isinstance(event, Averaged):
-            self.finished, self._answers = event.round + 1, f", {event.answers:,} answered the last round"
+            self.finished = event.round + 1
+            self._answers = f", {event.answers:,} answered the last round"
 
     def admitted(self, peers: int) -> str:
         return f"{peers:,} of {self._parameters.population:,} peers joined"

@@ -48,7 +48,8 @@ from p2p_labeldp.updates.shared_result import Finished, finished
 from p2p_labeldp.updates.table_split import TableSplit
 
 ENGINES = table.ENGINES
-ROUND_SECONDS, ROUND_SECONDS_A_PEER = 60.0, 0.3
+ROUND_SECONDS = 60.0
+ROUND_SECONDS_A_PEER = 0.3
 """Longest duration of a round, in seconds. It is long because a peer that is late on a busy computer would be missing
 in the model. A peer that is gone delays one round only."""
 POLLS_A_SECOND = 200.0
@@ -89,7 +90,8 @@ class Prepared:
         """The unprotected rows, and the encoding that was taken from them."""
         if self.own is not None:
             return self.own.public
-        split, parameters = self.split, self.study.terms
+        split = self.split
+        parameters = self.study.terms
         rows = PublicRows.of_arrays(
             split.test_features, split.test_labels, classes=parameters.classes, source="held-out rows"
         )
@@ -108,29 +110,32 @@ class Prepared:
     @property
     def warnings(self) -> list[str]:
         """Warnings about the configuration, one line each."""
-        found = []
+        lines = []
         if self.shrunk_share > 0:
-            found.append(
+            lines.append(
                 f"up to {self.shrunk_share:.3g} of the reports are clipped, which biases averages; updates.projection"
                 f" {safe_projection(self.mechanism):.6g} clips none"
             )
-        budget, epsilon = self.config.updates.budget, self.mechanism.epsilon
-        if PeerLedger(epsilon=epsilon, budget=budget).spent_up:
-            found.append(f"updates.budget {budget:g} is below the {epsilon:g} of one report, so no peer reports")
+        budget = self.config.updates.budget
+        report_epsilon = self.mechanism.epsilon
+        if PeerLedger(epsilon=report_epsilon, budget=budget).spent_up:
+            lines.append(f"updates.budget {budget:g} is below the {report_epsilon:g} of one report, so no peer reports")
         if self.noise.reduced:
-            found.append(
+            lines.append(
                 f"sigma {self.noise.sigma:.4g} is below the {self.noise.honest_sigma:.4g} that a central epsilon of"
                 f" {self.config.updates.central_epsilon:g} requires; the result states the actual guarantee"
             )
-        chosen, reached = self.config.updates, self.noise.stated.epsilon
-        if chosen.sigma is None and reached < 0.99 * chosen.central_epsilon:
-            found.append(
-                f"a central epsilon of {chosen.central_epsilon:g} needs less noise than the accountant can calibrate,"
-                f" so the run has {reached:.5g}; for less noise, set updates.sigma below {self.noise.sigma:.4g}"
+        settings = self.config.updates
+        reached_epsilon = self.noise.stated.epsilon
+        if settings.sigma is None and reached_epsilon < 0.99 * settings.central_epsilon:
+            lines.append(
+                f"a central epsilon of {settings.central_epsilon:g} needs less noise than the accountant can calibrate,"
+                f" so the run has {reached_epsilon:.5g}; for less noise, set updates.sigma below {self.noise.sigma:.4g}"
             )
-        if (too_large := guarantees.large_delta(chosen.delta, self.planned.population)) is not None:
-            found.append(f"{too_large}; lower updates.delta")
-        return found
+        too_large = guarantees.large_delta(settings.delta, self.planned.population)
+        if too_large is not None:
+            lines.append(f"{too_large}; lower updates.delta")
+        return lines
 
 
 def prepare(
@@ -170,14 +175,16 @@ def prepare(
             verify=data.verify,
         )
         require_held_out(split, by="training with private updates")
-        shift, spread = split.test_features.mean(axis=0), split.test_features.std(axis=0)
+        shift = split.test_features.mean(axis=0)
+        spread = split.test_features.std(axis=0)
         encoding = tuple(shift.tolist()), tuple(np.where(spread > 0, spread, 1.0).tolist())
     else:
         refuse_masks(config)
         own = own or table_split.of_config(config, seed=seed)
-        split, encoding = own.split(data.peers), (own.public.shift, own.public.scale)
+        split = own.split(data.peers)
+        encoding = (own.public.shift, own.public.scale)
         config = table_settings.chosen(config, rows=len(split.train_labels), public=own.public, given=given)
-    plan = _plan(config, split.label_space.classes, *encoding, peers=len(split.train_labels), engine=engine)
+    plan = _make_plan(config, split.label_space.classes, *encoding, peers=len(split.train_labels), engine=engine)
     masked = None
     if config.updates.masked:
         masked = masking.average_of(config, plan.rounds, dimension=plan.model.dimension, sigma=plan.noise.sigma)
@@ -215,7 +222,7 @@ def refuse_masks(config: Config) -> None:
 def parameters_for(config: Config, public: PublicRows, *, peers: int, engine: str = "processes") -> FederationTerms:
     """Returns the public parameters of a run for a learner that has no protected row. The same input gives the same."""
     refuse_masks(config)
-    return _plan(config, public.reading.classes, public.shift, public.scale, peers=peers, engine=engine).parameters
+    return _make_plan(config, public.reading.classes, public.shift, public.scale, peers=peers, engine=engine).parameters
 
 
 class _Plan(NamedTuple):
@@ -226,7 +233,7 @@ class _Plan(NamedTuple):
     noise: SideBySide
 
 
-def _plan(
+def _make_plan(
     config: Config,
     classes: tuple[str, ...],
     shift: tuple[float, ...],
@@ -260,7 +267,7 @@ def _plan(
         rounds=chosen.rounds,
         projection=safe_projection(mechanism) if chosen.projection is None else chosen.projection,
     )
-    noise = _noise(planned, chosen)
+    noise = _calibrate_noise(planned, chosen)
     for name, value in (("projection", planned.projection), ("sigma", noise.sigma)):
         if value > LARGEST_PARAMETER:  # a manifest does not accept it
             raise ConfigurationError(
@@ -308,7 +315,7 @@ def times_of(chosen: Updates, *, peers: int, engine: str) -> tuple[float, float]
     return chosen.round_seconds or max(ROUND_SECONDS + ROUND_SECONDS_A_PEER * peers, shortest), poll
 
 
-def _noise(planned: Rounds, chosen: Updates) -> SideBySide:
+def _calibrate_noise(planned: Rounds, chosen: Updates) -> SideBySide:
     try:
         return side_by_side(planned, epsilon=chosen.central_epsilon, delta=chosen.delta, sigma=chosen.sigma)
     except ConfigurationError as exc:
@@ -421,6 +428,7 @@ def non_private(prepared: Prepared) -> Vector:
 
 def finish(prepared: Prepared, played: Trained) -> Finished:
     """Returns the model and the result of a finished run, in the form that may be shared."""
-    run, engine = prepared.study, Engine(prepared.engine)
+    run = prepared.study
+    engine = Engine(prepared.engine)
     refuse_masks(prepared.config)
     return finished(prepared.config, prepared.public, run.terms, played.model, engine=engine, seed=run.seed)

@@ -53,7 +53,7 @@ async def served(
         ConfigurationError: The saved run has other parameters, or its state is damaged.
     """
     log = [] if store is None else store.facts()
-    aggregator, elapsed = _aggregator(
+    aggregator, elapsed = _create_or_restore_aggregator(
         parameters, keys=keys, choices=choices, log=log, store=store, join_seconds=join_seconds, patience=patience
     )
     if on_start is not None:
@@ -84,7 +84,7 @@ def saved_run(log: list[Event]) -> RunClosed | RunOpened | None:
     return saved[-1] if saved else None
 
 
-def _aggregator(
+def _create_or_restore_aggregator(
     parameters: FederationTerms,
     *,
     keys: Keys,

@@ -35,7 +35,7 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
             f"{chosen.model} has {dimension} parameters; updates.masked allows at most {MAX_DIMENSION}",
             field="updates.model",
         )
-    slack = _slack(chosen, dimension)
+    slack = _discrete_noise_slack(chosen, dimension)
     if (delta := chosen.delta * math.exp(-slack)) < LEAST_DELTA:
         raise ConfigurationError(f"{chosen.delta:g} given; updates.masked needs a larger delta", field="updates.delta")
     epsilon = chosen.central_epsilon - 2 * slack
@@ -60,19 +60,23 @@ def average_of(config: Config, planned: Rounds, *, dimension: int, sigma: float)
 def guarantees(central: Central, average: MaskedAverage, chosen: Updates) -> tuple[Central, Masks]:
     """Returns the central guarantee and the guarantees against colluding peers. The central epsilon is raised by a
     small margin, because the peers' noise is discrete."""
-    alone = gaussian_shares.epsilon(
+    epsilon_with_all = gaussian_shares.epsilon(
         chosen.delta,
         squared_norm=chosen.rounds * GRID**2,
         honest=1,
         share_variance=average.share_variance,
         numbers=chosen.rounds * average.dimension,
     )
-    group, epsilon = average.group, central.epsilon + 2 * _slack(chosen, average.dimension)
+    group = average.group
+    epsilon = central.epsilon + 2 * _discrete_noise_slack(chosen, average.dimension)
     masks = Masks(
-        colluders=group.colluders, minimum=group.minimum, share_variance=average.share_variance, epsilon_with_all=alone
+        colluders=group.colluders,
+        minimum=group.minimum,
+        share_variance=average.share_variance,
+        epsilon_with_all=epsilon_with_all,
     )
     return msgspec.structs.replace(central, epsilon=epsilon, epsilon_changed_row=None), masks
 
 
-def _slack(chosen: Updates, dimension: int) -> float:
+def _discrete_noise_slack(chosen: Updates, dimension: int) -> float:
     return chosen.rounds * dimension * gaussian_shares.SLACK

@@ -80,7 +80,8 @@ class UpdatePeer(PollingPeer):
         return self.has_answered and self.last_outcome() is None
 
     def with_features(self, features: tuple[float, ...]) -> Self:
-        example, policy = replace(self.example, features=features), replace(self.policy, features=len(features))
+        example = replace(self.example, features=features)
+        policy = replace(self.policy, features=len(features))
         return replace(self, example=example, policy=policy)
 
     def machine(self, manifest: bytes) -> Contributor:

@@ -122,10 +122,12 @@ def read(file: str, overrides: list[str]) -> PublicRun:
     """
     try:
         run = msgspec.json.decode(Path(file).read_bytes(), type=PublicRun)
-        public, width = run.public, len(run.public.reading.features)
-        fits = {len(public.shift), len(public.scale), *map(len, public.features)} == {width}
-        known = set(public.labels) <= set(range(len(public.reading.classes)))
-        if not (fits and known and len(public.labels) in (0, len(public.features))):
+        public = run.public
+        width = len(public.reading.features)
+        widths_fit = {len(public.shift), len(public.scale), *map(len, public.features)} == {width}
+        labels_are_classes = set(public.labels) <= set(range(len(public.reading.classes)))
+        label_count_fits = len(public.labels) in (0, len(public.features))
+        if not (widths_fit and labels_are_classes and label_count_fits):
             raise ValueError("its rows do not fit its columns and classes")
     except (OSError, ValueError, RecursionError) as exc:
         why = exc.strerror if isinstance(exc, OSError) else f"{exc}; `p2p-labeldp deploy` writes such files"

@@ -98,9 +98,9 @@ def attack_direction(
     _check_counts(trials, participations)
     breaches = 0
     for n in _blocks(trials, mechanism.dimension):
-        truth = _normalised(rng.standard_normal((n, mechanism.dimension)))
+        truth = _scale_to_unit_length(rng.standard_normal((n, mechanism.dimension)))
         releases = sum(mechanism.privatise_many(truth, rng) for _ in range(participations))
-        distance = np.linalg.norm(_normalised(np.asarray(releases)) - truth, axis=1)  # guesses have length 1
+        distance = np.linalg.norm(_scale_to_unit_length(np.asarray(releases)) - truth, axis=1)  # guesses have length 1
         breaches += int(np.count_nonzero(distance <= alpha))
     probability = None
     if isinstance(mechanism, PrivUnit2) and participations == 1:
@@ -161,32 +161,38 @@ def attack_dictionary(
     check_integer(members, "members", least=0, most=words)
     check_integer(wrong, "wrong", least=0)
     _check_counts(trials, participations)
-    count = math.comb(words, members)
-    if count > MAX_SETS:
+    set_count = math.comb(words, members)
+    if set_count > MAX_SETS:
         raise ConfigurationError(
-            f"{members} of {words} words given; at most {MAX_SETS} sets can be enumerated, not {count}", field="members"
+            f"{members} of {words} words given; at most {MAX_SETS} sets can be enumerated, not {set_count}",
+            field="members",
         )
-    sets = np.zeros((count, words))
+    sets = np.zeros((set_count, words))
     for row, chosen in zip(sets, itertools.combinations(range(words), members), strict=True):
         row[list(chosen)] = 1.0
-    near = (members - sets @ sets.T <= wrong).astype(np.float64)
+    is_near = (members - sets @ sets.T <= wrong).astype(np.float64)
     points, _ = mechanism.unit_rows(2.0 * sets - 1.0)
-    breaches, expected, variance = 0, 0.0, 0.0
-    for n in _blocks(trials, max(words, count)):
-        truth = rng.integers(count, size=n)
-        log_posterior = np.zeros((n, count))
+    breaches = 0
+    expected_breaches = 0.0
+    variance = 0.0
+    for block_size in _blocks(trials, max(words, set_count)):
+        truth = rng.integers(set_count, size=block_size)
+        log_posterior = np.zeros((block_size, set_count))
         for _ in range(participations):
             log_posterior += mechanism.log_density(mechanism.privatise_many(points[truth], rng), points)
         posterior = np.exp(log_posterior - log_posterior.max(axis=1, keepdims=True))
         posterior /= posterior.sum(axis=1, keepdims=True)
-        probabilities = posterior @ near
+        probabilities = posterior @ is_near
         guess = probabilities.argmax(axis=1)
-        probability = np.minimum(probabilities[np.arange(n), guess], 1.0)
-        breaches += int(near[guess, truth].sum())
-        expected += float(probability.sum())
+        probability = np.minimum(probabilities[np.arange(block_size), guess], 1.0)
+        breaches += int(is_near[guess, truth].sum())
+        expected_breaches += float(probability.sum())
         variance += float((probability * (1.0 - probability)).sum())
     return Attack(
-        trials=trials, breaches=breaches, posterior=expected / trials, standard_error=math.sqrt(variance) / trials
+        trials=trials,
+        breaches=breaches,
+        posterior=expected_breaches / trials,
+        standard_error=math.sqrt(variance) / trials,
     )
 
 
@@ -202,7 +208,7 @@ def _blocks(trials: int, width: int) -> Iterator[int]:
         yield min(rows, trials - start)
 
 
-def _normalised(rows: Vector) -> Vector:
+def _scale_to_unit_length(rows: Vector) -> Vector:
     """Scales each row to length 1. A row of zeros becomes (1, 0, ..., 0)."""
     lengths = np.linalg.norm(rows, axis=1, keepdims=True)
     directions = rows / np.where(lengths > 0.0, lengths, 1.0)

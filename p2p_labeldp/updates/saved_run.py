@@ -44,20 +44,27 @@ def load(directory: str | Path) -> tuple[Finished, dict[str, bytes]]:
             " `federate --out` wrote",
             field="DIR",
         )
-    if (fault := statement.fault_of(folder)) is not None:
+    fault = statement.fault_of(folder)
+    if fault is not None:
         raise ConfigurationError(
             f"{str(directory)!r} does not pass `verify` ({fault}); use an unchanged copy", field="DIR"
         )
-    stated, model = statement.verify(folder / content.NAME).statement, saved_model.load(folder)
-    names = [content.NAME, *[statement.EVIDENCE] * (stated.learner is not None), *statement.COVERED]
+    stated = statement.verify(folder / content.NAME).statement
+    model = saved_model.load(folder)
+    names = [content.NAME]
+    if stated.learner is not None:
+        names.append(statement.EVIDENCE)
+    names.extend(statement.COVERED)
     with refusing_path(folder, "read", field="DIR"):
         files = {name: (folder / name).read_bytes() for name in names}
     config = from_mapping(json.loads(files["config.json"]), deployed=stated.engine is Engine.DEPLOYMENT)
-    parameters = _parameters(config, stated, model)
+    parameters = _assemble_terms(config, stated, model)
     return Finished(result=statement.result_in(folder), model=model, config=config, parameters=parameters), files
 
 
-def _parameters(config: Config, stated: statement.UpdateStatement, model: saved_model.SavedModel) -> FederationTerms:
+def _assemble_terms(
+    config: Config, stated: statement.UpdateStatement, model: saved_model.SavedModel
+) -> FederationTerms:
     """Puts the public parameters of a run together from its files."""
     deployed = stated.engine is Engine.DEPLOYMENT
     # A run of an earlier version can have a round that is too short for its polls, which a new run would be refused.

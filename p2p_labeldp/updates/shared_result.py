@@ -126,7 +126,8 @@ def finished(
     seed: int | None,
 ) -> Finished:
     """Tests a trained model on the public rows, and computes its guarantees. It takes no protected row."""
-    chosen, model_parameters = config.updates, np.array(model.parameters)
+    chosen = config.updates
+    model_parameters = np.array(model.parameters)
     planned = Rounds(
         population=parameters.population,
         sampling_rate=parameters.sampling_rate,
@@ -134,8 +135,8 @@ def finished(
         projection=parameters.projection,
     )
     noise = side_by_side(planned, epsilon=chosen.central_epsilon, delta=chosen.delta, sigma=parameters.sigma)
-    saved = _saved(model_parameters, public, parameters)
-    verdict = _verdict(saved, public, parameters, chosen) if public.labels else None
+    saved = _make_saved_model(model_parameters, public, parameters)
+    verdict = _judge_on_public_rows(saved, public, parameters, chosen) if public.labels else None
     result = SharedResult(
         pipeline="updates",
         engine=engine,
@@ -150,7 +151,9 @@ def finished(
         ),
         source=public.source,
         unprotected=len(public.features),
-        accuracy=None if verdict is None else sum(one.found for one in verdict.classes) / len(public.labels),
+        accuracy=None
+        if verdict is None
+        else sum(per_class.found for per_class in verdict.classes) / len(public.labels),
         verdict=verdict,
         notes=list(public.notes),
         plain_notes=public.plain_notes,
@@ -167,12 +170,13 @@ def to_json(result: SharedResult, *, indent: int | None = None) -> str:
     return json_text.dumps(msgspec.to_builtins(result), indent=indent)
 
 
-def _saved(model_parameters: Vector, public: PublicRows, parameters: FederationTerms) -> SavedModel:
+def _make_saved_model(model_parameters: Vector, public: PublicRows, parameters: FederationTerms) -> SavedModel:
     """Returns the model as arrays. With two classes, its scores are turned into risks by the public rows.
 
     That is needed because clipped gradients and few steps give scores that rank well but are no probabilities.
     """
-    weights, classes = model_parameters.reshape(-1, len(parameters.shift) + 1), len(parameters.classes)
+    weights = model_parameters.reshape(-1, len(parameters.shift) + 1)
+    classes = len(parameters.classes)
     if classes == 2:
         weights = np.vstack([0 * weights, weights])
     arrays = {
@@ -192,16 +196,26 @@ def _saved(model_parameters: Vector, public: PublicRows, parameters: FederationT
     return SavedModel(reading=public.reading, arrays={name: np.asarray(value) for name, value in arrays.items()})
 
 
-def _verdict(model: SavedModel, public: PublicRows, parameters: FederationTerms, chosen: Updates) -> Verdict:
-    labels, scores, risk = np.array(public.labels), model.scores(np.array(public.features)), None
-    if (found := model.calibration) is not None:  # it was fitted to these rows, so they cannot test it
-        case = parameters.classes[found.case]
+def _judge_on_public_rows(
+    model: SavedModel, public: PublicRows, parameters: FederationTerms, chosen: Updates
+) -> Verdict:
+    labels = np.array(public.labels)
+    scores = model.scores(np.array(public.features))
+    risk = None
+    calibration = model.calibration
+    if calibration is not None:  # it was fitted to these rows, so they cannot test it
+        case = parameters.classes[calibration.case]
         risk = figures_of(
-            scores[:, found.case], labels == found.case, case=case, threshold=found.threshold, calibrated=False
+            scores[:, calibration.case],
+            labels == calibration.case,
+            case=case,
+            threshold=calibration.threshold,
+            calibrated=False,
         )
-    space, predicted = public.reading.label_space, model.predicted(scores)
+    label_space = public.reading.label_space
+    predicted = model.predicted(scores)
     verdict = verdict_of(
-        predicted, labels, label_space=space, commonest=public.commonest, flip=0, risk=risk, source=public.source
+        predicted, labels, label_space=label_space, commonest=public.commonest, flip=0, risk=risk, source=public.source
     )
     if verdict.usefulness is Usefulness.USEFUL:
         remedies = []

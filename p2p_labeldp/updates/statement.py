@@ -29,7 +29,8 @@ from p2p_labeldp.updates.guarantees import compared_rows
 from p2p_labeldp.updates.protocol.manifest import MAX_ROUNDS, Positive, open_federation
 from p2p_labeldp.updates.shared_result import CENTRAL_ADVERSARY, LOCAL_ADVERSARY, Finished, LocalLimit, SharedResult
 
-EVIDENCE, RESULT = "evidence.json", "result.json"
+EVIDENCE = "evidence.json"
+RESULT = "result.json"
 COVERED = ("config.json", saved_model.COLUMNS, saved_model.MODEL, RESULT)
 _PARAMETERS = ("population", "sampling_rate", "rounds", "projection", "sigma", "epsilon_direction", "epsilon_magnitude")
 _ROUNDING = 1e-6  # relative difference between the accountants of two computers
@@ -102,9 +103,9 @@ def files(done: Finished, covered: Mapping[str, bytes], *, keys: Keys | None, ma
         **{name: getattr(done.parameters, name) for name in _PARAMETERS},
     )
     # Converted once more, so that 1 becomes 1.0 in float fields, as when the file is read.
-    statement = msgspec.convert(_plain(statement), UpdateStatement, strict=False)
+    statement = msgspec.convert(_to_plain_values(statement), UpdateStatement, strict=False)
     evidence = {} if manifest is None else {EVIDENCE: json.dumps({"manifest": manifest.hex()}) + "\n"}
-    return {content.NAME: content.signed_text(_plain(statement), keys), **evidence}
+    return {content.NAME: content.signed_text(_to_plain_values(statement), keys), **evidence}
 
 
 def verify(path: str | Path, *, learner: str | None = None) -> Verification[UpdateStatement]:
@@ -117,11 +118,15 @@ def verify(path: str | Path, *, learner: str | None = None) -> Verification[Upda
     file = place / content.NAME if place.is_dir() else place
     with refusing_path(file, "read", field="DIR"):
         data = untrusted_files.content_of(file, longest=content.MAX_BYTES)
-    statement, public, signature = content.parsed(data, UpdateStatement, _plain)
-    signer = partial(content.signer_of, _plain(statement), public, signature)
-    checks = [signature_check(statement, signer, learner=learner), _central(statement), _local(statement)]
+    statement, public, signature = content.parsed(data, UpdateStatement, _to_plain_values)
+    signer = partial(content.signer_of, _to_plain_values(statement), public, signature)
+    checks = [
+        signature_check(statement, signer, learner=learner),
+        _check_central_epsilon(statement),
+        _check_local_epsilon(statement),
+    ]
     if place.is_dir():
-        checks += _of_directory(statement, place)
+        checks += _check_directory(statement, place)
     else:
         checks.append(unchecked("files", "their digests are stated; this needs the directory of the run"))
     if statement.seed is None:
@@ -131,12 +136,13 @@ def verify(path: str | Path, *, learner: str | None = None) -> Verification[Upda
     return Verification(statement=statement, checks=[*checks, unchecked("coins", text)])
 
 
-def _plain(statement: UpdateStatement) -> Any:
+def _to_plain_values(statement: UpdateStatement) -> Any:
     return json_text.plain(msgspec.to_builtins(statement))
 
 
-def _central(statement: UpdateStatement) -> Check:
-    stated, sigma = statement.central, statement.sigma
+def _check_central_epsilon(statement: UpdateStatement) -> Check:
+    stated = statement.central
+    sigma = statement.sigma
     planned = Rounds(**{name: getattr(statement, name) for name in _PARAMETERS[:4]})
     try:
         epsilon = planned.epsilon(sigma=sigma, delta=stated.delta) if sigma else math.inf
@@ -145,25 +151,29 @@ def _central(statement: UpdateStatement) -> Check:
         return failed("central", f"cannot be computed: {exc}")
     central = partial(StatedEpsilon, adversary=CENTRAL_ADVERSARY, delta=stated.delta)
     computed = central(epsilon=epsilon, compares=_MISSING_ROW)
-    holds = _same(stated, computed) and (
-        statement.changed_row is UNSET or _same(statement.changed_row, central(epsilon=changed, compares=_CHANGED_ROW))
-    )
-    return _check("central", _described(computed) + (f"; {compared_rows(changed)}" if sigma else ""), holds=holds)
+    holds = _is_same_epsilon(stated, computed)
+    if holds and statement.changed_row is not UNSET:
+        holds = _is_same_epsilon(statement.changed_row, central(epsilon=changed, compares=_CHANGED_ROW))
+
+    text = _describe_epsilon(computed)
+    if sigma:
+        text += f"; {compared_rows(changed)}"
+    return _make_check("central", text, holds=holds)
 
 
-def _local(statement: UpdateStatement) -> Check:
+def _check_local_epsilon(statement: UpdateStatement) -> Check:
     report = statement.epsilon_direction + statement.epsilon_magnitude
     limit = LocalLimit.of(report, rounds=statement.rounds, budget=statement.budget)
     computed = StatedEpsilon(adversary=LOCAL_ADVERSARY, epsilon=limit.epsilon, delta=0.0)
-    return _check("local", _described(computed), holds=_same(statement.local, computed))
+    return _make_check("local", _describe_epsilon(computed), holds=_is_same_epsilon(statement.local, computed))
 
 
-def _described(computed: StatedEpsilon) -> str:
+def _describe_epsilon(computed: StatedEpsilon) -> str:
     rounded = math.ceil(round(computed.epsilon * 1000, 9)) / 1000 if computed.epsilon < 1e12 else computed.epsilon
     return f"epsilon {rounded:.3f} at delta {computed.delta:g}, against {computed.adversary}"
 
 
-def _same(stated: StatedEpsilon, computed: StatedEpsilon) -> bool:
+def _is_same_epsilon(stated: StatedEpsilon, computed: StatedEpsilon) -> bool:
     return (
         (stated.adversary, stated.delta) == (computed.adversary, computed.delta)
         and stated.compares in (UNSET, computed.compares)
@@ -171,45 +181,48 @@ def _same(stated: StatedEpsilon, computed: StatedEpsilon) -> bool:
     )
 
 
-def _check(name: str, text: str, *, holds: bool) -> Check:
-    return (
-        passed(name, text) if holds else failed(name, f"the statement says otherwise, but its parameters give {text}")
-    )
+def _make_check(name: str, text: str, *, holds: bool) -> Check:
+    if holds:
+        return passed(name, text)
+    return failed(name, f"the statement says otherwise, but its parameters give {text}")
 
 
-def _of_directory(statement: UpdateStatement, directory: Path) -> Iterator[Check]:
+def _check_directory(statement: UpdateStatement, directory: Path) -> Iterator[Check]:
     for name in COVERED:
         try:
-            same = untrusted_files.digest_of(directory / name, longest=saved_model.MAX_BYTES) == statement.files.get(
-                name
-            )
-            if same and name == RESULT and not _agrees(statement, directory):
+            digest = untrusted_files.digest_of(directory / name, longest=saved_model.MAX_BYTES)
+            if digest != statement.files.get(name):
+                yield failed(name, "differs from the file that was stated")
+            elif name == RESULT and not _result_agrees(statement, directory):
                 yield failed(name, "has other guarantees than the statement")
             else:
-                yield passed(name, "as stated") if same else failed(name, "differs from the file that was stated")
+                yield passed(name, "as stated")
         except OSError as exc:
             yield failed(name, f"cannot be read: {exc.strerror}")
+    known = {*COVERED, content.NAME}
     if statement.learner is not None:
-        yield _manifest(statement, directory / EVIDENCE, bytes.fromhex(statement.learner) if _is_id(statement) else b"")
-    known = {*COVERED, content.NAME, *([EVIDENCE] if statement.learner is not None else [])}
+        known.add(EVIDENCE)
+        learner_id = bytes.fromhex(statement.learner) if _has_hex_learner_id(statement) else b""
+        yield _check_manifest(statement, directory / EVIDENCE, learner_id)
     with refusing_path(directory, "listed", field="DIR"):
         others = sorted({path.name for path in directory.iterdir()} - known)
     if others:
         yield unchecked("other files", f"the statement does not cover {', '.join(others[:10])}")
 
 
-def _is_id(statement: UpdateStatement) -> bool:
+def _has_hex_learner_id(statement: UpdateStatement) -> bool:
     return len(statement.learner or "") % 2 == 0 and set(statement.learner or "") <= set("0123456789abcdef")
 
 
-def _agrees(statement: UpdateStatement, directory: Path) -> bool:
+def _result_agrees(statement: UpdateStatement, directory: Path) -> bool:
     """Returns whether the result, which the report page shows, claims what the statement does."""
     try:
         result = result_in(directory)
     except ConfigurationError:
         return False
     claimed = result.central.epsilon, result.central.delta, result.local.epsilon, result.seed, result.peers
-    central, local = statement.central, statement.local
+    central = statement.central
+    local = statement.local
     changed = None if statement.changed_row is UNSET else statement.changed_row.epsilon
     stated = central.epsilon, central.delta, local.epsilon, statement.seed, statement.population
     return claimed == stated and result.central.epsilon_changed_row == changed
@@ -235,7 +248,7 @@ def result_in(directory: str | Path) -> SharedResult:
         raise ConfigurationError(f"{str(file)!r} is no result of private updates: {exc}", field="DIR") from exc
 
 
-def _manifest(statement: UpdateStatement, file: Path, learner: bytes) -> Check:
+def _check_manifest(statement: UpdateStatement, file: Path, learner: bytes) -> Check:
     """Compares the statement with the manifest, which is what the peers were told."""
     name = "manifest"
     try:

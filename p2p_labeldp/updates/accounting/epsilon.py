@@ -99,7 +99,11 @@ class Rounds:
             accountant: "rdp", "pld", or "tighter" for the smaller bound.
         """
         z = self.noise_multiplier(sigma)
-        return min(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), accountant).values())
+        return min(
+            _epsilons_by_accountant(
+                self.sampling_rate, self.rounds, z, check_supported_delta(delta), accountant
+            ).values()
+        )
 
     def epsilons(self, *, sigma: float, delta: float) -> dict[str, float]:
         """Returns each accountant's upper bound on epsilon, keyed by the accountant's name.
@@ -108,7 +112,9 @@ class Rounds:
         ``pld`` is left out if the noise is too small or the rounds are too many for that accountant.
         """
         z = self.noise_multiplier(sigma)
-        return dict(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), "tighter"))
+        return dict(
+            _epsilons_by_accountant(self.sampling_rate, self.rounds, z, check_supported_delta(delta), "tighter")
+        )
 
     def epsilon_changed_row(self, *, sigma: float, delta: float) -> float:
         """Like ``epsilon``, for a changed row instead of a missing one. Infinite if there is hardly any noise."""
@@ -142,11 +148,13 @@ def _multiplier_for(rate: float, rounds: int, epsilon: float, delta: float, acco
 
     The multiplier is the same for every population size and clipping norm.
     """
-    return least_noise(lambda z: min(_accountants(rate, rounds, z, delta, accountant).values()), epsilon)
+    return least_noise(lambda z: min(_epsilons_by_accountant(rate, rounds, z, delta, accountant).values()), epsilon)
 
 
 @lru_cache(maxsize=256)
-def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accountant) -> Mapping[str, float]:
+def _epsilons_by_accountant(
+    rate: float, rounds: int, z: float, delta: float, wanted: Accountant
+) -> Mapping[str, float]:
     """Returns the epsilon of each accountant by name. Cached, because the computation takes up to a second."""
     if wanted not in ("tighter", "rdp", "pld"):
         raise ConfigurationError(f"{wanted!r} given; it must be tighter, rdp or pld", field="accountant")
@@ -275,26 +283,28 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
         radius: Norm of the update; by default the norm for which clipping is most probable.
     """
     check_number(projection, "projection", above=0)
-    length = mechanism.direction.output_norm
-    if not math.isfinite(length):
+    direction_norm = mechanism.direction.output_norm
+    if not math.isfinite(direction_norm):
         raise ConfigurationError(
             "the share of clipped reports cannot be computed for a mechanism with unbounded norms", field="projection"
         )
     magnitude = mechanism.magnitude
     outputs = magnitude.outputs()
-    exceeds = np.abs(outputs) * length > projection * (1.0 + 1e-12)
-    if not exceeds.any():
+    is_clipped = np.abs(outputs) * direction_norm > projection * (1.0 + 1e-12)
+    if not is_clipped.any():
         return 0.0
-    share = float(exceeds.mean())  # for a uniform index
-    keep, redraw = magnitude.weight, magnitude.redraw
+    share_if_redrawn = float(is_clipped.mean())  # for a uniform index
     if radius is None:
-        return min(1.0, keep + redraw * share)
-    r = np.array([min(radius, magnitude.max_radius)])
-    low = magnitude.lower_index(r)
-    ends = magnitude.end_points(np.array([low[0], low[0] + 1]))
-    up = float((r[0] - ends[0]) / (ends[1] - ends[0]))
-    clipped_if_kept = (1.0 - up) * exceeds[low[0]] + up * exceeds[low[0] + 1]
-    return float(keep * clipped_if_kept + redraw * share)
+        return min(1.0, magnitude.weight + magnitude.redraw * share_if_redrawn)
+
+    true_radius = np.array([min(radius, magnitude.max_radius)])
+    lower_index = magnitude.lower_index(true_radius)
+    ends = magnitude.end_points(np.array([lower_index[0], lower_index[0] + 1]))
+    chance_of_upper = float((true_radius[0] - ends[0]) / (ends[1] - ends[0]))
+    lower_is_clipped = is_clipped[lower_index[0]]
+    upper_is_clipped = is_clipped[lower_index[0] + 1]
+    share_if_kept = (1.0 - chance_of_upper) * lower_is_clipped + chance_of_upper * upper_is_clipped
+    return float(magnitude.weight * share_if_kept + magnitude.redraw * share_if_redrawn)
 
 
 def safe_projection(mechanism: Separated) -> float:

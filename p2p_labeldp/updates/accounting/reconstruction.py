@@ -24,7 +24,8 @@ from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.mechanisms.log_odds import log_sigmoid
 from p2p_labeldp.updates.mechanisms.spherical_cap import cap, check_dimension
 
-MAX_DICTIONARY, MAX_MEMBERS = 10**6, 10**4
+MAX_DICTIONARY = 10**6
+MAX_MEMBERS = 10**4
 """Limits of the dictionary's prior. It uses exact integers, and larger numbers would take seconds."""
 
 
@@ -107,7 +108,7 @@ class ReconstructionBound:
         if self.log_prior == 0.0:
             return 0.0
         bound = log_sigmoid(self.total_epsilon + _log_odds(self.log_prior))
-        return min(0.0, bound + _slack(self.log_prior, self.total_epsilon))
+        return min(0.0, bound + _rounding_error_bound(self.log_prior, self.total_epsilon))
 
     @property
     def success(self) -> float:
@@ -117,7 +118,7 @@ class ReconstructionBound:
     @property
     def log_success_of_paper(self) -> float:
         """Logarithm of the bound of Bhowmick et al., min(1, prior * e^total_epsilon); never below ``log_success``."""
-        return min(0.0, self.total_epsilon + self.log_prior + _slack(self.log_prior, self.total_epsilon))
+        return min(0.0, self.total_epsilon + self.log_prior + _rounding_error_bound(self.log_prior, self.total_epsilon))
 
     def summary(self) -> dict[str, float]:
         """Returns the values that ``account reconstruction`` prints."""
@@ -149,7 +150,7 @@ def largest_epsilon(*, log_prior: float, success: float, participations: int = 1
     total = -math.inf
     if log_prior < 0.0:
         total = math.log(success) - math.log1p(-success) - _log_odds(log_prior)
-        total -= 2.0 * _slack(log_prior, max(total, 0.0)) / (1.0 - success)
+        total -= 2.0 * _rounding_error_bound(log_prior, max(total, 0.0)) / (1.0 - success)
     if not total > 0.0:
         raise ConfigurationError(
             f"{success} given; it must exceed {math.exp(log_prior):.6g}, the probability before any release",
@@ -163,6 +164,6 @@ def _log_odds(log_probability: float) -> float:
     return log_probability - math.log(-math.expm1(log_probability))
 
 
-def _slack(log_prior: float, total: float) -> float:
+def _rounding_error_bound(log_prior: float, total: float) -> float:
     """Returns an upper bound on the rounding error of a bound's logarithm."""
     return 3e-14 * (1.0 + abs(log_prior) + total)

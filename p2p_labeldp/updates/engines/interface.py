@@ -117,13 +117,14 @@ def compute_of(
     Raises:
         ConfigurationError: The features are not finite. This is detected before the first round.
     """
-    rows, own = standardised(features, manifest), np.asarray(labels)
+    rows = standardised(features, manifest)
+    label_array = np.asarray(labels)
     if not np.isfinite(np.asarray(features, dtype=np.float64)).all():
         raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="features")
-    local = LocalUpdate(
+    local_update = LocalUpdate(
         model=model, max_radius=manifest.max_radius, steps=manifest.local_steps, rate=manifest.local_rate
     )
-    return partial(local.compute, features=rows, labels=own)
+    return partial(local_update.compute, features=rows, labels=label_array)
 
 
 def computes_of(manifest: FederationManifest, features: Sequence[float], label: int) -> tuple[Compute, Compute]:

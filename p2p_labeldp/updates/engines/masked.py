@@ -27,19 +27,23 @@ class MaskedRun:
     """A seeded run in which peers add up their noisy updates under masks."""
 
     def __init__(self, study: UpdateStudy, average: MaskedAverage) -> None:
-        self._peers, self._average = SeededPeers(study), average
-        self._seed, self._manifest = self._peers.seed, self._peers.manifest
+        self._peers = SeededPeers(study)
+        self._average = average
+        self._seed = self._peers.seed
+        self._manifest = self._peers.manifest
 
     def population(self, on_fact: Callable[[Event], None]) -> Trained:
         """Runs all rounds without messages. It computes the sums directly, because masks do not change them."""
-        began, parameters, peers = time.monotonic(), self._peers.model.initial(PUBLIC_SEED), len(self._peers.local)
+        began = time.monotonic()
+        parameters = self._peers.model.initial(PUBLIC_SEED)
+        peers = len(self._peers.local)
         for number in range(self._manifest.rounds):
             total = self._average.noise(ShareWords(self._seed, number), members=peers)
             for ordinal in self._peers.cohort(number):
                 total += self._average.to_integers(self._peers.update(ordinal, parameters))
             parameters = self._manifest.step(parameters, self._average.of(total))
             on_fact(Averaged(peer="learner", round=number, answers=peers))
-        return Trained(model=self._trained(parameters, complete=True), seconds=time.monotonic() - began)
+        return Trained(model=self._make_trained_model(parameters, complete=True), seconds=time.monotonic() - began)
 
     def virtual(self, on_fact: Callable[[Event], None]) -> Trained:
         """Runs all rounds on the in-memory network, with real masks and secret shares."""
@@ -55,15 +59,16 @@ class MaskedRun:
                 on_fact(event)
             forwarded = len(network.facts)
         complete = sum(isinstance(event, Averaged) for event in network.facts) == self._manifest.rounds
-        model = self._trained(learner.parameters, complete=complete)
+        model = self._make_trained_model(learner.parameters, complete=complete)
         return Trained(model=model, facts=network.facts, messages=network.messages, seconds=network.now)
 
     def parties(self) -> tuple[MaskedAggregator, dict[Address, MaskedContributor]]:
         """Creates the state machines of the learner and the peers."""
         secrets = [Replay(self._seed, ordinal).identity() for ordinal in range(len(self._peers.local))]
-        keys, rings = transparent_keys(b"learner"), list(map(transparent_keys, secrets))
+        keys = transparent_keys(b"learner")
+        rings = list(map(transparent_keys, secrets))
         addresses = {ring.peer_id: Address(ring.peer_id, f"peer-{i}", 1) for i, ring in enumerate(rings)}
-        run = SumTerms(
+        terms = SumTerms(
             round_id=digest(msgspec.msgpack.encode(self._manifest)),
             roster=digest(b"".join(addresses)),
             members=tuple(addresses),
@@ -72,26 +77,32 @@ class MaskedRun:
             learner=keys.peer_id,
             round_key=keys.sealing_public,
         )
-        others, rounds = [channel_key(secret, run.round_id).public for secret in secrets], self._manifest.rounds
+        channel_keys = [channel_key(secret, terms.round_id).public for secret in secrets]
+        rounds = self._manifest.rounds
         peers = {
             addresses[ring.peer_id]: MaskedContributor(
-                run, rounds=rounds, keys=ring, secret=secrets[i], others=others, values=partial(self._values, i)
+                terms,
+                rounds=rounds,
+                keys=ring,
+                secret=secrets[i],
+                others=channel_keys,
+                values=partial(self._noisy_vector, i),
             )
             for i, ring in enumerate(rings)
         }
         initial = self._peers.model.initial(PUBLIC_SEED)
         learner = MaskedAggregator(
-            run, manifest=self._manifest, average=self._average, initial=initial, keys=keys, addresses=addresses
+            terms, manifest=self._manifest, average=self._average, initial=initial, keys=keys, addresses=addresses
         )
         return learner, peers
 
-    def _values(self, ordinal: int, number: int, parameters: Vector) -> Integers:
+    def _noisy_vector(self, ordinal: int, number: int, parameters: Vector) -> Integers:
         """Returns one peer's noisy vector. An unsampled peer also computes its update, to prevent a timing leak."""
         takes_part = self._manifest.takes_part(Replay(self._seed, ordinal).sampling_word(round_id=b"", number=number))
         noise = self._average.noise(ShareWords(self._seed, number, first=ordinal), members=1)
         return noise + takes_part * self._average.to_integers(self._peers.update(ordinal, parameters))
 
-    def _trained(self, parameters: Vector, *, complete: bool) -> TrainedModel:
+    def _make_trained_model(self, parameters: Vector, *, complete: bool) -> TrainedModel:
         """Returns the result of the run. Cohort sizes come from the seed, because the learner does not know them."""
         cohorts = tuple(len(self._peers.cohort(number)) for number in range(self._manifest.rounds))
         return TrainedModel(

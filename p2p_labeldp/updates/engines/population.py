@@ -33,7 +33,8 @@ class _Peers:
     """Computes the updates of all peers without their state machines. A subclass makes the random choices."""
 
     def __init__(self, local: UpdateStudy) -> None:
-        self.local, self.model = local, local.terms.built()
+        self.local = local
+        self.model = local.terms.built()
         self.manifest = local.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
         self._mechanism = self.manifest.mechanism
 
@@ -60,12 +61,12 @@ class SeededPeers(_Peers):
         words = randomness.bulk_sampling_words(self.seed, 0, len(self.local), number)
         return list(map(int, np.flatnonzero(sampled(words, self.manifest))))
 
-    def _reports(self, cohort: list[int], parameters: Vector, number: int) -> Iterator[Vector]:
+    def _draw_reports(self, cohort: list[int], parameters: Vector, number: int) -> Iterator[Vector]:
         for ordinal in cohort:
             rng = Replay(self.seed, ordinal).update_generator(round_id=b"", number=number)
             yield self._mechanism.privatise(self.update(ordinal, parameters), rng)
 
-    def _noise(self, number: int) -> np.random.Generator:
+    def _noise_generator(self, number: int) -> np.random.Generator:
         return Replay(self.seed, 0).noise_generator(round_id=b"", number=number, reports=b"")
 
 
@@ -80,37 +81,41 @@ class _SecretPeers(_Peers):
         rng = self._secret.update_generator(round_id=b"sampling %d" % number, number=number)
         return list(map(int, np.flatnonzero(sampled(keyed_stream.random_words(rng, len(self.local)), self.manifest))))
 
-    def _reports(self, cohort: list[int], parameters: Vector, number: int) -> Iterator[Vector]:
+    def _draw_reports(self, cohort: list[int], parameters: Vector, number: int) -> Iterator[Vector]:
         rng = self._secret.update_generator(round_id=b"reports %d" % number, number=number)
         size = max(1, _BATCH_NUMBERS // len(parameters))
         for start in range(0, len(cohort), size):
             updates = np.array([self.update(ordinal, parameters) for ordinal in cohort[start : start + size]])
             yield from self._mechanism.privatise_many(updates, rng)
 
-    def _noise(self, number: int) -> np.random.Generator:
+    def _noise_generator(self, number: int) -> np.random.Generator:
         return self._secret.noise_generator(round_id=b"%d" % number, number=number, reports=b"")
 
 
 def play(study: UpdateStudy) -> Trained:
     """Runs all rounds."""
-    local = study
-    began, peers = time.monotonic(), _SecretPeers(local) if local.seed is None else SeededPeers(local)
-    manifest, parameters = peers.manifest, peers.model.initial(PUBLIC_SEED)
-    average, counts = manifest.average, np.zeros(len(local), dtype=np.int64)
-    affordable = PeerLedger(epsilon=manifest.mechanism.epsilon, budget=local.budget).affordable
-    most = MANY if affordable is None else affordable  # a budget below the epsilon of one report allows none
-    cohorts = []
+    began = time.monotonic()
+    peers = _SecretPeers(study) if study.seed is None else SeededPeers(study)
+    manifest = peers.manifest
+    parameters = peers.model.initial(PUBLIC_SEED)
+    average = manifest.average
+    report_counts = np.zeros(len(study), dtype=np.int64)
+    affordable = PeerLedger(epsilon=manifest.mechanism.epsilon, budget=study.budget).affordable
+    max_reports = MANY if affordable is None else affordable  # a budget below one report's epsilon allows none
+
+    cohort_sizes = []
     for number in range(manifest.rounds):
-        cohort = [ordinal for ordinal in peers.cohort(number) if counts[ordinal] < most]
-        released = average.release(peers._reports(cohort, parameters, number), peers._noise(number))
+        cohort = [ordinal for ordinal in peers.cohort(number) if report_counts[ordinal] < max_reports]
+        reports = peers._draw_reports(cohort, parameters, number)
+        released = average.release(reports, peers._noise_generator(number))
         parameters = manifest.step(parameters, released)
-        counts[cohort] += 1
-        cohorts.append(len(cohort))
+        report_counts[cohort] += 1
+        cohort_sizes.append(len(cohort))
     return Trained(
         model=TrainedModel(
             parameters=tuple(parameters.tolist()),
-            cohorts=tuple(cohorts),
-            participations={str(i): int(count) for i, count in enumerate(counts) if count},
+            cohorts=tuple(cohort_sizes),
+            participations={str(i): int(count) for i, count in enumerate(report_counts) if count},
             complete=True,
         ),
         seconds=time.monotonic() - began,

@@ -27,10 +27,10 @@ LEARNER = Address(transparent_keys(b"learner").peer_id, "learner", 1)
 
 def cast(study: UpdateStudy) -> tuple[Aggregator, list[tuple[ContributorSpec, KeyRing]]]:
     """Creates the learner and the peers of a run. The result is the same in every process."""
-    local = study
-    keys, run_keys = transparent_keys(b"learner"), transparent_keys(b"run")
-    nonce = None if local.seed is None else local.seed.to_bytes(16, "big")  # the same seed must give the same manifest
-    manifest = local.terms.manifest(run_key=run_keys.sealing_public, opened=0.0, nonce=nonce)
+    keys = transparent_keys(b"learner")
+    run_keys = transparent_keys(b"run")
+    nonce = None if study.seed is None else study.seed.to_bytes(16, "big")  # the same seed must give the same manifest
+    manifest = study.terms.manifest(run_key=run_keys.sealing_public, opened=0.0, nonce=nonce)
     envelope = sign_manifest(manifest, keys)
     opened = open_federation(envelope, keys=keys, learner=keys.peer_id)
     aggregator = Aggregator(
@@ -39,9 +39,9 @@ def cast(study: UpdateStudy) -> tuple[Aggregator, list[tuple[ContributorSpec, Ke
         initial=model_of(manifest).initial(PUBLIC_SEED),
         keys=keys,
         run_keys=run_keys,
-        randomness=randomness.secure() if local.seed is None else Replay(local.seed, 0),
+        randomness=randomness.secure() if study.seed is None else Replay(study.seed, 0),
     )
-    specs = specs_of(local, learner=LEARNER)
+    specs = specs_of(study, learner=LEARNER)
     return aggregator, [(spec, transparent_keys(spec.coins().identity())) for spec in specs]
 
 

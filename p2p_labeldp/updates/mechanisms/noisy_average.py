@@ -83,7 +83,7 @@ class NoisyAverage:
             self.check_reports(count)
             shrunk = self.shrink(report)
             steps = grid.to_grid(shrunk)
-            while _squares(steps, longest) > longest:  # the norm was rounded down when the report was shrunk
+            while _sum_of_squares(steps, longest) > longest:  # the norm was rounded down when the report was shrunk
                 shrunk = shrunk * (1 - 1e-9)
                 steps = grid.to_grid(shrunk)
             total += steps
@@ -103,7 +103,7 @@ class NoisyAverage:
         return NoiseGrid(self.sigma * self.expected_cohort)
 
 
-def _squares(steps: Integers, limit: int) -> int:
+def _sum_of_squares(steps: Integers, limit: int) -> int:
     """Returns the sum of the squares of ``steps``. It uses integers that are wide enough for ``limit``."""
     if limit < LARGEST_SUM:
         return int(np.dot(steps, steps))

@@ -26,7 +26,8 @@ Update = npt.NDArray[np.floating[Any]] | npt.NDArray[np.integer[Any]]
 CHUNK = 1 << 15
 """Entries that are processed at once. 256 kB of doubles stay in a core's cache between the passes over them."""
 
-_SAFE_LOW, _SAFE_HIGH = 1e-280, 1e280
+_SAFE_LOW = 1e-280
+_SAFE_HIGH = 1e280
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -80,7 +81,7 @@ def euclidean(update: Update, dimension: int) -> Measured:
         squares = dot(values, values)
     if _SAFE_LOW < squares < _SAFE_HIGH:
         return Measured(values=values, norm=math.sqrt(squares), exponent=0)
-    _, exponent = math.frexp(float(_peaks(values)))
+    _, exponent = math.frexp(float(_largest_magnitudes(values)))
     values = np.ldexp(values.astype(np.float64), -exponent)
     return Measured(values=values, norm=math.sqrt(dot(values, values)), exponent=exponent)
 
@@ -100,13 +101,13 @@ def clip(update: Update, max_radius: float, dimension: int) -> Vector:
 def maximum(update: Update, dimension: int) -> Measured:
     """Checks an update of shape (dimension,) and measures its largest absolute entry."""
     values = check_update(update, (dimension,))
-    return Measured(values=values, norm=float(_peaks(values)), exponent=0)
+    return Measured(values=values, norm=float(_largest_magnitudes(values)), exponent=0)
 
 
 def euclidean_rows(updates: Update, dimension: int) -> tuple[Vector, Vector]:
     """Returns updates of shape (n, dimension) as unit rows, and their norms, which can be infinite. Zeros stay zero."""
     values = check_update(updates, (-1, dimension)).astype(np.float64, copy=False)
-    _, exponents = np.frexp(_peaks(values))
+    _, exponents = np.frexp(_largest_magnitudes(values))
     scaled = np.ldexp(values, -exponents[:, None])
     norms = np.sqrt(np.einsum("ij,ij->i", scaled, scaled))
     units = scaled / np.where(norms > 0.0, norms, 1.0)[:, None]
@@ -117,7 +118,7 @@ def euclidean_rows(updates: Update, dimension: int) -> tuple[Vector, Vector]:
 def maximum_rows(updates: Update, dimension: int) -> tuple[Vector, Vector]:
     """Does the same as ``euclidean_rows`` in the maximum norm."""
     values = check_update(updates, (-1, dimension)).astype(np.float64, copy=False)
-    peaks = _peaks(values)
+    peaks = _largest_magnitudes(values)
     return values / np.where(peaks > 0.0, peaks, 1.0)[:, None], peaks
 
 
@@ -132,7 +133,7 @@ def dot(left: Floats, right: Floats) -> float:
     return total
 
 
-def _peaks(values: Floats) -> Vector:
+def _largest_magnitudes(values: Floats) -> Vector:
     """Returns the largest absolute entry of a vector, or of each row. Refuses entries that are not finite."""
     peaks: Vector = np.abs(values).max(axis=-1, initial=0.0)
     if not np.isfinite(peaks).all():

@@ -85,12 +85,15 @@ class PrivUnit2(EuclideanDirection):
     @property
     def variance(self) -> float:
         """Mean squared error of an output, E|Z - u|^2 = 1/m^2 - 1."""
-        c = self._cap
-        if c.log_gap >= math.log(0.5):
+        if self._cap.log_gap >= math.log(0.5):
             return math.expm1(-2.0 * self.log_m)
         # 1/m = (1-s) / (gamma (1-q)) with s = 1 - r and q = (1-p)/(1-P), both small, so few digits cancel
-        s, q, gap = math.exp(c.log_slack), self._off_density, math.exp(c.log_gap)
-        return max(0.0, ((q - s) * (2.0 - s - q) + gap * (1.0 - q) ** 2) / (-math.expm1(c.log_gap) * (1.0 - q) ** 2))
+        s = math.exp(self._cap.log_slack)
+        q = self._off_density
+        gap = math.exp(self._cap.log_gap)
+        numerator = (q - s) * (2.0 - s - q) + gap * (1.0 - q) ** 2
+        denominator = -math.expm1(self._cap.log_gap) * (1.0 - q) ** 2
+        return max(0.0, numerator / denominator)
 
     @property
     def covariance(self) -> tuple[float, float]:
@@ -99,13 +102,15 @@ class PrivUnit2(EuclideanDirection):
         The second is (1 - gamma m) / (d m^2), for the cap's threshold gamma and the debiasing constant m. The two are
         equal with the calibration "exact", where gamma = m.
         """
-        c, d = self._cap, self.dimension
+        d = self.dimension
         if d == 1:
             return self.variance, 0.0
-        if c.log_gap >= math.log(0.5):
-            missing = 1.0 - c.gamma * self.m
+        if self._cap.log_gap >= math.log(0.5):
+            missing = 1.0 - self._cap.gamma * self.m
         else:
-            s, q, gap = math.exp(c.log_slack), self._off_density, math.exp(c.log_gap)
+            s = math.exp(self._cap.log_slack)
+            q = self._off_density
+            gap = math.exp(self._cap.log_gap)
             missing = (q - s + gap * (1.0 - q)) / (1.0 - s)
         across = max(0.0, missing) * self.second_moment / d
         return max(0.0, self.variance - (d - 1) * across), across

@@ -66,10 +66,10 @@ def exact(dimension: int, epsilon: float) -> tuple[float, float]:
 
     a = 0.5 * (dimension - 1)
     if surplus(_HALF) > 0.0:
-        return _root(surplus, -(target + 20.0) / a, _HALF), target
+        return _find_root(surplus, -(target + 20.0) / a, _HALF), target
     # m at threshold 0 is a lower bound of the largest m; slightly reduced for rounding errors
     start = math.tanh(0.5 * target) / (a * math.exp(log_beta_half(a))) * (1.0 - 1e-9)
-    log_gamma = _root(lambda x: surplus(math.log1p(-math.exp(2.0 * x))), math.log(start), 0.5 * _HALF)
+    log_gamma = _find_root(lambda x: surplus(math.log1p(-math.exp(2.0 * x))), math.log(start), 0.5 * _HALF)
     return math.log1p(-math.exp(2.0 * log_gamma)), target
 
 
@@ -103,9 +103,10 @@ def theorem1(dimension: int, epsilon: float) -> tuple[float, float]:
     branches: list[tuple[Cost, Callable[[float], float], float, float]] = [
         (cost_16a, lambda gamma: math.log1p(-gamma * gamma), 0.0, limit * math.tanh(0.5 * target)),
     ]
-    low, high = -math.log1p(-2.0 / dimension), 2.0 * target / (dimension - 1)
+    low = -math.log1p(-2.0 / dimension)
+    high = 2.0 * target / (dimension - 1)
     if high > low and cost_16b(-low) < target:
-        branches.append((cost_16b, lambda depth: -depth, low, _root(lambda x: cost_16b(-x) - target, low, high)))
+        branches.append((cost_16b, lambda depth: -depth, low, _find_root(lambda x: cost_16b(-x) - target, low, high)))
     for cost, gap_at, low, high in branches:
 
         def error(x: float, cost: Cost = cost, gap_at: Callable[[float], float] = gap_at) -> float:
@@ -128,5 +129,5 @@ def log_constant(c: Cap, level: float) -> float:
     return min(0.0, c.log_gamma + log_sigmoid(balance) - c.log_ratio)
 
 
-def _root(function: Callable[[float], float], low: float, high: float) -> float:
+def _find_root(function: Callable[[float], float], low: float, high: float) -> float:
     return float(brentq(function, low, high, xtol=1e-15, rtol=1e-15))

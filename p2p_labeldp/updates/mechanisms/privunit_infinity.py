@@ -45,8 +45,8 @@ class PrivUnitInfinity(Direction):
 
     def __post_init__(self) -> None:
         Direction.__post_init__(self)
-        d, k = self.dimension, self.threshold_agreements
-        check_integer(k, "threshold_agreements", least=d // 2 + 1, most=d)
+        d = self.dimension
+        check_integer(self.threshold_agreements, "threshold_agreements", least=d // 2 + 1, most=d)
 
     @classmethod
     def calibrated(cls, *, dimension: int, epsilon: float) -> PrivUnitInfinity:
@@ -114,12 +114,14 @@ class PrivUnitInfinity(Direction):
 
     def release(self, measured: Measured, scale: float, rng: np.random.Generator) -> Vector:
         """Divides the update by its norm, privatises it and multiplies by ``scale``. Zeros get uniform signs."""
-        d, norm = self.dimension, measured.norm if measured.norm > 0.0 else 1.0
+        d = self.dimension
+        norm = measured.norm if measured.norm > 0.0 else 1.0
         positive = np.empty(d, dtype=np.bool_)
         for start in range(0, d, CHUNK):
             point = np.divide(measured.values[start : start + CHUNK], norm, dtype=np.float64)
             np.less(2.0 * rng.random(point.size) - 1.0, point, out=positive[start : start + CHUNK])
-        positive ^= _subset(d, d - int(self.agreements(1, rng)[0]), rng)
+        disagreements = d - int(self.agreements(1, rng)[0])
+        positive ^= _draw_subset(d, disagreements, rng)
         amplitude = scale * self.output_norm
         return np.where(positive, amplitude, -amplitude)
 
@@ -134,23 +136,24 @@ class PrivUnitInfinity(Direction):
 
     def agreements(self, count: int, rng: np.random.Generator) -> npt.NDArray[np.int64]:
         """Draws the number of entries in which the output has the sign of the rounded input, shape (count,)."""
-        d, k = self.dimension, self.threshold_agreements
-        few = draw_rare_events(log_sigmoid(-self.log_odds), count, rng)
+        d = self.dimension
+        threshold = self.threshold_agreements
+        is_below = draw_rare_events(log_sigmoid(-self.log_odds), count, rng)
         drawn = np.empty(count, dtype=np.int64)
-        pending = np.flatnonzero(few)
+        pending = np.flatnonzero(is_below)
         while pending.size:  # at least half of the proposals are below k
             proposal = rng.binomial(d, 0.5, pending.size)
-            accepted = proposal < k
+            accepted = proposal < threshold
             drawn[pending[accepted]] = proposal[accepted]
             pending = pending[~accepted]
-        total = np.cumsum(tail_weights(d, k))
-        many = count - int(few.sum())
-        steps = np.searchsorted(total, rng.random(many) * total[-1], side="right")
-        drawn[~few] = k + np.minimum(steps, total.size - 1)
+        cumulative_weights = np.cumsum(tail_weights(d, threshold))
+        count_above = count - int(is_below.sum())
+        steps = np.searchsorted(cumulative_weights, rng.random(count_above) * cumulative_weights[-1], side="right")
+        drawn[~is_below] = threshold + np.minimum(steps, cumulative_weights.size - 1)
         return drawn
 
 
-def _subset(d: int, size: int, rng: np.random.Generator) -> npt.NDArray[np.bool_]:
+def _draw_subset(d: int, size: int, rng: np.random.Generator) -> npt.NDArray[np.bool_]:
     """Draws a uniform subset of ``size`` out of ``d`` indices, as a Boolean mask.
 
     Each index is first selected independently. Given its size, this selection is uniform, and it stays uniform when

@@ -39,7 +39,8 @@ MAX_GRID_EPSILON = 40.0
 """Above this epsilon, ScalarRelDP keeps its 13,099 grid points. Rounding then adds at most 4.1e-7 r^2 to the
 variance."""
 
-MIN_RADIUS, MAX_RADIUS = 1e-100, 1e100
+MIN_RADIUS = 1e-100
+MAX_RADIUS = 1e100
 """Range of ``max_radius`` in which squares fit a double."""
 
 
@@ -139,7 +140,7 @@ class GridScalar(ABC):
         r = np.minimum(check_radii(np.array([radius])), self.max_radius)
         i = self.lower_index(r)
         rounding = (r - self.end_points(i)) * np.maximum(self.end_points(i + 1) - r, 0.0)
-        return float(self._variance(r, rounding)[0])
+        return float(self._output_variance(r, rounding)[0])
 
     def worst_variance(self) -> float:
         """Returns the largest variance for lengths up to ``max_radius``. It is concave on each grid interval."""
@@ -147,7 +148,7 @@ class GridScalar(ABC):
         low, high = self.end_points(i), self.end_points(i + 1)
         peak = (low + high - 2.0 * self.redraw * self.grid_mean) / (2.0 * self.weight)
         r = np.clip(peak, low, np.minimum(high, self.max_radius))
-        return float(self._variance(r, (r - low) * (high - r)).max())
+        return float(self._output_variance(r, (r - low) * (high - r)).max())
 
     def summary(self, radius: float | None = None) -> dict[str, float]:
         """Returns the values that ``account`` prints. ``variance`` is for the length ``radius``, by default r_max."""
@@ -191,8 +192,9 @@ class GridScalar(ABC):
     def _debias(self, points: Vector) -> Vector:
         return (points - self.redraw * self.grid_mean) / self.weight
 
-    def _variance(self, r: Vector, rounding: Vector) -> Vector:
-        keep, redraw = self.weight, self.redraw
+    def _output_variance(self, r: Vector, rounding: Vector) -> Vector:
+        keep = self.weight
+        redraw = self.redraw
         spread = self.grid_variance / self.max_radius**2 + keep * ((r - self.grid_mean) / self.max_radius) ** 2
         return (keep * rounding + redraw * spread * self.max_radius**2) / keep**2
 

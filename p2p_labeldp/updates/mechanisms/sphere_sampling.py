@@ -34,17 +34,19 @@ def draw_cosines(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, V
     ``off`` says whether each draw lies outside the cap, shape (n,). Returns T and sqrt(1 - T^2), each of shape (n,).
     The second stays precise where T rounds to 1.
     """
-    cosine, sine = np.where(off, -1.0, 1.0), np.zeros(off.size)
+    cosine = np.where(off, -1.0, 1.0)
+    sine = np.zeros(off.size)
     pending = np.arange(off.size if c.dimension > 1 else 0)
     while pending.size:
-        t, s, accepted = _proposals(c, off[pending], rng)
+        proposed_cosine, proposed_sine, accepted = _propose_cosines(c, off[pending], rng)
         done = pending[accepted]
-        cosine[done], sine[done] = t[accepted], s[accepted]
+        cosine[done] = proposed_cosine[accepted]
+        sine[done] = proposed_sine[accepted]
         pending = pending[~accepted]
     return cosine, sine
 
 
-def _proposals(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, Vector, Side]:
+def _propose_cosines(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, Vector, Side]:
     """Runs one step of rejection sampling for ``draw_cosines``. Returns cosines, sines, and which are accepted.
 
     Let gamma be the cap's threshold, a = (d-1)/2, and U uniform on (0, 1]. Inside a cap with gamma sqrt(d) >= 0.613,
@@ -53,19 +55,26 @@ def _proposals(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, Vec
     Gaussian vector, with its sign removed for the cap, and is accepted if it is on the right side of gamma.
     """
     a = 0.5 * (c.dimension - 1)
-    cosine, sine, accepted = np.empty(off.size), np.empty(off.size), np.empty(off.size, dtype=np.bool_)
+    cosine = np.empty(off.size)
+    sine = np.empty(off.size)
+    accepted = np.empty(off.size, dtype=np.bool_)
     tail = ~off if c.gamma * math.sqrt(c.dimension) >= TAIL else np.zeros(off.size, dtype=np.bool_)
-    n = int(tail.sum())
-    if n:
-        log_gaps = c.log_gap + np.log1p(-rng.random(n)) / a
+    tail_count = int(tail.sum())
+    if tail_count:
+        log_gaps = c.log_gap + np.log1p(-rng.random(tail_count)) / a
         t = np.sqrt(-np.expm1(log_gaps))
-        cosine[tail], sine[tail], accepted[tail] = t, np.exp(0.5 * log_gaps), rng.random(n) * t <= c.gamma
-    if n < off.size:
+        cosine[tail] = t
+        sine[tail] = np.exp(0.5 * log_gaps)
+        accepted[tail] = rng.random(tail_count) * t <= c.gamma
+    if tail_count < off.size:
         side = off[~tail]
-        z, rest = rng.standard_normal(side.size), rng.chisquare(c.dimension - 1, side.size)
+        z = rng.standard_normal(side.size)
+        rest = rng.chisquare(c.dimension - 1, side.size)
         length = np.sqrt(z * z + rest)
         t = np.where(side, z, np.abs(z)) / length
-        cosine[~tail], sine[~tail], accepted[~tail] = t, np.sqrt(rest) / length, (t >= c.gamma) != side
+        cosine[~tail] = t
+        sine[~tail] = np.sqrt(rest) / length
+        accepted[~tail] = (t >= c.gamma) != side
     return cosine, sine, accepted
 
 
@@ -79,7 +88,8 @@ def place(measured: Measured, along: float, across: float | None, scale: float, 
     summed. The result, x - <x, u> u with the right length plus the part along u, is then one linear combination of x
     and u.
     """
-    values, norm = measured.values, measured.norm
+    values = measured.values
+    norm = measured.norm
     out = np.empty(values.size)
     inner = squares = 0.0
     for start in range(0, out.size, CHUNK):
@@ -121,16 +131,18 @@ def place_rows(units: Vector, along: Vector, across: Vector | None, scale: float
     rows = max(1, _BLOCK_ENTRIES // dimension)
     for start in range(0, count, rows):
         block = slice(start, start + rows)
-        u, t = units[block], along[block]
+        u = units[block]
+        t = along[block]
         x = rng.standard_normal(u.shape)
-        zero = ~u.any(axis=1)
+        is_zero = ~u.any(axis=1)
         if across is not None:
             s = across[block]
         elif dimension > 1:
             s = np.sqrt(rng.chisquare(dimension - 1, len(u)))
         else:
             s = np.zeros(len(u))
-        s, t = np.where(zero, np.hypot(s, t), s), np.where(zero, 0.0, t)
+        s = np.where(is_zero, np.hypot(s, t), s)
+        t = np.where(is_zero, 0.0, t)
         if dimension > 1:
             for _ in range(2):  # the second pass removes rounding errors along u
                 x -= np.einsum("ij,ij->i", x, u)[:, None] * u

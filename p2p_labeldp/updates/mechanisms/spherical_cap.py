@@ -86,7 +86,8 @@ def cap(dimension: int, log_gap: float) -> Cap:
     a = 0.5 * (dimension - 1)
     log_moment = a * log_gap - math.log(dimension - 1) - log_beta_half(a) if dimension > 1 else -math.log(2.0)
     if dimension == 1:
-        log_mass, log_ratio = -math.log(2.0), log_gamma
+        log_mass = -math.log(2.0)
+        log_ratio = log_gamma
         log_slack = log_gap - math.log1p(math.exp(log_gamma))  # r = gamma here, and 1 - gamma = gap / (1 + gamma)
     elif gap < _SERIES_GAP:
         log_slack = log_gap + math.log(_slack_series(dimension, gap))
@@ -115,7 +116,9 @@ def cap(dimension: int, log_gap: float) -> Cap:
 def _slack_series(dimension: int, gap: float) -> float:
     """Returns (1 - r) / gap as a series of positive terms, for ``gap`` = 1 - gamma^2 < 1/2. r is the cap's threshold
     gamma divided by the mean cosine within the cap."""
-    total, coefficient, n = 0.0, 1.0, 1
+    total = 0.0
+    coefficient = 1.0
+    n = 1
     while True:
         term = coefficient / (dimension + 2 * n - 1)
         total += term

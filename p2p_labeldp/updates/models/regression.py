@@ -113,13 +113,13 @@ def _sigmoid(x: Vector) -> Vector:
     return np.asarray(np.where(x >= 0, 1.0, small) / (1.0 + small))
 
 
-def _logistic(features: int, classes: int) -> Model:
+def _make_logistic_model(features: int, classes: int) -> Model:
     if classes == 2:
         return LogisticRegression(features=features)
     return MultinomialRegression(features=features, classes=classes)
 
 
-MODELS: dict[str, Callable[[int, int], Model]] = {"logistic_regression": _logistic}
+MODELS: dict[str, Callable[[int, int], Model]] = {"logistic_regression": _make_logistic_model}
 """Factory for each model name that a manifest can contain. It takes the numbers of features and classes."""
 
 

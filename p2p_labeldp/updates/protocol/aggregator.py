@@ -165,22 +165,24 @@ class Aggregator(StateMachine):
             raise LocalProtocolError("start() was called twice; create another Aggregator for another run")
         self._started = True
         self.observe(Opened(peer=self.name, at=now, id=self._keys.peer_id.hex()[:SHORT_ID]))
-        last = next((event for event in reversed(self._log) if isinstance(event, Checkpoint)), None)
-        closed = any(isinstance(event, RunClosed) for event in self._log)
+        checkpoint = next((event for event in reversed(self._log) if isinstance(event, Checkpoint)), None)
+        was_closed = any(isinstance(event, RunClosed) for event in self._log)
         self._known = {event.sender for event in self._log if isinstance(event, Admitted)}
         self._log = []
-        if last is None:
-            self._open(now)
+        if checkpoint is None:
+            self._open_next_round(now)
         else:
-            current = open_round(last.opening, of=self.opened, keys=self._keys)
-            self.parameters, self.number = current.parameters, current.number
-            self.cohorts, self.participations = last.cohorts, dict(last.participations)
-            self._enter(last.opening, now)
-        if closed:
-            self._go("end")
+            current = open_round(checkpoint.opening, of=self.opened, keys=self._keys)
+            self.parameters = current.parameters
+            self.number = current.number
+            self.cohorts = checkpoint.cohorts
+            self.participations = dict(checkpoint.participations)
+            self._enter_round(checkpoint.opening, now)
+        if was_closed:
+            self._transition("end")
             self._run_keys = None
         elif self.complete:
-            self._serve(now)
+            self._serve_trained_model(now)
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         self.wake(now)  # a message can arrive before a timer that is already due
@@ -203,18 +205,19 @@ class Aggregator(StateMachine):
 
     # -- rounds ----------------------------------------------------------------------------------------------------
 
-    def _go(self, event: str) -> None:
+    def _transition(self, event: str) -> None:
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
-    def _open(self, now: float) -> None:
-        self._enter(sign_round(self.number, self.parameters, run_id=self.opened.run_id, keys=self._keys), now)
+    def _open_next_round(self, now: float) -> None:
+        self._enter_round(sign_round(self.number, self.parameters, run_id=self.opened.run_id, keys=self._keys), now)
         self._save_checkpoint(now)
 
-    def _enter(self, opening: bytes, now: float) -> None:
+    def _enter_round(self, opening: bytes, now: float) -> None:
         self.opening = opening
         self._round_id = hashlib.sha256(opening).digest()
         self._rounds.add(self._round_id)
-        self._answers, self._digests = {}, {}
+        self._answers = {}
+        self._digests = {}
         joining = self._join_seconds if self.number == 0 else 0.0
         self._set_deadline(now + max(self.opened.manifest.round_seconds, joining))
 
@@ -266,19 +269,19 @@ class Aggregator(StateMachine):
             self.reject(f"{sender.hex()[:SHORT_ID]} answered round {self.number} twice", now)
             return Refusal("answered_before")
         try:
-            answer = self._content(message, sender)
+            answer = self._open_contribution(message, sender)
         except ProtocolError as exc:
             self.reject(f"{sender.hex()[:SHORT_ID]}: {cause(exc)}", now)
             return Refusal("bad_box")
         self._digests[sender] = digest
         self._answers[sender] = answer
-        self._count(answer, message.round_id, sender)
+        self._count_participation(answer, message.round_id, sender)
         self._misses.pop(sender, None)
         if self._all_answered():
             self._average_round(now)
         return Done()
 
-    def _content(self, message: Contribute, sender: bytes) -> tuple[int, Vector | None]:
+    def _open_contribution(self, message: Contribute, sender: bytes) -> tuple[int, Vector | None]:
         assert self._run_keys is not None
         return open_contribution(
             message.sealed,
@@ -288,7 +291,7 @@ class Aggregator(StateMachine):
             keys=self._run_keys,
         )
 
-    def _count(self, answer: tuple[int, Vector | None], round_id: bytes, sender: bytes) -> bool:
+    def _count_participation(self, answer: tuple[int, Vector | None], round_id: bytes, sender: bytes) -> bool:
         ordinal, update = answer
         if update is None or (round_id, sender) in self._counted:
             return False
@@ -302,7 +305,7 @@ class Aggregator(StateMachine):
         if self._run_keys is None or message.round_id not in self._rounds:
             return
         with contextlib.suppress(RemoteProtocolError):
-            if self._count(self._content(message, sender), message.round_id, sender):
+            if self._count_participation(self._open_contribution(message, sender), message.round_id, sender):
                 self._save_checkpoint(now)
 
     def _all_answered(self) -> bool:
@@ -338,12 +341,12 @@ class Aggregator(StateMachine):
         self.cohorts = (*self.cohorts, len(cohort))
         averaged = Averaged(peer=self.name, at=now, round=self.number, answers=len(self._answers))
         self.number += 1
-        self._open(now)
+        self._open_next_round(now)
         self.observe(averaged)
         if self.complete:
-            self._serve(now)
+            self._serve_trained_model(now)
         else:
-            self._go("round over")
+            self._transition("round over")
 
     # -- outages ---------------------------------------------------------------------------------------------------
 
@@ -363,16 +366,17 @@ class Aggregator(StateMachine):
         if self._has_outage(now):
             joining = 0.0 if self._known else self._join_seconds
             self._set_deadline(max(self._deadline, now + self._waiting_gap, now + joining))
-        self._heard_at, self.waits_until = now, None
+        self._heard_at = now
+        self.waits_until = None
 
     # -- the end ---------------------------------------------------------------------------------------------------
 
-    def _serve(self, now: float) -> None:
+    def _serve_trained_model(self, now: float) -> None:
         """Serves the trained model until every peer has it, at most for the length of a round."""
-        self._go("last round over")
+        self._transition("last round over")
         self._set_deadline(now + self.opened.manifest.round_seconds)
 
     def _on_end(self, now: float) -> None:
-        self._go("end")
+        self._transition("end")
         self._run_keys = None
         self.persist(RunClosed(peer=self.name, at=now, manifest=self.envelope))

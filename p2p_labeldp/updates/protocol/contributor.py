@@ -64,7 +64,9 @@ LEAST_PATIENCE_SECONDS = 60.0  # long enough for a learner to restart
 SEND_SECONDS = 10.0
 WAITING_PAUSE_SECONDS = 30.0, 40.0
 """Range of the pause to which a deployed peer slows down while the learner is away: at most two requests a minute."""
-_DELAY_SECONDS, _SECONDS_A_STEP, _SECONDS_A_PARAMETER = 0.25, 1e-3, 1e-6
+_DELAY_SECONDS = 0.25
+_SECONDS_A_STEP = 1e-3
+_SECONDS_A_PARAMETER = 1e-6
 _FINAL_REFUSALS = {
     "not_admitted": (Outcome.REFUSED, Reason.NOT_ADMITTED),
     "population_complete": (Outcome.LATE, None),
@@ -175,17 +177,23 @@ class Contributor(StateMachine):
         if self._started:
             raise LocalProtocolError("start() was called twice; create another Contributor for another run")
         self._started = True
-        about = self._policy.against(self.opened, study=self._in_local_run)
-        keys, required = self._keys, self.opened.manifest.enrolment_key
-        excluded = admission.why_not(self._enrolment, peer_id=keys.peer_id, enrolment_key=required, keys=keys)
+        objection = self._policy.against(self.opened, study=self._in_local_run)
+        exclusion = admission.why_not(
+            self._enrolment,
+            peer_id=self._keys.peer_id,
+            enrolment_key=self.opened.manifest.enrolment_key,
+            keys=self._keys,
+        )
+        refusal = objection or exclusion
+
         earlier = self.ledger.entries(self.opened.run_id)
-        if earlier and (about or excluded):
-            raise restart.conflict(about or excluded or "")
+        if earlier and refusal:
+            raise restart.conflict(refusal)
         if earlier and earlier[-1].data_id != self._data_id:  # a new name would begin with a new budget
             raise restart.conflict(f"the example was called {earlier[-1].data_id[:64]!r}", field="--label-id")
-        if about or excluded:
-            self.reject(about or excluded or "", now)
-            self._end(Outcome.REFUSED, Reason.POLICY if about else Reason.NOT_ADMITTED, now)
+        if refusal:
+            self.reject(refusal, now)
+            self._end(Outcome.REFUSED, Reason.POLICY if objection else Reason.NOT_ADMITTED, now)
             return
         self.set_alarm("poll", now)
 
@@ -200,11 +208,11 @@ class Contributor(StateMachine):
 
     # -- polling ---------------------------------------------------------------------------------------------------
 
-    def _go(self, event: str) -> None:
+    def _transition(self, event: str) -> None:
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
     def _end(self, outcome: Outcome, reason: Reason | None, now: float, *, event: str = "outcome") -> None:
-        self._go(event)
+        self._transition(event)
         self.outcome = Ended(peer=self.name, at=now, outcome=outcome, reason=reason)
         self.observe(self.outcome)
 
@@ -256,29 +264,29 @@ class Contributor(StateMachine):
             answered = self.ledger.last(self.opened.run_id) >= 0
             self._end(Outcome.REPORTED if answered else Outcome.LATE, None, now, event="trained")
         else:
-            self._answer(current, now)
+            self._answer_round(current, now)
 
     # -- answering -------------------------------------------------------------------------------------------------
 
-    def _answer(self, current: OpenedRound, now: float) -> None:
+    def _answer_round(self, current: OpenedRound, now: float) -> None:
         sealed = self._contribution(current, now)
         if sealed is None:
             self._poll_later(now)
             return
-        self._go("opening")
-        send = partial(self._send, Contribute(current.round_id, sealed))
+        self._transition("opening")
+        send = partial(self._send_contribution, Contribute(current.round_id, sealed))
         if self._in_local_run:  # whoever starts a local run has all rows anyway
             send(now)
         else:
             self.set_alarm("contribute", now + answer_delay(self.opened.manifest), send)
 
-    def _send(self, contribution: Contribute, now: float) -> None:
+    def _send_contribution(self, contribution: Contribute, now: float) -> None:
         self.send(self._learner, contribution, self._on_reply, now, now + SEND_SECONDS)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self.over:
             return
-        self._go("settled")
+        self._transition("settled")
         if isinstance(reply, Refusal):
             self.reject(f"contribution refused: {reply.reason}", now)
         self._poll_later(now)
@@ -295,9 +303,9 @@ class Contributor(StateMachine):
         epsilon = self.opened.mechanism.epsilon
         choices = secure() if isinstance(self._randomness, Secret) else self._randomness
         word = choices.sampling_word(round_id=current.round_id, number=current.number)
-        affordable = self._affords(epsilon)
+        affordable = self._can_afford(epsilon)
         takes_part = self.opened.manifest.takes_part(word) and affordable
-        privatised = self._privatised(self._compute if takes_part else self._dummy, current, choices)
+        privatised = self._compute_private_update(self._compute if takes_part else self._dummy, current, choices)
         entry = ContributedAs(
             peer=self.name,
             at=now,
@@ -319,12 +327,12 @@ class Contributor(StateMachine):
         self.persist(entry)
         return entry.box
 
-    def _affords(self, epsilon: float) -> bool:
+    def _can_afford(self, epsilon: float) -> bool:
         """Whether one more report stays within the peer's own budget, and within the one that the run announces."""
         of_run = UpdateLedger(self.ledger.entries(self.opened.run_id), budget=self.opened.manifest.budget)
         return self.ledger.affords(self._data_id, epsilon) and of_run.affords(self._data_id, epsilon)
 
-    def _privatised(self, compute: Compute, current: OpenedRound, choices: RoundRandomness) -> Vector:
+    def _compute_private_update(self, compute: Compute, current: OpenedRound, choices: RoundRandomness) -> Vector:
         try:
             update = compute(current.parameters)
         except ConfigurationError:

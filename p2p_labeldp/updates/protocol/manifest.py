@@ -32,7 +32,8 @@ from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
 from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.separated import Separated
 
-KIND, OPENING_KIND = UPDATES_KIND, "federated round"
+KIND = UPDATES_KIND
+OPENING_KIND = "federated round"
 _CONTRIBUTION = "contribution"
 MAX_DIMENSION = 48_000
 """Largest number of parameters. The shift and scale of as many features, nine bytes a number, still fit a manifest.
@@ -190,11 +191,12 @@ def open_federation(envelope: bytes, *, keys: KeyRing, learner: bytes) -> Opened
         AuthenticationFailed: The envelope is not signed by the learner.
         MalformedMessage: The envelope is signed but contains no valid manifest.
     """
-    payload = _signed(KIND, envelope, keys, learner)
+    payload = _verify_signed_by_learner(KIND, envelope, keys, learner)
     try:
         manifest = decode_payload(payload, _manifest_decoder)
         LabelSpace(classes=manifest.classes)
-        mechanism, _ = manifest.mechanism, manifest.average
+        mechanism = manifest.mechanism
+        _ = manifest.average  # building it checks its values
     except ConfigurationError as exc:
         raise MalformedMessage(f"the manifest has an impossible value: {exc}") from exc
     check_public(manifest.run_key)
@@ -216,10 +218,10 @@ def open_round(envelope: bytes, *, of: OpenedFederation, keys: KeyRing) -> Opene
         AuthenticationFailed: The envelope is not signed by the run's learner.
         MalformedMessage: The envelope is signed but contains no valid opening of this run.
     """
-    opening = decode_payload(_signed(OPENING_KIND, envelope, keys, of.learner), _opening_decoder)
+    opening = decode_payload(_verify_signed_by_learner(OPENING_KIND, envelope, keys, of.learner), _opening_decoder)
     if opening.run_id != of.run_id or opening.number > of.manifest.rounds:
         raise MalformedMessage("the message that opens the round belongs to another run")
-    parameters = _vector(opening.parameters, of.manifest.dimension)
+    parameters = _decode_vector(opening.parameters, of.manifest.dimension)
     if not (np.abs(parameters) <= LARGEST_PARAMETER).all():  # NaN compares false
         raise MalformedMessage(f"a model parameter is NaN or exceeds {LARGEST_PARAMETER:g} in size")
     return OpenedRound(round_id=hashlib.sha256(envelope).digest(), number=opening.number, parameters=parameters)
@@ -244,19 +246,19 @@ def open_contribution(
         MalformedMessage: The content is invalid, or has numbers that are not finite.
     """
     content = decode_payload(keys.open(box, info=box_info(_CONTRIBUTION, round_id, peer_id)), _contribution_decoder)
-    update = _vector(content.values, dimension)
+    update = _decode_vector(content.values, dimension)
     if not np.isfinite(update).all():
         raise MalformedMessage("an entry of the update is not finite")
     return content.ordinal, update if content.counts else None
 
 
-def _vector(data: bytes, dimension: int) -> Vector:
+def _decode_vector(data: bytes, dimension: int) -> Vector:
     if len(data) != 8 * dimension:
         raise MalformedMessage(f"a vector has {len(data)} bytes; {dimension} doubles are needed")
     return np.frombuffer(data, dtype="<f8").astype(np.float64)
 
 
-def _signed(kind: str, envelope: bytes, keys: KeyRing, learner: bytes) -> bytes:
+def _verify_signed_by_learner(kind: str, envelope: bytes, keys: KeyRing, learner: bytes) -> bytes:
     signed = keys.verify(kind, envelope, max_bytes=MAX_ENVELOPE_BYTES)
     if signed.peer_id != learner:
         raise AuthenticationFailed(f"the {kind} is not signed by the learner")

@@ -56,7 +56,11 @@ class MaskedContributor(StateMachine):
     ) -> None:
         super().__init__()
         self.name: Name = run.members.index(keys.peer_id)
-        self._run, self._rounds, self._keys, self._secret, self._values = run, rounds, keys, secret, values
+        self._run = run
+        self._rounds = rounds
+        self._keys = keys
+        self._secret = secret
+        self._values = values
         self._channels = channels(channel_key(secret, run.round_id), others)
         self._number = -1
         self._round: tuple[Member, Integers] | None = None
@@ -70,17 +74,22 @@ class MaskedContributor(StateMachine):
         """Does nothing, because this peer only answers the learner's requests."""
 
     def close(self, now: float) -> None:
-        self._closed, self._round = True, None
+        self._closed = True
+        self._round = None
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         if sender != self._run.learner or self._closed:
             return Refusal("takes_no_part")
         try:
-            return self._open(message.opening).deal if isinstance(message, RoundReply) else self._reply(message)
+            return (
+                self._enter_round(message.opening).deal
+                if isinstance(message, RoundReply)
+                else self._make_reply(message)
+            )
         except ProtocolError:
             return Refusal("refused")
 
-    def _reply(self, message: AnyMessage) -> Message:
+    def _make_reply(self, message: AnyMessage) -> Message:
         if self._round is not None:
             member, values = self._round
             match message:
@@ -94,7 +103,7 @@ class MaskedContributor(StateMachine):
                     return member.open(message)
         return Refusal("out_of_turn")
 
-    def _open(self, data: bytes) -> Member:
+    def _enter_round(self, data: bytes) -> Member:
         this_round = replace(self._run, round_id=lists.digest(data))
         if self._round is None or self._round[0].parameters != this_round:
             opening = decode_payload(data, _decoder)
@@ -140,7 +149,11 @@ class MaskedAggregator(StateMachine):
         super().__init__()
         self.name: Name = "learner"
         self.parameters = initial
-        self._run, self._manifest, self._average, self._keys, self._addresses = run, manifest, average, keys, addresses
+        self._run = run
+        self._manifest = manifest
+        self._average = average
+        self._keys = keys
+        self._addresses = addresses
         self._number = 0
         self._handlers = {"tick": self._on_tick}
 

@@ -13,7 +13,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
-from p2p_labeldp.updates.learner import _aggregator
+from p2p_labeldp.updates.learner import _create_or_restore_aggregator
 
 KEYS = Keys(b"\x22" * 32)
 
@@ -26,7 +26,9 @@ def store(tmp_path):
 
 
 def started(store, terms=TERMS):
-    aggregator, elapsed = _aggregator(terms, keys=KEYS, choices=randomness.replay(5, 0), log=store.facts(), store=store)
+    aggregator, elapsed = _create_or_restore_aggregator(
+        terms, keys=KEYS, choices=randomness.replay(5, 0), log=store.facts(), store=store
+    )
     aggregator.start(elapsed)
     for effect in aggregator.effects():
         store(effect.fact)
@@ -83,7 +85,7 @@ def test_a_damaged_state_is_refused_and_nothing_is_opened(store, event, damaged)
     ]  # fmt: skip
     for read, refused in ((hurt, True), (log, False)):
         with pytest.raises(ConfigurationError, match=r"^--state: damaged") if refused else contextlib.nullcontext():
-            _aggregator(TERMS, keys=KEYS, choices=randomness.replay(5, 0), log=read, store=store)
+            _create_or_restore_aggregator(TERMS, keys=KEYS, choices=randomness.replay(5, 0), log=read, store=store)
     assert store.facts() == log
 
 

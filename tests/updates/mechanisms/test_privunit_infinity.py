@@ -10,7 +10,7 @@ from scipy.stats import beta, chisquare
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates.mechanisms import privunit_infinity
-from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity, _subset
+from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity, _draw_subset
 
 # dimension, epsilon, k, m, output norm, p
 VECTORS = [
@@ -142,7 +142,7 @@ def test_samples_have_the_enumerated_distribution(dimension, k):
 @pytest.mark.parametrize(("d", "size"), [(6, 3), (6, 1), (6, 5), (5, 0), (5, 5)])
 def test_a_subset_has_its_size_and_every_one_is_as_likely(d, size):
     n, rng = 20_000, np.random.default_rng(5)
-    seen = collections.Counter(tuple(np.flatnonzero(_subset(d, size, rng)).tolist()) for _ in range(n))
+    seen = collections.Counter(tuple(np.flatnonzero(_draw_subset(d, size, rng)).tolist()) for _ in range(n))
     assert set(seen) == set(itertools.combinations(range(d), size))
     assert len(seen) == 1 or chisquare(list(seen.values())).pvalue > 1e-6
 
@@ -150,7 +150,7 @@ def test_a_subset_has_its_size_and_every_one_is_as_likely(d, size):
 @pytest.mark.parametrize("size", [0, 1, 40_000, 70_000, 99_999, 100_000])
 def test_a_large_subset_has_its_size_and_is_balanced_between_the_halves(size):
     """Fails with probability 1e-6."""
-    chosen = _subset(100_000, size, np.random.default_rng(6))
+    chosen = _draw_subset(100_000, size, np.random.default_rng(6))
     assert chosen.sum() == size
     spread = math.sqrt(size * (100_000 - size) / (4 * 99_999))  # of the hypergeometric distribution
     assert abs(chosen[:50_000].sum() - size / 2) <= max(0.5, 4.9 * spread)

@@ -8,7 +8,7 @@ from scipy.stats import kstest, norm
 
 from p2p_labeldp.legacy.research.methods import log_gap_of
 from p2p_labeldp.updates.mechanisms.norms import euclidean
-from p2p_labeldp.updates.mechanisms.sphere_sampling import _proposals, draw_cosines, place, place_rows
+from p2p_labeldp.updates.mechanisms.sphere_sampling import _propose_cosines, draw_cosines, place, place_rows
 from p2p_labeldp.updates.mechanisms.spherical_cap import cap
 
 DRAWS = 20_000
@@ -60,7 +60,7 @@ def test_at_least_half_of_the_proposals_are_accepted(dimension, deviations, off)
     """Fails with probability 1e-6. In few dimensions, another threshold between the samplers would be slightly
     better."""
     n, gamma = 40_000, min(deviations / math.sqrt(dimension), 0.99)
-    accepted = _proposals(cap(dimension, log_gap_of(gamma)), np.full(n, off), np.random.default_rng(1))[2]
+    accepted = _propose_cosines(cap(dimension, log_gap_of(gamma)), np.full(n, off), np.random.default_rng(1))[2]
     assert accepted.mean() > (0.5 if dimension > 3 else 0.4) - 4.9 * 0.5 / math.sqrt(n)
 
 

@@ -372,9 +372,9 @@ def test_an_illegal_transition_raises_and_keeps_the_state():
             learner = aggregator()
             learner.state = state
             if (state, event) in TRANSITIONS:
-                learner._go(event)
+                learner._transition(event)
                 assert learner.state is TRANSITIONS[state, event]
             else:
                 with pytest.raises(LocalProtocolError):
-                    learner._go(event)
+                    learner._transition(event)
                 assert learner.state is state

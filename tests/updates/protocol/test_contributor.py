@@ -327,11 +327,11 @@ def test_an_illegal_transition_raises_and_keeps_the_state():
         peer = contributor()
         peer.state = state
         if (state, event) in TRANSITIONS:
-            peer._go(event)
+            peer._transition(event)
             assert peer.state is TRANSITIONS[state, event]
         else:
             with pytest.raises(LocalProtocolError):
-                peer._go(event)
+                peer._transition(event)
             assert peer.state is state
 
 
