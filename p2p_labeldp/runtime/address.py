@@ -65,11 +65,11 @@ def authority(host: str, port: int) -> str:
     if isinstance(port, bool) or not 1 <= port <= 65535:
         raise ConfigurationError(f"port {port} given; it must be from 1 to 65535", field="address")
     if len(host) > MAX_HOST_LENGTH or not _NAME.fullmatch(host) or _DIGITS.fullmatch(host):
-        host = _ip(host)
+        host = _check_ip_address(host)
     return host if port == 80 else f"{host}:{port}"
 
 
-def _ip(host: str) -> str:
+def _check_ip_address(host: str) -> str:
     try:
         address = ipaddress.ip_address(host)
     except ValueError:

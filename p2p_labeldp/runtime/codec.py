@@ -95,9 +95,11 @@ def explained(error: Exception, kind: object) -> str:
     if not (isinstance(kind, type) and issubclass(kind, msgspec.Struct)):
         return printable(text)
     field = ""
-    if found := _PLACE.fullmatch(text):
-        text, index, field = found.groups()
-        names = ("tag",) * (kind.__struct_config__.tag is not None) + kind.__struct_fields__
+    if match := _PLACE.fullmatch(text):
+        text, index, field = match.groups()
+        names = kind.__struct_fields__
+        if kind.__struct_config__.tag is not None:
+            names = ("tag", *names)
         if index is not None and int(index) < len(names):
             field = f".{names[int(index)]}{field}"
     return printable(f"{kind.__name__}{field}: {text}")

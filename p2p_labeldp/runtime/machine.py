@@ -103,7 +103,8 @@ class StateMachine(ABC):
 
     def effects(self) -> list[Effect]:
         """Removes and returns the effects that the host has to carry out, in order."""
-        effects, self._effects = self._effects, []
+        effects = self._effects
+        self._effects = []
         return effects
 
     # -- called by the state machine -------------------------------------------------------------------------------

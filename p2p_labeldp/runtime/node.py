@@ -34,7 +34,9 @@ FAILURE_PAUSE_SECONDS = 0.1
 TIMER_TOLERANCE_SECONDS = 0.02
 
 # Alarms of the same time fire in the order of their names. So none of the user's, "user ...", fires at the very end.
-_FAILURES, _START, _END = "failures", "start", "time is up"
+_FAILURES = "failures"
+_START = "start"
+_END = "time is up"
 _DONE = Done()
 
 
@@ -164,10 +166,14 @@ class Group:
         self, node: type[Node], addresses: Sequence[Address], neighbours: Sequence[Sequence[int]] | None = None
     ) -> None:
         check_class(node)
-        self.codec, self.addresses, self._neighbours = codec_of(node), addresses, neighbours
+        self.codec = codec_of(node)
+        self.addresses = addresses
+        self._neighbours = neighbours
         self._numbers = list(range(len(addresses)))
         self.indices = dict(zip((address.peer_id for address in addresses), self._numbers, strict=True))
-        self.then, self.handler = Callback("then", "reply", "reason", "now"), Callback("handler", "now")
+
+        self.then = Callback("then", "reply", "reason", "now")
+        self.handler = Callback("handler", "now")
         self.mistake_in_on_message = _mistake_in(node, "on_message", "message", "sender", "now")
         self.hides_others = inspect.getattr_static(node, "others") is not vars(Node)["others"]
 
@@ -239,17 +245,23 @@ class NodeMachine(StateMachine):
         super().__init__()
         self.group = group if isinstance(group, Group) else Group(node, group)
         self.name = self.index = index
-        self.codec, self.node, self.kept = self.group.codec, node(), kept or Kept()
+        self.codec = self.group.codec
+        self.node = node()
+        self.kept = kept or Kept()
         self.after: Callable[[NodeMachine], None] | None = None
-        self._on_error, self._end, self._over = on_error, end, False
+        self._on_error = on_error
+        self._end = end
+
+        self._over = False
         self._own_alarms = Alarms()
         self._awaited: dict[int, Continuation] = {}  # by the number of the request
         self._failures: list[Callable[[float], None]] = []
         self._now = 0.0  # of the handler that runs
-        own = vars(self.node)
-        own.update(value=value, index=index, rng=rng, _Node__machine=self)
-        if self.group.hides_others or "others" in own:  # the class or its constructor has set a placeholder
-            own["others"] = self.group.others(index)
+
+        attributes = vars(self.node)
+        attributes.update(value=value, index=index, rng=rng, _Node__machine=self)
+        if self.group.hides_others or "others" in attributes:  # the class or its constructor has set a placeholder
+            attributes["others"] = self.group.others(index)
 
     # -- called by the host ----------------------------------------------------------------------------------------
 
@@ -276,7 +288,7 @@ class NodeMachine(StateMachine):
             if self.group.mistake_in_on_message is not None and "on_message" not in vars(self.node):
                 raise self.group.mistake_in_on_message  # only now, because a node may never get a request
             reply = self.node.on_message(message, index, now)
-            reply = _DONE if reply is None else self._copy(reply, is_reply=True)
+            reply = _DONE if reply is None else self._copy_message(reply, is_reply=True)
         except Exception as exc:
             self._fail(exc)
             return Refusal("failed")
@@ -291,7 +303,7 @@ class NodeMachine(StateMachine):
         if self._own_alarms.next <= now:  # after a pause of the process, a reply can come before a timer that is due
             self.wake(now)
         if (then := self._awaited.pop(send_id, None)) is not None:
-            self._call(then, now, reply)
+            self._call_handler(then, now, reply)
 
     def failed(self, send_id: int, reason: str, now: float) -> None:
         self.wake(now)
@@ -311,7 +323,7 @@ class NodeMachine(StateMachine):
             if name in (_END, _FAILURES):
                 handler(at)
             else:
-                self._call(handler, at)
+                self._call_handler(handler, at)
 
     def wake_at(self) -> float | None:
         at = self._own_alarms.next
@@ -321,18 +333,21 @@ class NodeMachine(StateMachine):
 
     def request(self, to: int, message: Message, now: float, then: Continuation | None, timeout: float) -> None:
         """Does the work of ``Node.request``. The usual arguments skip the general checks, which take long."""
-        addresses, send_id = self.group.addresses, self._next_send
+        addresses = self.group.addresses
+        send_id = self._next_send
         if not (type(now) is float and type(timeout) is float and 0 <= now < math.inf and 0 < timeout < math.inf):
-            now, timeout = check_number(now, "now"), check_number(timeout, "timeout", above=0)
+            now = check_number(now, "now")
+            timeout = check_number(timeout, "timeout", above=0)
         if not (type(to) is int and 0 <= to < len(addresses)):
             to = check_integer(to, "to", least=0, most=len(addresses) - 1)
         if then is not None:
             then = self.group.then.usable(then)
-        copy = self._copy(message, is_reply=False)
+        copy = self._copy_message(message, is_reply=False)
         if then is not None:
             self._awaited[send_id] = then
         self._next_send += 1
-        if (rounded := now + timeout - now) < timeout:  # as in `StateMachine.send`; seeded runs depend on the last bit
+        rounded = now + timeout - now  # as in `StateMachine.send`; seeded runs depend on the last bit
+        if rounded < timeout:
             timeout = min(timeout, max(rounded, MIN_SECONDS_A_SEND))
         self._effects.append(Send(send_id, addresses[to], copy, timeout))
 
@@ -358,11 +373,12 @@ class NodeMachine(StateMachine):
     # -- calls of the node -----------------------------------------------------------------------------------------
 
     def _report_failures(self, now: float) -> None:
-        failures, self._failures = self._failures, []
+        failures = self._failures
+        self._failures = []
         for failure in failures:
-            self._call(failure, now)
+            self._call_handler(failure, now)
 
-    def _call(self, handler: Callable[..., object], now: float, reply: Message | None = None) -> None:
+    def _call_handler(self, handler: Callable[..., object], now: float, reply: Message | None = None) -> None:
         """Calls the user's handler of an alarm, or that of a reply, unless the node has ended."""
         if self._over:
             return
@@ -383,7 +399,7 @@ class NodeMachine(StateMachine):
         self._over = True
         self._on_error(error)
 
-    def _copy(self, message: Message, *, is_reply: bool) -> Message:
+    def _copy_message(self, message: Message, *, is_reply: bool) -> Message:
         """Returns a message as it will arrive. So a mistake shows at its sender, and nodes never share a list."""
         if isinstance(message, self.node.messages):
             try:

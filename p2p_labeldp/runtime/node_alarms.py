@@ -45,8 +45,12 @@ class Alarms:
         return name, at, handler
 
     def _drop_replaced(self) -> None:
-        heap, alarms = self._heap, self._set
+        heap = self._heap
+        alarms = self._set
         if len(heap) > 2 * len(alarms):  # a timeout that each heartbeat postpones would otherwise fill the heap
             heap[:] = sorted((at, name) for name, (at, _) in alarms.items())
-        while heap and ((alarm := alarms.get(heap[0][1])) is None or alarm[0] != heap[0][0]):
+        while heap:
+            due, name = heap[0]
+            if name in alarms and alarms[name][0] == due:
+                break
             heapq.heappop(heap)

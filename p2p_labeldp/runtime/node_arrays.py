@@ -44,18 +44,21 @@ def to_bytes(array: npt.NDArray[Any]) -> bytes:
 
 def from_bytes(data: bytes | memoryview) -> npt.NDArray[Any]:
     """Returns a new, writable array that is no larger than ``data``. Raises ``ValueError`` if there is none."""
-    if len(data) < 2 or data[0] >= len(TYPES) or len(data) < (start := 2 + 4 * data[1]):
+    if len(data) < 2 or data[0] >= len(TYPES) or len(data) < 2 + 4 * data[1]:
         raise ValueError("an array has no valid type and shape")
-    kind, shape = TYPES[data[0]], struct.unpack_from(f"<{data[1]}I", data, 2)
+    dtype = TYPES[data[0]]
+    dimensions = data[1]
+    shape = struct.unpack_from(f"<{dimensions}I", data, 2)
+    start = 2 + 4 * dimensions
     if not _is_allowed(shape):
         raise ValueError("the shape of an array is too large")
-    if math.prod(shape) * kind.itemsize != len(data) - start:
-        raise ValueError(f"an array of the shape {shape} and the type {kind} cannot have {len(data) - start} bytes")
+    if math.prod(shape) * dtype.itemsize != len(data) - start:
+        raise ValueError(f"an array of the shape {shape} and the type {dtype} cannot have {len(data) - start} bytes")
     elements: npt.NDArray[Any]
-    if kind.kind == "b":  # NumPy would keep a byte such as 2, which is neither True nor False in some operations
+    if dtype.kind == "b":  # NumPy would keep a byte such as 2, which is neither True nor False in some operations
         elements = np.frombuffer(data, np.uint8, offset=start) != 0
     else:
-        elements = np.frombuffer(data, kind, offset=start).astype(kind.newbyteorder("="))
+        elements = np.frombuffer(data, dtype, offset=start).astype(dtype.newbyteorder("="))
     return elements.reshape(shape)
 
 

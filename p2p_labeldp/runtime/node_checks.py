@@ -22,17 +22,19 @@ _MAX_REMEMBERED = 4096
 
 def codec_of(node: Any) -> NodeCodec:
     """Checks the ``messages`` of a class of nodes, and returns their codec."""
-    field, kinds = f"{node.__name__}.messages", get_args(node.messages) or (node.messages,)
-    tags = {kind.__struct_config__.tag for kind in (Done, Refusal)}
+    field = f"{node.__name__}.messages"
+    kinds = get_args(node.messages) or (node.messages,)
+    used_tags = {kind.__struct_config__.tag for kind in (Done, Refusal)}
     for kind in kinds:
         if not (isinstance(kind, type) and issubclass(kind, Message)):
             raise ConfigurationError(
                 f"{kind!r} given; subclasses of Message are needed, as in Ping | Pong", field=field
             )
-        if not isinstance(tag := kind.__struct_config__.tag, str) or tag in tags:
+        tag = kind.__struct_config__.tag
+        if not isinstance(tag, str) or tag in used_tags:
             remedy = f"write class {kind.__name__}(Message, tag=True)"
             raise ConfigurationError(f"{kind.__name__} has no tag of its own; {remedy}", field=field)
-        tags.add(tag)
+        used_tags.add(tag)
         for name in kind.__struct_fields__:
             if name.startswith("_"):  # it could replace a declaration of ``Message``
                 raise ConfigurationError(f"{kind.__name__}.{name} begins with an underscore; rename it", field=field)
@@ -58,7 +60,8 @@ class Callback:
     """
 
     def __init__(self, field: str, *parameters: str) -> None:
-        self._field, self._parameters = field, parameters
+        self._field = field
+        self._parameters = parameters
         self._passed: set[object] = set()  # reading a signature takes longer than sending a message
 
     def check(self, function: object, name: str = "") -> None:
@@ -106,7 +109,8 @@ class Callback:
             pass
         else:
             return None
-        return f"must take the parameters ({', '.join(('self',) * is_method + self._parameters)})"
+        expected = ("self", *self._parameters) if is_method else self._parameters
+        return f"must take the parameters ({', '.join(expected)})"
 
 
 def _raise(error: Exception, *_arguments: object) -> None:

@@ -17,7 +17,10 @@ from p2p_labeldp.runtime import node_arrays
 from p2p_labeldp.runtime.codec import Codec, Message
 
 # Numbers of the extensions. A message can contain only the first.
-_ARRAY, _MESSAGE, _DEFAULT_DICT, _NUMBER = 1, 2, 9, 10
+_ARRAY = 1
+_MESSAGE = 2
+_DEFAULT_DICT = 9
+_NUMBER = 10
 _COLLECTIONS: dict[int, type] = {3: tuple, 4: set, 5: frozenset, 6: dict, 7: Counter, 8: OrderedDict}
 _CODES = {kind: code for code, kind in _COLLECTIONS.items()}
 _FACTORIES = (None, bool, int, float, str, bytes, list, tuple, set, frozenset, dict, Counter, OrderedDict)
@@ -39,7 +42,7 @@ class NodeCodec(Codec):
             TypeError: The data contain something that would not come back as it is.
         """
         try:
-            return self._pack(self._marked(state))
+            return self._pack(self._wrap_in_extensions(state))
         except OverflowError:
             raise TypeError("an integer has more than 64 bits; save it as text") from None
         except MalformedMessage as exc:
@@ -50,11 +53,11 @@ class NodeCodec(Codec):
     def decode_state(self, data: bytes | memoryview) -> Any:
         """Returns the plain data of ``encode_state``. Raises ``ValueError`` if the bytes are not from there."""
         try:
-            return msgpack.decode(data, ext_hook=self._unmarked)
+            return msgpack.decode(data, ext_hook=self._decode_extension)
         except (DecodeError, MalformedMessage, TypeError, IndexError, RecursionError) as exc:
             raise ValueError(str(exc)) from exc
 
-    def _marked(self, value: Any) -> Any:
+    def _wrap_in_extensions(self, value: Any) -> Any:
         """Returns the value with extensions in it. Without them, a set of votes would come back as a list."""
         if isinstance(value, np.generic) and value.dtype in node_arrays.TYPES:
             return msgpack.Ext(_NUMBER, node_arrays.to_bytes(np.asarray(value)))
@@ -63,32 +66,36 @@ class NodeCodec(Codec):
         if isinstance(value, list):
             if type(value) is not list:
                 _warn_of_type(value, list)
-            return [self._marked(one) for one in value]
+            return [self._wrap_in_extensions(item) for item in value]
         if isinstance(value, Message):
-            self.decode(data := self.encode(value))  # a mistake must show now, and not after a crash
+            data = self.encode(value)
+            self.decode(data)  # a mistake must show now, and not after a crash
             return msgpack.Ext(_MESSAGE, data)
         if isinstance(value, dict):  # as pairs, because a key can be a tuple
-            pairs = [self._marked([*pair]) for pair in value.items()]
+            pairs = [self._wrap_in_extensions([*pair]) for pair in value.items()]
             if type(value) is defaultdict and value.default_factory in _FACTORIES:
                 return msgpack.Ext(_DEFAULT_DICT, self._pack([_FACTORIES.index(value.default_factory), pairs]))
             if type(value) not in _CODES:
                 _warn_of_type(value, dict)
             return msgpack.Ext(_CODES.get(type(value), _CODES[dict]), self._pack(pairs))
         if type(value) in _CODES:
-            return msgpack.Ext(_CODES[type(value)], self._pack(self._marked([*value])))
+            return msgpack.Ext(_CODES[type(value)], self._pack(self._wrap_in_extensions([*value])))
         allowed = "numbers, texts, bytes, arrays and your messages, also in lists, tuples, sets and dictionaries"
         raise TypeError(f"it contains the type {type(value).__name__}; use {allowed}")
 
-    def _unmarked(self, code: int, data: memoryview) -> Any:
+    def _decode_extension(self, code: int, data: memoryview) -> Any:
         if code in _COLLECTIONS:
-            kind, content = _COLLECTIONS[code], self.decode_state(data)
+            kind = _COLLECTIONS[code]
+            content = self.decode_state(data)
             return kind(dict(content) if issubclass(kind, dict) else content)  # a Counter would count the pairs
         if code == _DEFAULT_DICT:
             factory, pairs = self.decode_state(data)
             return defaultdict(_FACTORIES[factory], pairs)
         if code == _NUMBER:
             return node_arrays.from_bytes(data)[()]
-        return self.decode(bytes(data)) if code == _MESSAGE else _array_in(code, data)
+        if code == _MESSAGE:
+            return self.decode(bytes(data))
+        return _array_in(code, data)
 
 
 def _warn_of_type(value: object, plain: type) -> None:

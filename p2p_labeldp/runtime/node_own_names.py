@@ -21,7 +21,8 @@ class _Skipping:
     """An attribute that is looked up as if the class ``base`` did not have it."""
 
     def __init__(self, base: type, name: str) -> None:
-        self._base, self._name = base, name
+        self._base = base
+        self._name = name
 
     def __get__(self, instance: object, owner: type) -> Any:
         return getattr(super(self._base, owner if instance is None else instance), self._name)

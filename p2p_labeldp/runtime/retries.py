@@ -96,14 +96,17 @@ class Retries:
         self._alarm = alarm
         self._beat = max(LEAST_BEAT_SECONDS, beat)
         self._patience = min(MAX_SECONDS_A_SEND, patience)
-        self._until, self._last = until, min(last, until)
-        self._at_once, self._slowest = at_once, slowest
+        self._until = until
+        self._last = min(last, until)
+        self._at_once = at_once
+        self._slowest = slowest
+        self._kinds = kinds
+
         self._open: dict[_Request, bool] = {}  # requests without a final reply, and whether each is in `_due`
         self._due: deque[_Request] = deque()
         self._awaited: set[_Request] = set()  # requests whose last try can still be answered in time
-        self._answered = -math.inf  # when the latest try that has a reply left
+        self._answered_try_at = -math.inf  # when the latest try that has a reply left
         self._reply_seconds = 0.0  # time of the latest replies, on average
-        self._kinds = kinds
         self._progress_at = 0.0
 
     def add(self, make: Callable[[], Try | None], now: float) -> Callable[[float], None]:
@@ -125,7 +128,7 @@ class Retries:
         self._progress_at = now
         self._machine.hasten_alarm(self._alarm, now + self._beat)
 
-    def _rest(self, now: float) -> float:
+    def _pause_without_progress(self, now: float) -> float:
         return waiting.pause_after(now - self._progress_at, kinds=self._kinds)
 
     def _hurry(self, request: _Request, now: float) -> None:
@@ -135,7 +138,7 @@ class Retries:
         other requests as fast as the network carries them.
         """
         request.rest = request.not_before = 0.0
-        if 0 < self._rest(now) <= now - request.hurried_at and self._open.get(request) is False:
+        if 0 < self._pause_without_progress(now) <= now - request.hurried_at and self._open.get(request) is False:
             request.hurried_at = now
             self._make_due(request)
             self._send_due(now)
@@ -156,7 +159,7 @@ class Retries:
         """Repeats the requests that are due. A timer that fires late makes one beat, not all that it missed."""
         if now > self._last or not self._open:
             return
-        self._machine.set_alarm(self._alarm, now + max(self._beat, self._rest(now)))
+        self._machine.set_alarm(self._alarm, now + max(self._beat, self._pause_without_progress(now)))
         is_last = now + self._beat > self._last
         overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_try(one))]
         if self._kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
@@ -166,10 +169,10 @@ class Retries:
         self._send_due(now)
 
     def _next_try(self, request: _Request) -> float:
-        return request.last_at + self._pause(request) if request in self._awaited else request.not_before
+        return request.last_at + self._pause_after_try(request) if request in self._awaited else request.not_before
 
-    def _pause(self, request: _Request) -> float:
-        if self._answered >= request.first_at and request.tries <= _QUICK_TRIES:
+    def _pause_after_try(self, request: _Request) -> float:
+        if self._answered_try_at >= request.first_at and request.tries <= _QUICK_TRIES:
             grown = min(self._slowest, self._beat * GROWTH ** (request.tries - 1))
             return max(self._beat, grown, _OVERDUE * self._reply_seconds)
         return silence(request.tries, self._patience)
@@ -177,20 +180,23 @@ class Retries:
     def _send_due(self, now: float) -> None:
         while self._due and len(self._awaited) < self._at_once and now <= self._last:
             request = self._due.popleft()
-            if request not in self._open or (made := request.make()) is None:
+            attempt = request.make() if request in self._open else None
+            if attempt is None:
                 self._settle(request)
                 continue
             if not request.tries:
                 request.first_at = now
-            request.tries, request.last_at = request.tries + 1, now
+            request.tries += 1
+            request.last_at = now
             self._open[request] = False
             self._awaited.add(request)
-            to, message, then = made
-            pause = self._patience if request.tries == 1 else self._pause(request)
+            to, message, then = attempt
+            pause = self._patience if request.tries == 1 else self._pause_after_try(request)
             until = min(self._until, now + timeout(pause))
-            self._machine.send(to, message, partial(self._take, request, then, now), now, until, longest=WAIT_SECONDS)
+            on_result = partial(self._handle_result, request, then, now)
+            self._machine.send(to, message, on_result, now, until, longest=WAIT_SECONDS)
 
-    def _take(
+    def _handle_result(
         self, request: _Request, then: Continuation, sent_at: float, reply: Message | None, reason: str, now: float
     ) -> None:
         if request not in self._open:
@@ -202,7 +208,8 @@ class Retries:
                 request.not_before = now + request.rest
         if reply is not None:
             self._reply_seconds = ((self._reply_seconds or now - sent_at) + now - sent_at) / 2
-            self._answered, request.tries = max(self._answered, sent_at), 0
+            self._answered_try_at = max(self._answered_try_at, sent_at)
+            request.tries = 0
             if is_final(reply):
                 self._settle(request)
                 self.note_progress(now)

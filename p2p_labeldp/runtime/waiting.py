@@ -22,7 +22,8 @@ SLOW_SECONDS = 120.0  # until then, a request over a link that loses 40 % of its
 GONE_SECONDS = 900.0  # enough to replace a container, or to start the next one by hand
 PATIENCE_SECONDS = 86_400  # of real parties by default, so that a person can repair what has failed overnight
 
-FIRST_PAUSE_SECONDS, PAUSE_SECONDS = 0.25, 4.0
+FIRST_PAUSE_SECONDS = 0.25
+PAUSE_SECONDS = 4.0
 """Shortest and longest pause between two calls or polls, until pauses grow and in a round without patience."""
 POLLS_LEFT = 4
 """Polls that must fit into the time that is left, because a peer needs three replies after the pool is fixed."""

@@ -58,7 +58,9 @@ HELD_BACK = 5
 def seen(member, **changes):
     """All messages but calls, in a round in which peer 2 selects ``member``. Of its calls, only the times count."""
     played = scene(sizes=(SIZES_OF_ONE,), own=partial(selecting, member), terms={"tolerated_loss": 0.2}, **changes)
-    played.network._links._spread = 0.0  # all messages take equally long, so that one more does not delay others
+    played.network._links._latency_spread = (
+        0.0  # all messages take equally long, so that one more does not delay others
+    )
     played.play()
     assert played.mates()[2] == member
     return played, [

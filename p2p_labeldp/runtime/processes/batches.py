@@ -13,7 +13,9 @@ from p2p_labeldp.runtime.processes import process_table
 if sys.platform == "win32":
     raise ImportError("Windows cannot fork")
 
-PREPARATION, BATCH = b"p", b"b"  # the two messages
+# The two messages.
+PREPARATION = b"p"
+BATCH = b"b"
 
 
 def send_all(

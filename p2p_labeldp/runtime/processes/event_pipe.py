@@ -16,7 +16,9 @@ from p2p_labeldp import events
 from p2p_labeldp.events import Event, Exchanged, Met
 
 DELAYED = (Exchanged, Met)
-FIRST, MIDDLE, LAST = b"<", b"-", b">"
+FIRST = b"<"
+MIDDLE = b"-"
+LAST = b">"
 _WHOLE_BYTES: int = getattr(select, "PIPE_BUF", 4096)  # Windows has no such number, and there no pipe is shared
 PIECE_BYTES = _WHOLE_BYTES - 32  # process ids have 10 digits or fewer
 
@@ -38,7 +40,7 @@ class EventPipe:
         line = events.encode(fact) + b"\n"
         if len(line) > _WHOLE_BYTES:
             self.flush()
-            for piece in _pieces(line[:-1]):
+            for piece in _split_line(line[:-1]):
                 os.write(self._fd, piece)
             return
         if len(self._waiting) + len(line) > _WHOLE_BYTES:
@@ -55,15 +57,21 @@ class EventPipe:
             self._timer.cancel()
             self._timer = None
         if self._waiting:
-            lines, self._waiting = self._waiting, b""
+            lines = self._waiting
+            self._waiting = b""
             os.write(self._fd, lines)
 
 
-def _pieces(line: bytes) -> Iterator[bytes]:
+def _split_line(line: bytes) -> Iterator[bytes]:
     """Splits a long line, given without its line break, into two or more lines."""
     starts = range(0, len(line), PIECE_BYTES)
     for start in starts:
-        kind = FIRST if start == 0 else LAST if start == starts[-1] else MIDDLE
+        if start == 0:
+            kind = FIRST
+        elif start == starts[-1]:
+            kind = LAST
+        else:
+            kind = MIDDLE
         yield b"%d%s%s\n" % (os.getpid(), kind, line[start : start + PIECE_BYTES])
 
 
@@ -72,16 +80,17 @@ def told(lines: Iterable[bytes]) -> Iterator[Event]:
 
     A long event is reassembled from several lines. It is dropped if its writer was killed before the last line.
     """
-    begun: dict[bytes, bytes] = {}
+    partial_lines: dict[bytes, bytes] = {}
     for line in lines:
         if not line[:1].isdigit():
             yield events.decode(line)
             continue
         writer = line[: len(line) - len(line.lstrip(b"0123456789"))]
-        kind, piece = line[len(writer) : len(writer) + 1], line[len(writer) + 1 : -1]
-        begun[writer] = piece if kind == FIRST else begun[writer] + piece
+        kind = line[len(writer) : len(writer) + 1]
+        piece = line[len(writer) + 1 : -1]
+        partial_lines[writer] = piece if kind == FIRST else partial_lines[writer] + piece
         if kind == LAST:
-            yield events.decode(begun.pop(writer))
+            yield events.decode(partial_lines.pop(writer))
 
 
 def write_output(data: bytes) -> None:

@@ -47,10 +47,11 @@ class ForkedProcesses(Processes):
                 if sys.platform == "linux":
                     os.sched_setaffinity(process.pid, sorted(os.sched_getaffinity(0))[count:])
 
-    def _enter(self) -> None:
-        self._table.row(LEARNER)[PID], self._table.row(ZYGOTE)[PID] = self._learner.pid, self._zygote.pid
+    def _register_children(self) -> None:
+        self._table.row(LEARNER)[PID] = self._learner.pid
+        self._table.row(ZYGOTE)[PID] = self._zygote.pid
 
-    def _send(self, prepared: msgspec.Struct | None, specs: Sequence[msgspec.Struct], packed: int) -> None:
+    def _send_specs(self, prepared: msgspec.Struct | None, specs: Sequence[msgspec.Struct], packed: int) -> None:
         send_all(self._batches, prepared, specs, packed)
 
     def _tell_opening(self) -> None:
@@ -75,5 +76,5 @@ class ForkedProcesses(Processes):
     def _peers_have_ended(self, *, wait: bool = False) -> bool:
         status = self._zygote.wait() if wait else self._zygote.poll()
         if status and not self._given_up:
-            raise TransportError(f"the process that starts the peers {self._fate(ZYGOTE, status)}")
+            raise TransportError(f"the process that starts the peers {self._describe_exit(ZYGOTE, status)}")
         return status is not None

@@ -44,7 +44,8 @@ def fork_batches(run: Callable[[Callable[[], bytes]], NoReturn], prepare: Callab
     batches_fd = int(sys.argv[3])
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     signal.signal(signal.SIGTERM, signal.SIG_IGN)  # sent to the process group, but meant for the peers only
-    me, children = os.getpid(), _Children(process_table.inherited())
+    parent_pid = os.getpid()
+    children = _Children(process_table.inherited())
     children.begin()
     with socket.socket(fileno=batches_fd) as batches:
         while (message := next_batch(batches)) is not None:
@@ -57,8 +58,9 @@ def fork_batches(run: Callable[[Callable[[], bytes]], NoReturn], prepare: Callab
             # A child's collector would write to every shared page. Garbage is not collected first, because that leaves
             # gaps in many pages, and each child would copy those pages when it puts its own objects into the gaps.
             gc.freeze()
-            if (pid := os.fork()) == 0:
-                run(partial(_begin_child, me, batches_fd, batch_fd))
+            pid = os.fork()
+            if pid == 0:
+                run(partial(_begin_child, parent_pid, batches_fd, batch_fd))
             os.close(batch_fd)
             children.add(pid)
             children.reap(block=False)

@@ -34,11 +34,16 @@ from p2p_labeldp.runtime.processes.process_table import COLUMNS, ENDED, FIRST_PE
 from p2p_labeldp.runtime.sockets import shared_clock
 from p2p_labeldp.runtime.sockets.shared_clock import BUSY, CHANGES, DUE, NOW, PEERS, WAKINGS
 
-ASLEEP_SECONDS, STOPPED_SECONDS, UNKNOWN_SECONDS, LAST_SECONDS = 5.0, 30.0, 120.0, 600.0
+ASLEEP_SECONDS = 5.0
+STOPPED_SECONDS = 30.0
+UNKNOWN_SECONDS = 120.0
+LAST_SECONDS = 600.0
 _ASK_SECONDS = 1.0  # without progress, until the launcher wakes all processes
-_POLL_SECONDS, _POLL_SECONDS_A_PEER = 0.002, 1e-6  # between two looks at the table; many peers need long for a step
+_POLL_SECONDS = 0.002  # between two looks at the table
+_POLL_SECONDS_A_PEER = 1e-6  # many peers need long for a step
 _CHECK_SECONDS = 0.1  # between searches for dead and hung processes; a longer gap between two polls counts as this long
-_STEPS_A_PERIOD, _MAX_STEP_SECONDS = 10, 0.1
+_STEPS_A_PERIOD = 10
+_MAX_STEP_SECONDS = 0.1
 _READ_BYTES = 1 << 16
 
 _log = logging.getLogger("p2p_labeldp.engines.processes.local_round_clock")  # the name that programs have configured
@@ -88,8 +93,10 @@ class Timekeeper:
         self._rows = np.asarray(table.body).reshape(-1, COLUMNS)
         self._step = min(period / _STEPS_A_PERIOD, _MAX_STEP_SECONDS)
         self._timers: list[shared_clock.Timer] = []
-        self._awake = 0.0  # real seconds in which the launcher ran
-        self._changes, self._changed_at = 0.0, 0.0
+
+        self._awake_seconds = 0.0  # real seconds in which the launcher ran
+        self._changes = 0.0
+        self._changed_at = 0.0
         self._wakings: np.ndarray | None = None  # from before the launcher woke all processes
         self._silent: dict[tuple[int, str, bool], float] = {}  # since when, by row, state and whether most are silent
         self._all_respond_at = 0.0
@@ -102,32 +109,37 @@ class Timekeeper:
 
     def lines(self, fd: int, *more: int, check: Callable[[], None]) -> Iterator[bytes]:
         """Yields the lines of all pipes until they end, and keeps the time. Calls ``check`` ten times a second."""
-        begun, before, checked = dict.fromkeys((fd, *more), b""), time.monotonic(), 0.0
+        partial_lines = dict.fromkeys((fd, *more), b"")
+        previous_poll = time.monotonic()
+        checked_at = 0.0
         pause = max(_POLL_SECONDS, _POLL_SECONDS_A_PEER * self._table.head[PEERS])
-        with closing(pipes.Incoming(begun)) as incoming:
+        with closing(pipes.Incoming(partial_lines)) as incoming:
             while True:
                 time.sleep(pause)  # if the launcher waited for the pipes instead, each event would have to wake it
                 for pipe in incoming.ready(0 if self._table.simulated else _CHECK_SECONDS):
-                    if not (data := os.read(pipe, _READ_BYTES)):
+                    data = os.read(pipe, _READ_BYTES)
+                    if not data:
                         incoming.forget(pipe)
                         if not incoming.open:
                             return
-                    *whole, begun[pipe] = (begun[pipe] + data).split(b"\n")
-                    yield from (line + b"\n" for line in whole)
-                    self._changed_at, self._wakings = self._awake, None
+                    *whole_lines, partial_lines[pipe] = (partial_lines[pipe] + data).split(b"\n")
+                    yield from (line + b"\n" for line in whole_lines)
+                    self._changed_at = self._awake_seconds
+                    self._wakings = None
                 if self._table.simulated:
                     self._advance(unread=lambda: bool(incoming.ready()))
                 now = time.monotonic()
-                self._awake, before = self._awake + min(now - before, _CHECK_SECONDS), now
-                if self._awake >= checked + _CHECK_SECONDS:
-                    checked = self._awake
+                self._awake_seconds += min(now - previous_poll, _CHECK_SECONDS)
+                previous_poll = now
+                if self._awake_seconds >= checked_at + _CHECK_SECONDS:
+                    checked_at = self._awake_seconds
                     check()
                     self._run_timers()
                     if self._table.simulated:
-                        self._watch()
+                        self._check_progress()
 
     def _now(self) -> float:
-        return self._table.head[NOW] if self._table.simulated else self._awake
+        return self._table.head[NOW] if self._table.simulated else self._awake_seconds
 
     def _run_timers(self) -> None:
         for timer in [timer for timer in self._timers if timer.when <= self._now()]:
@@ -151,40 +163,41 @@ class Timekeeper:
     def _wake(self, chosen: np.ndarray) -> None:
         self._signals.wake(np.flatnonzero(chosen & (self._rows[:, PID] > 0)).tolist())
 
-    def _watch(self) -> None:
+    def _check_progress(self) -> None:
         """Looks for the reason if no process has made progress since the last call."""
         rows = self._rows
         changes = rows[:, [CHANGES, PID, ENDED]].sum()
         if changes != self._changes:
-            self._changes, self._changed_at, self._wakings = changes, self._awake, None
+            self._changes = changes
+            self._changed_at = self._awake_seconds
+            self._wakings = None
             return
         self._wake((rows[:, DUE] != BUSY) & (rows[:, DUE] <= self._now()))  # a timer was set while the clock jumped
         alive = (rows[:, PID] > 0) & (rows[:, ENDED] == 0)
         if self._wakings is not None:
-            self._judge(alive, silent=alive & (rows[:, WAKINGS] == self._wakings))
-        elif self._awake - self._changed_at >= _ASK_SECONDS:
+            self._kill_hung_processes(alive, silent=alive & (rows[:, WAKINGS] == self._wakings))
+        elif self._awake_seconds - self._changed_at >= _ASK_SECONDS:
             self._wakings = rows[:, WAKINGS].copy()
             self._silent.clear()
             self._wake(alive)
 
-    def _judge(self, alive: np.ndarray, *, silent: np.ndarray) -> None:
+    def _kill_hung_processes(self, alive: np.ndarray, *, silent: np.ndarray) -> None:
         """Kills the processes that are hung, by the rules at the top of this file."""
-        rows, now = self._rows, self._awake
-        paused = bool(
-            2 * silent.sum() > alive.sum()
-            or 2 * silent[FIRST_PEER:].sum() > max(alive[FIRST_PEER:].sum(), 2)
-            or _state(int(rows[ZYGOTE, PID])) == "T"
-        )
+        rows = self._rows
+        now = self._awake_seconds
+        most_are_silent = 2 * silent.sum() > alive.sum()
+        most_peers_are_silent = 2 * silent[FIRST_PEER:].sum() > max(alive[FIRST_PEER:].sum(), 2)
+        paused = bool(most_are_silent or most_peers_are_silent or _state(int(rows[ZYGOTE, PID])) == "T")
         if paused and now - self._changed_at >= STOPPED_SECONDS and not self._warned:
             self._warned = True
             _log.warning("the round waits: its processes are stopped, or get no CPU time")
         limits = {"S": ASLEEP_SECONDS, "T": STOPPED_SECONDS, "t": STOPPED_SECONDS, "": UNKNOWN_SECONDS}
         if paused:
             limits = {"S": UNKNOWN_SECONDS, "": LAST_SECONDS}
-        found = [(row, _state(int(rows[row, PID])), paused) for row in np.flatnonzero(silent).tolist()]
-        self._silent = {key: self._silent.get(key, now) for key in found}
+        silent_keys = [(row, _state(int(rows[row, PID])), paused) for row in np.flatnonzero(silent).tolist()]
+        self._silent = {key: self._silent.get(key, now) for key in silent_keys}
         hung = [row for (row, state, _), since in self._silent.items() if now - since >= limits.get(state, math.inf)]
-        self._all_respond_at = now if found or paused else max(self._all_respond_at, self._changed_at)
+        self._all_respond_at = now if silent_keys or paused else max(self._all_respond_at, self._changed_at)
         if now - self._all_respond_at >= UNKNOWN_SECONDS and rows[:, PID].all():  # they wait for each other
             holding = alive & (rows[:, DUE] == BUSY)
             hung = np.flatnonzero(holding if holding.any() else alive).tolist()
@@ -194,7 +207,8 @@ class Timekeeper:
     def _kill(self, row: int) -> None:
         if self._signals.kill(row):
             self.hung.add(row)
-        self._changed_at, self._wakings = self._awake, None
+        self._changed_at = self._awake_seconds
+        self._wakings = None
 
 
 def _state(pid: int) -> str:

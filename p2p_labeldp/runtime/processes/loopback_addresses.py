@@ -14,7 +14,8 @@ from p2p_labeldp.errors import ConfigurationError
 
 PORT = 7741
 PEERS_PER_BLOCK = 63_998  # 256 times 250 addresses, without the reserving socket and the unused .0.2
-FIRST_RANGE_PORT, LAST_RANGE_PORT = 20_000, 60_000
+FIRST_RANGE_PORT = 20_000
+LAST_RANGE_PORT = 60_000
 PORTS_IN_RANGE = LAST_RANGE_PORT - FIRST_RANGE_PORT - 2  # without the reserving socket and the learner
 _PORTS_BETWEEN_RUNS = 1000  # the same for runs of any size, so that none begins among ports that another will soon use
 
@@ -35,10 +36,10 @@ class Block:
 
     def address(self, index: int) -> tuple[str, int]:
         """Returns host and port of a party. The learner has the index 0, the first peer 1."""
-        return _address(self.octet, self.first_port, index)
+        return _address_in_block(self.octet, self.first_port, index)
 
 
-def _address(octet: int | None, first_port: int, index: int) -> tuple[str, int]:
+def _address_in_block(octet: int | None, first_port: int, index: int) -> tuple[str, int]:
     if octet is None:
         return "127.0.0.1", first_port + 1 + index
     high, low = divmod(index + 2, 250)  # .0.1 reserves the block
@@ -49,7 +50,7 @@ def beside(learner: tuple[str, int], peers: int) -> list[tuple[str, int]]:
     """Returns the addresses of the peers in the block of this learner."""
     host, port = learner
     octet, first_port = (None, port - 1) if host == "127.0.0.1" else (int(host.split(".")[1]), port)
-    return [_address(octet, first_port, index) for index in range(1, peers + 1)]
+    return [_address_in_block(octet, first_port, index) for index in range(1, peers + 1)]
 
 
 def claim(count: int) -> Block:
@@ -61,11 +62,11 @@ def claim(count: int) -> Block:
     start = os.getpid() % 253
     for i in range(253):
         octet = 2 + (start + i) % 253
-        held = _listen(f"127.{octet}.0.1", PORT)
+        held = _try_to_listen(f"127.{octet}.0.1", PORT)
         if held is not None:
             return Block(claim=held, octet=octet, first_port=PORT)
     for first in range(FIRST_RANGE_PORT, LAST_RANGE_PORT - count, _PORTS_BETWEEN_RUNS):
-        held = _listen("127.0.0.1", first)
+        held = _try_to_listen("127.0.0.1", first)
         if held is not None:
             if all(map(_is_free, range(first + 1, first + 1 + count))):
                 return Block(claim=held, octet=None, first_port=first)
@@ -81,12 +82,12 @@ def _is_free(port: int) -> bool:
     return True
 
 
-def _listen(host: str, port: int) -> socket.socket | None:
-    held = socket.socket()
+def _try_to_listen(host: str, port: int) -> socket.socket | None:
+    listener = socket.socket()
     try:
-        held.bind((host, port))
-        held.listen(1)
+        listener.bind((host, port))
+        listener.listen(1)
     except OSError:
-        held.close()
+        listener.close()
         return None
-    return held
+    return listener

@@ -18,7 +18,9 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.runtime.processes import loopback_addresses as addresses
 
 _ROOT = Path("/")
-_TIME_ERROR, _TIMEX_BYTES, _MAXERROR_AT = 5, 256, 24
+_TIME_ERROR = 5
+_TIMEX_BYTES = 256
+_MAXERROR_AT = 24
 _MEMORY_FILES = (
     ("memory.max", "memory.current"),
     ("memory.high", "memory.current"),  # above it, the kernel slows processes down until they miss their deadlines
@@ -57,8 +59,8 @@ class MachineLimits:
 
 def read(root: Path = _ROOT) -> MachineLimits:
     """Reads the current limits."""
-    memory = [(_available(root), "machine"), *_memory_of_groups(root)]
-    processes = [(_processes(root), "machine"), *_processes_of_groups(root)]
+    memory = [(_available_memory(root), "machine"), *_memory_of_groups(root)]
+    processes = [(_startable_processes(root), "machine"), *_processes_of_groups(root)]
     least, of = min(((n, of) for n, of in memory if n is not None), default=(None, "unknown"))
     fewest, fewest_of = min(((n, of) for n, of in processes if n is not None), default=(None, "unknown"))
     return MachineLimits(
@@ -66,9 +68,9 @@ def read(root: Path = _ROOT) -> MachineLimits:
         memory_of=of,
         processes=fewest,
         processes_of=fewest_of,
-        descriptors=_descriptors(),
-        addresses=_addresses(),
-        cores=_cores(root),
+        descriptors=_descriptor_limit(),
+        addresses=_count_loopback_addresses(),
+        cores=_usable_cores(root),
         clock_step_seconds=time.get_clock_info("monotonic").resolution,
         clock_error_seconds=_clock_error(),
     )
@@ -76,10 +78,10 @@ def read(root: Path = _ROOT) -> MachineLimits:
 
 def free_memory() -> int | None:
     """Returns the bytes of memory that are free on this computer, if that is known."""
-    return _available(_ROOT)
+    return _available_memory(_ROOT)
 
 
-def _descriptors() -> int | None:
+def _descriptor_limit() -> int | None:
     if sys.platform == "win32":
         return None
     import resource
@@ -88,7 +90,7 @@ def _descriptors() -> int | None:
     return None if hard == resource.RLIM_INFINITY else hard  # macOS says so, but has a limit
 
 
-def _text(file: Path) -> str:
+def _read_text(file: Path) -> str:
     """Returns the content of a file of the kernel; nothing if it has no such file."""
     try:
         return file.read_text(errors="replace")
@@ -96,29 +98,31 @@ def _text(file: Path) -> str:
         return ""
 
 
-def _number(file: Path, pattern: str = r"^(\d+)") -> int | None:
+def _read_number(file: Path, pattern: str = r"^(\d+)") -> int | None:
     """Returns the first number in a line of a file that fits the pattern. None if there is none, or no limit."""
-    found = re.search(pattern, _text(file), re.M)
+    found = re.search(pattern, _read_text(file), re.M)
     return int(found[1]) if found and int(found[1]) < _V1_UNLIMITED else None
 
 
-def _available(root: Path) -> int | None:
+def _available_memory(root: Path) -> int | None:
     if sys.platform == "win32" and root == _ROOT:
         status = (ctypes.c_uint64 * 8)(64)  # MEMORYSTATUSEX: its size, then total and free physical memory, and more
         return int(status[2]) if ctypes.windll.kernel32.GlobalMemoryStatusEx(status) else None
-    kilobytes = _number(root / "proc/meminfo", r"^MemAvailable:\s+(\d+) kB")
+    kilobytes = _read_number(root / "proc/meminfo", r"^MemAvailable:\s+(\d+) kB")
     return None if kilobytes is None else 1024 * kilobytes
 
 
-def _processes(root: Path) -> int | None:
+def _startable_processes(root: Path) -> int | None:
     """Returns how many processes can still be started. ``RLIMIT_NPROC`` limits those of each user except root."""
     if sys.platform == "win32":
         return None
     import resource
 
     kernel = root / "proc/sys/kernel"
-    running = _number(root / "proc/loadavg", r"/(\d+)") or 0
-    left = [n - running for n in (_number(kernel / "pid_max"), _number(kernel / "threads-max")) if n is not None]
+    running = _read_number(root / "proc/loadavg", r"/(\d+)") or 0
+    left = [
+        n - running for n in (_read_number(kernel / "pid_max"), _read_number(kernel / "threads-max")) if n is not None
+    ]
     soft = resource.getrlimit(resource.RLIMIT_NPROC)[0]
     if os.geteuid() != 0 and soft != resource.RLIM_INFINITY:
         left.append(soft - _threads_of(root, os.getuid()))
@@ -126,13 +130,13 @@ def _processes(root: Path) -> int | None:
 
 
 def _threads_of(root: Path, uid: int) -> int:
-    own = [process for process in root.glob("proc/[0-9]*") if _number(process / "status", r"^Uid:\t(\d+)") == uid]
-    return sum(_number(process / "status", r"^Threads:\t(\d+)") or 0 for process in own)
+    own = [process for process in root.glob("proc/[0-9]*") if _read_number(process / "status", r"^Uid:\t(\d+)") == uid]
+    return sum(_read_number(process / "status", r"^Threads:\t(\d+)") or 0 for process in own)
 
 
-def _groups(root: Path, controller: str) -> Iterator[Path]:
+def _control_groups(root: Path, controller: str) -> Iterator[Path]:
     """Returns the directories of this process' control groups for a controller, from the innermost to the root."""
-    for line in _text(root / "proc/self/cgroup").splitlines():
+    for line in _read_text(root / "proc/self/cgroup").splitlines():
         _, controllers, path = line.split(":", 2)
         if controllers == "":  # version 2
             tops = [root / "sys/fs/cgroup", root / "sys/fs/cgroup/unified"]
@@ -148,39 +152,39 @@ def _groups(root: Path, controller: str) -> Iterator[Path]:
 
 def _memory_of_groups(root: Path) -> list[tuple[int, str]]:
     available = []
-    for group in dict.fromkeys(_groups(root, "memory")):
+    for group in dict.fromkeys(_control_groups(root, "memory")):
         for limit, used in _MEMORY_FILES:
-            if (most := _number(group / limit)) is not None:
-                in_use = (_number(group / used) or 0) - _reclaimable(group)
+            if (most := _read_number(group / limit)) is not None:
+                in_use = (_read_number(group / used) or 0) - _reclaimable_bytes(group)
                 available.append((max(most - in_use, 0), str(group / limit)))
     return available
 
 
-def _reclaimable(group: Path) -> int:
+def _reclaimable_bytes(group: Path) -> int:
     """Returns the size of cached files. It counts as used memory of the group, but is freed when needed."""
     file = group / "memory.stat"
-    return _number(file, r"^total_inactive_file (\d+)") or _number(file, r"^inactive_file (\d+)") or 0
+    return _read_number(file, r"^total_inactive_file (\d+)") or _read_number(file, r"^inactive_file (\d+)") or 0
 
 
 def _processes_of_groups(root: Path) -> list[tuple[int, str]]:
     return [
-        (max(most - (_number(group / "pids.current") or 0), 0), str(group / "pids.max"))
-        for group in dict.fromkeys(_groups(root, "pids"))
-        if (most := _number(group / "pids.max")) is not None
+        (max(most - (_read_number(group / "pids.current") or 0), 0), str(group / "pids.max"))
+        for group in dict.fromkeys(_control_groups(root, "pids"))
+        if (most := _read_number(group / "pids.max")) is not None
     ]
 
 
-def _cores(root: Path) -> float:
+def _usable_cores(root: Path) -> float:
     cores = float(len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1)
-    for group in _groups(root, "cpu"):
-        quota = _number(group / "cpu.max") or _number(group / "cpu.cfs_quota_us")  # "max" and -1 mean none
-        period = _number(group / "cpu.max", r" (\d+)") or _number(group / "cpu.cfs_period_us")
+    for group in _control_groups(root, "cpu"):
+        quota = _read_number(group / "cpu.max") or _read_number(group / "cpu.cfs_quota_us")  # "max" and -1 mean none
+        period = _read_number(group / "cpu.max", r" (\d+)") or _read_number(group / "cpu.cfs_period_us")
         if quota and period:
             cores = min(cores, quota / period)
     return cores
 
 
-def _addresses() -> int:
+def _count_loopback_addresses() -> int:
     try:
         block = addresses.claim(1)
     except (OSError, ConfigurationError):

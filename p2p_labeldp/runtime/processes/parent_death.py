@@ -49,7 +49,8 @@ def adopt(pid: int) -> None:
 
 
 if sys.platform == "win32":
-    _EXTENDED_LIMITS, _KILL_ON_JOB_CLOSE = 9, 0x2000
+    _EXTENDED_LIMITS = 9
+    _KILL_ON_JOB_CLOSE = 0x2000
 
     @cache
     def _job() -> ctypes.c_void_p:

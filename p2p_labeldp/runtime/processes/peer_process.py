@@ -82,7 +82,8 @@ def _run_and_exit(run_batch: RunBatch, events_fd: int, read_batch: Callable[[], 
 
 def launcher_signals() -> tuple[asyncio.Event, asyncio.Event]:
     """Returns two events for a process with peers: the launcher stops the peers, and it has opened the round."""
-    stopped, opened = asyncio.Event(), asyncio.Event()
+    stopped = asyncio.Event()
+    opened = asyncio.Event()
     orders.on(Order.STOP, stopped.set)
     orders.on(Order.OPEN, opened.set)
     return stopped, opened

@@ -29,7 +29,8 @@ _ROWS, _SIMULATED, _LOOP_SECONDS, _PACKED, _LEARNER_PLACE = range(3, 8)  # colum
 PID, ENDED, STATUS = range(3, 6)  # columns of a row, after those of the clock
 LEARNER, ZYGOTE, FIRST_PEER = range(3)  # rows
 OPTION = "--table="
-LOOP_SECONDS, LOOP_SECONDS_A_PEER = 30.0, 0.05  # CPU time without progress, after which a process ends itself
+LOOP_SECONDS = 30.0  # CPU time without progress, after which a process ends itself
+LOOP_SECONDS_A_PEER = 0.05
 LOOPED = 119  # exit status of a spawned process that does so; a forked one gets SIGPROF
 _LOOK_SECONDS = 0.5  # between two looks at the CPU time
 _GATEWAYS = 16  # most processes that keep connections to each other; each pair can have 32
@@ -61,12 +62,16 @@ class ProcessTable:
     """Maps the table in the file ``fd``. ``own`` is the row of this process."""
 
     def __init__(self, fd: int) -> None:
-        self.fd, self.own = fd, LEARNER
+        self.fd = fd
+        self.own = LEARNER
         with mmap.mmap(fd, _ROW_BYTES) as head:
             self._rows = int(memoryview(head[:]).cast("d")[_ROWS])
-        whole, end = memoryview(mmap.mmap(fd, 0)), _ROW_BYTES * (1 + self._rows)
-        numbers, self._tracebacks = whole[:end].cast("d"), whole[end:]
-        self.head, self.body = numbers[:COLUMNS], numbers[COLUMNS:]
+        memory = memoryview(mmap.mmap(fd, 0))
+        rows_end = _ROW_BYTES * (1 + self._rows)
+        numbers = memory[:rows_end].cast("d")
+        self._tracebacks = memory[rows_end:]
+        self.head = numbers[:COLUMNS]
+        self.body = numbers[COLUMNS:]
         self.simulated = bool(self.head[_SIMULATED])
 
     @classmethod
@@ -74,8 +79,12 @@ class ProcessTable:
         """Writes the table of a round to the ``unwritten`` file ``fd``. All its processes are busy."""
         rows = FIRST_PEER + math.ceil(peers / packed)
         numbers = memoryview(bytearray(_ROW_BYTES * (1 + rows))).cast("d")
-        numbers[EPOCH], numbers[PEERS], numbers[_ROWS], numbers[_SIMULATED] = time.time(), peers, rows, simulated
-        numbers[_LOOP_SECONDS], numbers[_PACKED] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers, packed
+        numbers[EPOCH] = time.time()
+        numbers[PEERS] = peers
+        numbers[_ROWS] = rows
+        numbers[_SIMULATED] = simulated
+        numbers[_LOOP_SECONDS] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers
+        numbers[_PACKED] = packed
         for row in range(rows):
             numbers[(1 + row) * COLUMNS + DUE] = BUSY
         numbers[_LEARNER_PLACE] = int(IPv4Address(learner[0])) << 16 | learner[1]  # a double has room for 48 bits
@@ -100,12 +109,15 @@ class ProcessTable:
     def end(self, number: int, status: int = 0) -> None:
         """Notes that a process no longer holds the clock. A negative ``status`` is the signal that ended it."""
         row = self.row(number)
-        row[STATUS], row[ENDED], row[DUE] = status, 1, math.inf
+        row[STATUS] = status
+        row[ENDED] = 1
+        row[DUE] = math.inf
 
     def leave_traceback(self, text: str) -> None:
         """Saves the end of this process's traceback for the launcher."""
-        end, start = text.encode(errors="replace")[-_TRACEBACK_BYTES:], _TRACEBACK_BYTES * self.own
-        self._tracebacks[start : start + len(end)] = end
+        tail = text.encode(errors="replace")[-_TRACEBACK_BYTES:]
+        start = _TRACEBACK_BYTES * self.own
+        self._tracebacks[start : start + len(tail)] = tail
 
     def traceback(self, number: int) -> str:
         """Returns the traceback that a process left; empty if it left none."""
@@ -136,11 +148,12 @@ def inherited_gateways() -> dict[tuple[str, int], tuple[str, int]]:
     table = inherited()
     if table is None or not table.simulated:
         return {}
-    peers, packed = int(table.head[PEERS]), int(table.head[_PACKED])
-    if packed == 1 or peers > _GATEWAYS * packed:
+    peers = int(table.head[PEERS])
+    peers_per_process = int(table.head[_PACKED])
+    if peers_per_process == 1 or peers > _GATEWAYS * peers_per_process:
         return {}
     places = loopback_addresses.beside(table.learner, peers)
-    return {place: places[number - number % packed] for number, place in enumerate(places)}
+    return {place: places[number - number % peers_per_process] for number, place in enumerate(places)}
 
 
 def inherited_clock(parties: int) -> SharedClock | None:

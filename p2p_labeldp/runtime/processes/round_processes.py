@@ -55,18 +55,19 @@ class Processes(Signals, ABC):
         self._ended: set[int] = set()  # has LEARNER once the learner has ended, and ZYGOTE once all peers have
         self._event_fds: list[int] = []
         parent_death.raise_descriptor_limit()
-        self.stack, self.table_fd = ExitStack(), process_table.unwritten()
+        self.stack = ExitStack()
+        self.table_fd = process_table.unwritten()
         self.stack.callback(os.close, self.table_fd)
 
     def leave_cores(self, count: int) -> None:
         """Keeps processes that run before the round from ``count`` of the launcher's cores. By default none runs."""
 
     @abstractmethod
-    def _enter(self) -> None:
+    def _register_children(self) -> None:
         """Enters the launcher's children into the table, and starts those that do not run yet."""
 
     @abstractmethod
-    def _send(self, prepared: msgspec.Struct | None, specs: Sequence[msgspec.Struct], packed: int) -> None:
+    def _send_specs(self, prepared: msgspec.Struct | None, specs: Sequence[msgspec.Struct], packed: int) -> None:
         """Gives ``prepared`` to all processes with peers, and ``packed`` of the ``specs`` to each."""
 
     @abstractmethod
@@ -108,14 +109,15 @@ class Processes(Signals, ABC):
             reads: Whether its standard input is a pipe.
             writes: Whether its standard output is a pipe.
         """
-        words, inherited = [str(os.getpid())], []
+        words = [str(os.getpid())]
+        inherited = []
         for argument in (*arguments, (process_table.OPTION, self.table_fd)):
             if not isinstance(argument, str):
                 option, fd = argument if isinstance(argument, tuple) else ("", argument)
                 inherited.append(pipes.number_for_child(fd))
                 argument = f"{option}{inherited[-1]}"
             words.append(argument)
-        python, options = _interpreter(inherited)
+        python, options = _interpreter_and_options(inherited)
         process = subprocess.Popen(  # noqa: S603  our own interpreter and module
             [python, "-m", f"p2p_labeldp.{module}", *words],
             stdin=subprocess.PIPE if reads else subprocess.DEVNULL,
@@ -131,8 +133,9 @@ class Processes(Signals, ABC):
 
     def begin(self, table: ProcessTable, *, period: float, peers: int, order: Order) -> Opening:
         """Lets the processes run with the table, which is in ``table_fd`` now. Returns what opens the round."""
-        self._table, self._keeper = table, Timekeeper(table, period=period, signals=self)
-        self._enter()
+        self._table = table
+        self._keeper = Timekeeper(table, period=period, signals=self)
+        self._register_children()
         assert self._learner.stdin is not None
         return Opening(
             peers=peers,
@@ -159,7 +162,7 @@ class Processes(Signals, ABC):
             try:
                 prepared = prepare()  # while the learner starts
                 if line := self._learner.stdout.readline().decode().strip():
-                    self._send(prepared, specs(Address.parse(line)), packed)
+                    self._send_specs(prepared, specs(Address.parse(line)), packed)
                     self._output = self._learner.stdout.read()
             except BaseException as exc:
                 self._failure = exc
@@ -169,9 +172,9 @@ class Processes(Signals, ABC):
 
     def events(self, opening: Opening) -> Iterator[Event]:
         """Yields the events until all processes have ended."""
-        return told(self._keeper.lines(*self._event_fds, check=lambda: self._check(opening)))
+        return told(self._keeper.lines(*self._event_fds, check=lambda: self._handle_ended_processes(opening)))
 
-    def _check(self, opening: Opening) -> None:
+    def _handle_ended_processes(self, opening: Opening) -> None:
         """Acts on the end of a process."""
         self._raise_failure()
         if LEARNER not in self._ended and self._learner.returncode is not None:
@@ -192,7 +195,7 @@ class Processes(Signals, ABC):
             raise self._failure
         stopped = -signal.SIGTERM if ZYGOTE in self._ended else None  # our own signal can meet the learner as it exits
         if (status := self._learner.poll()) and status != stopped:
-            raise TransportError(f"the learner {self._fate(LEARNER, status)}")
+            raise TransportError(f"the learner {self._describe_exit(LEARNER, status)}")
 
     def _give_up(self) -> None:
         self._given_up = True
@@ -212,42 +215,53 @@ class Processes(Signals, ABC):
 
     def name_the_dead(self, peers: list[int], packed: int) -> None:
         """Logs what ended the processes of ``peers``: one line for each cause, and the first traceback."""
-        fates: dict[str, list[int]] = {}
+        peers_by_fate: dict[str, list[int]] = {}
         tracebacks = {}
         for peer in peers:
             row = FIRST_PEER + peer // packed
             tracebacks[row] = self._table.traceback(row)
             status = int(self._table.row(row)[STATUS])
-            fate = self._fate(row, status) if status else "was ended, because it had no outcome long after the round"
-            fates.setdefault("crashed" if tracebacks[row] else fate, []).append(peer)
-        for fate, dead in fates.items():
+            if tracebacks[row]:
+                fate = "crashed"
+            elif status:
+                fate = self._describe_exit(row, status)
+            else:
+                fate = "was ended, because it had no outcome long after the round"
+            peers_by_fate.setdefault(fate, []).append(peer)
+        for fate, dead in peers_by_fate.items():
             more = f" and {len(dead) - _NAMED_PEERS} more" if len(dead) > _NAMED_PEERS else ""
-            names = f"peer{'s' * (len(dead) > 1)} {', '.join(map(str, dead[:_NAMED_PEERS]))}{more}"
-            first = f":\n{tracebacks[FIRST_PEER + dead[0] // packed]}" if fate == "crashed" else ""
-            _log.warning("%s: the process %s%s", names, fate, first)
+            noun = "peers" if len(dead) > 1 else "peer"
+            names = f"{noun} {', '.join(map(str, dead[:_NAMED_PEERS]))}{more}"
+            first_traceback = f":\n{tracebacks[FIRST_PEER + dead[0] // packed]}" if fate == "crashed" else ""
+            _log.warning("%s: the process %s%s", names, fate, first_traceback)
 
-    def _fate(self, row: int, status: int) -> str:
+    def _describe_exit(self, row: int, status: int) -> str:
         """Says how a process ended, as the end of a sentence."""
         if row in self._keeper.hung:
-            return "did not respond and was killed" + "; for a debugger, set network.clock=real" * self._table.simulated
+            hint = "; for a debugger, set network.clock=real" if self._table.simulated else ""
+            return f"did not respond and was killed{hint}"
         if status == process_table.LOOPED or (sys.platform != "win32" and status == -signal.SIGPROF):
             return "computed without progress and was killed"
         if sys.platform == "win32" or status > 0:
             return f"ended with status {status}; its messages are above"
         name = {number.value: number.name for number in signal.Signals}.get(-status, f"signal {-status}")
-        return f"was killed by {name}" + ", perhaps for lack of memory" * (status == -signal.SIGKILL)
+        if status == -signal.SIGKILL:
+            return f"was killed by {name}, perhaps for lack of memory"
+        return f"was killed by {name}"
 
 
-def _interpreter(inherited: list[int]) -> tuple[str, dict[str, Any]]:
+def _interpreter_and_options(inherited: list[int]) -> tuple[str, dict[str, Any]]:
     """Returns the Python for a child, and the options of ``Popen``. With them, only the launcher gets Ctrl-C."""
-    python, variables = sys.executable, {**os.environ, **_ENVIRONMENT, "PYTHONPATH": _search_path()}
+    python = sys.executable
+    variables = {**os.environ, **_ENVIRONMENT, "PYTHONPATH": _search_path()}
     options: dict[str, Any] = {"pass_fds": inherited, "start_new_session": True}
     if sys.platform == "win32":
         handles = subprocess.STARTUPINFO(lpAttributeList={"handle_list": inherited})
         options = {"startupinfo": handles, "creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
         # The python.exe of a virtual environment only starts the real one, which would not be our child.
         if sys.prefix != sys.base_prefix:
-            python, variables["__PYVENV_LAUNCHER__"] = vars(sys)["_base_executable"], sys.executable
+            python = vars(sys)["_base_executable"]
+            variables["__PYVENV_LAUNCHER__"] = sys.executable
     return python, {**options, "env": variables}
 
 
@@ -256,6 +270,9 @@ def _search_path() -> str:
 
     The working directory is left out, as with ``python -P``, unless the package is there: its ``random.py`` would run.
     """
-    root, working = Path(__file__).resolve().parents[3], Path.cwd()
+    root = Path(__file__).resolve().parents[3]
+    working_directory = Path.cwd()
     places = [Path(entry).resolve() for entry in sys.path]
-    return os.pathsep.join(str(place) for place in dict.fromkeys([*places, root]) if place == root or place != working)
+    return os.pathsep.join(
+        str(place) for place in dict.fromkeys([*places, root]) if place == root or place != working_directory
+    )

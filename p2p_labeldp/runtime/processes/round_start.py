@@ -9,7 +9,8 @@ from typing import IO, Protocol
 from p2p_labeldp.events import Event, Listening, Opened
 from p2p_labeldp.runtime.sockets import shared_clock
 
-START_SECONDS, START_SECONDS_A_PEER = 60.0, 0.2  # then the round opens without the peers that do not listen yet
+START_SECONDS = 60.0  # then the round opens without the peers that do not listen yet
+START_SECONDS_A_PEER = 0.2
 END_SECONDS = 30.0  # for the learner to send its data
 
 Order = Callable[[float], tuple[bytes, float | None]]
@@ -42,7 +43,7 @@ class Opening:
         opened: Closable | None = None,
         later: Callable[[float, Callable[[], None]], shared_clock.Timer] | None = None,
     ) -> None:
-        self._later = later or _later
+        self._call_later = later or _call_later
         self.at = self._began = time.monotonic()
         self._peers = peers
         self._learner = learner
@@ -52,7 +53,7 @@ class Opening:
         self._listening = 0
         self._lock = threading.Lock()
         self._open = False
-        self._timer = self._later(START_SECONDS + START_SECONDS_A_PEER * peers, self.open)
+        self._timer = self._call_later(START_SECONDS + START_SECONDS_A_PEER * peers, self.open)
 
     def hear(self, fact: Event) -> None:
         """Counts ``Listening`` events, and opens the round when every peer has sent one.
@@ -78,12 +79,12 @@ class Opening:
         with suppress(OSError), self._learner:  # if the learner is gone, reading its data shows it
             self._learner.write(data)
         if patience is not None:
-            self._timer = self._later(patience, self._give_up)
+            self._timer = self._call_later(patience, self._give_up)
 
     def without_learner(self) -> None:
         """Called when the learner has ended. Peers that still run after ``END_SECONDS`` are stopped."""
         self.cancel()
-        self._timer = self._later(END_SECONDS, self._give_up)
+        self._timer = self._call_later(END_SECONDS, self._give_up)
 
     def cancel(self) -> None:
         """Cancels the pending timeout. Call it when all processes have ended."""
@@ -92,7 +93,7 @@ class Opening:
             self._opened.close()
 
 
-def _later(seconds: float, call: Callable[[], None]) -> threading.Timer:
+def _call_later(seconds: float, call: Callable[[], None]) -> threading.Timer:
     timer = threading.Timer(seconds, call)
     timer.daemon = True
     timer.start()

@@ -27,11 +27,13 @@ class SpawnedProcesses(Processes):
 
     def __init__(self, learner: str, peers: str, *arguments: str) -> None:
         super().__init__()
-        self._learner_module, self._peer_module, self._arguments = learner, peers, arguments
+        self._learner_module = learner
+        self._peer_module = peers
+        self._arguments = arguments
         self._peers: dict[int, subprocess.Popen[bytes]] = {}  # by row
         self._orders: dict[int, IO[bytes]] = {}
 
-    def _enter(self) -> None:
+    def _register_children(self) -> None:
         rows = range(FIRST_PEER, len(self._table.body) // COLUMNS)
         _warn_of_short_memory(len(rows))
         self._learner = self._spawn(LEARNER, self._learner_module, self._arguments)
@@ -42,17 +44,17 @@ class SpawnedProcesses(Processes):
     def _spawn(self, row: int, module: str, arguments: Sequence[str]) -> subprocess.Popen[bytes]:
         with ExitStack() as theirs:
             incoming, events = pipes.create(self.stack, theirs)
-            heard, self._orders[row] = pipes.create(theirs, self.stack)
+            child_orders, self._orders[row] = pipes.create(theirs, self.stack)
             if sys.platform != "win32":  # a stopped process must not block us; on Windows, the pipe has room for days
                 os.set_blocking(self._orders[row].fileno(), False)
-            words: list[Argument] = [events.fileno(), *arguments, (orders.OPTION, heard.fileno())]
-            process = self._start(module, words, reads=True, writes=row == LEARNER)
+            child_arguments: list[Argument] = [events.fileno(), *arguments, (orders.OPTION, child_orders.fileno())]
+            process = self._start(module, child_arguments, reads=True, writes=row == LEARNER)
         parent_death.adopt(process.pid)
         self._event_fds.append(incoming.fileno())
         self._table.row(row)[PID] = process.pid
         return process
 
-    def _send(self, prepared: msgspec.Struct | None, specs: Sequence[msgspec.Struct], packed: int) -> None:
+    def _send_specs(self, prepared: msgspec.Struct | None, specs: Sequence[msgspec.Struct], packed: int) -> None:
         shared = b"" if prepared is None else msgspec.msgpack.encode(prepared)
         for first, process in zip(range(0, len(specs), packed), self._peers.values(), strict=True):
             assert process.stdin is not None
@@ -60,26 +62,26 @@ class SpawnedProcesses(Processes):
             with suppress(OSError), process.stdin:  # it has ended, and its status says why
                 process.stdin.write(b"%d\n%s%s" % (len(shared), shared, batch))
 
-    def _tell(self, order: Order, *rows: int) -> None:
+    def _send_order(self, order: Order, *rows: int) -> None:
         for row in self._orders.keys() & rows:
             with suppress(OSError):  # it has ended
                 self._orders[row].write(bytes([order]))
 
     def wake(self, rows: Sequence[int]) -> None:
-        self._tell(Order.WAKE, *rows)
+        self._send_order(Order.WAKE, *rows)
 
     def kill(self, row: int) -> bool:
         self._kill(self._learner if row == LEARNER else self._peers[row])
         return True
 
     def _tell_opening(self) -> None:
-        self._tell(Order.OPEN, *self._peers)
+        self._send_order(Order.OPEN, *self._peers)
 
     def stop_peers(self) -> None:
-        self._tell(Order.STOP, *self._peers)
+        self._send_order(Order.STOP, *self._peers)
 
     def _stop_learner(self) -> None:
-        self._tell(Order.STOP, LEARNER)
+        self._send_order(Order.STOP, LEARNER)
 
     def _kill_peers(self) -> None:
         for process in self._peers.values():
@@ -98,7 +100,8 @@ class SpawnedProcesses(Processes):
 
 
 def _warn_of_short_memory(processes: int) -> None:
-    needed, free = processes * SPAWNED_BYTES, machine_limits.free_memory()
+    needed = processes * SPAWNED_BYTES
+    free = machine_limits.free_memory()
     if free is not None and needed > free:
         problem = f"{processes} processes need {needed / 1e9:.1f} GB of memory, and {free / 1e9:.1f} GB are free"
         _log.warning("%s; a larger network.peers_per_process needs less", problem)

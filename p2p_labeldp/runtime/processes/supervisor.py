@@ -80,33 +80,36 @@ def conduct(
     """
     with ExitStack() as stack:
         stack.callback(block.claim.close)
-        place, early = block.address(0), _early.get({}).pop((learner, zygote), None)
-        run = early or _processes(learner, zygote, place[0], str(place[1]))
-        stack.enter_context(run.stack)
-        run.leave_cores(0)  # before the table is written: only then do they start threads or fork
+        learner_place = block.address(0)
+        started_early = _early.get({}).pop((learner, zygote), None)
+        processes = started_early or _create_processes(learner, zygote, learner_place[0], str(learner_place[1]))
+        stack.enter_context(processes.stack)
+        processes.leave_cores(0)  # before the table is written: only then do they start threads or fork
         simulated = simulated_period is not None
-        table = ProcessTable.create(run.table_fd, peers=peers, packed=packed, simulated=simulated, learner=place)
-        opening = run.begin(table, period=simulated_period or math.inf, peers=peers, order=order)
-        run.feed(prepare, specs, packed)
+        table = ProcessTable.create(
+            processes.table_fd, peers=peers, packed=packed, simulated=simulated, learner=learner_place
+        )
+        opening = processes.begin(table, period=simulated_period or math.inf, peers=peers, order=order)
+        processes.feed(prepare, specs, packed)
         events: list[Event] = []
-        running = peers
-        for event in run.events(opening):
+        running_peers = peers
+        for event in processes.events(opening):
             events.append(event)
             opening.hear(event)
             on_fact(event)
             if isinstance(event, Ended):
-                running -= 1
-                if running == 0:  # until now, finished peers had to answer the others
-                    run.stop_peers()
-        data = run.finish()
+                running_peers -= 1
+                if running_peers == 0:  # until now, finished peers had to answer the others
+                    processes.stop_peers()
+        learner_output = processes.finish()
         ended = {event.peer for event in events if isinstance(event, Ended)}
         lost = [peer for peer in range(peers) if peer not in ended]
-        run.name_the_dead(lost, packed)
+        processes.name_the_dead(lost, packed)
     events += [Ended(peer=peer, outcome=Outcome.FAILED, reason=Reason.CRASHED) for peer in lost]
     traffic = [event for event in events if isinstance(event, Traffic)]
     return ProcessOutput(
         facts=events,
-        handed_over=data,
+        handed_over=learner_output,
         opened=opening.at,
         messages=sum(event.messages for event in traffic),
         bytes=sum(event.bytes for event in traffic),
@@ -120,7 +123,7 @@ def started_early(learner: str, zygote: str) -> Iterator[None]:
     Until then they leave a core to the launcher, because the round waits for its work, not for theirs. Spawned
     processes start only with the round, because their number is not known before.
     """
-    run = _processes(learner, zygote)
+    run = _create_processes(learner, zygote)
     run.leave_cores(1)
     token = _early.set({(learner, zygote): run})
     try:
@@ -138,7 +141,7 @@ def handed_over(data: bytes, kind: type[T]) -> T:
         raise TransportError("the learner process crashed; its messages are above") from exc
 
 
-def _processes(learner: str, zygote: str, *arguments: str) -> Processes:
+def _create_processes(learner: str, zygote: str, *arguments: str) -> Processes:
     if sys.platform != "win32" and not spawns():
         return ForkedProcesses(learner, zygote, *arguments)
     return SpawnedProcesses(learner, zygote, *arguments)

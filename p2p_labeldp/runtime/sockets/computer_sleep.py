@@ -24,7 +24,8 @@ class SleepCounter:
     """Counts the seconds that the computer sleeps from now on."""
 
     def __init__(self) -> None:
-        self._before, self._seconds = max(_slept(), _slept()), 0.0
+        self._before = max(_slept(), _slept())
+        self._seconds = 0.0
 
     def seconds(self) -> float:
         """Returns the seconds so far. They never decrease."""

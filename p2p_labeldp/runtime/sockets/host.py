@@ -100,7 +100,8 @@ class Host:
         elif store is not None:
             raise ConfigurationError("a party with a state file cannot use the simulated clock", field="network.clock")
         else:  # all peers send at the same instant, so there is room for all that each one may send
-            rate, burst = sender_rate.per_second * clock.peers, sender_rate.burst * clock.peers
+            rate = sender_rate.per_second * clock.peers
+            burst = sender_rate.burst * clock.peers
             self.server = HttpServer(
                 key,
                 self.handle,
@@ -114,18 +115,23 @@ class Host:
             )
         self.server.is_private = self._is_unlogged
         self._faults = LimitedLog(_log.warning)
-        self.awaited, self.reached = b"", asyncio.Event()
+
+        self.awaited = b""
+        self.reached = asyncio.Event()
         self.fixed_replies: dict[type[Message], bytes] = {}
         self.on_reply: Callable[[bytes, Message], None] = lambda _sender, _reply: None
         self.last_failure = ""
-        self._looked_up = clock is not None  # a local run has no host names
+
         self._clock = clock
         self._key = key
         self._client = client
         self._sink = sink
         self._store = store
+
+        self._looked_up = clock is not None  # a local run has no host names
         self._machine: StateMachine | None = None
-        self._opened_at, self._sleep = 0.0, SleepCounter()
+        self._opened_at = 0.0
+        self._sleep = SleepCounter()
         self._alarm: asyncio.TimerHandle | shared_clock.Timer | None = None
         self._due: float | None = None  # time for which the timer is set
         self._tasks: set[asyncio.Task[None]] = set()
@@ -140,10 +146,10 @@ class Host:
     @property
     def now(self) -> float:
         """Seconds since the round opened, by the simulated clock or the real one, which includes any sleep."""
-        return self._timers.time() - self._opening
+        return self._timers.time() - self._opening_time
 
     @property
-    def _opening(self) -> float:
+    def _opening_time(self) -> float:
         """When the round opened, by the clock of the timers. A timer that was set before a sleep fires late."""
         return self._opened_at - (0.0 if self._clock else self._sleep.seconds())
 
@@ -156,7 +162,8 @@ class Host:
         if self._clock is not None:
             elapsed = self._clock.time()
             asyncio.get_running_loop().call_soon(self._clock.release)
-        self._opened_at, self._sleep = self._timers.time() - elapsed, SleepCounter()
+        self._opened_at = self._timers.time() - elapsed
+        self._sleep = SleepCounter()
         self._machine = machine
         machine.start(elapsed)
         self._settle()
@@ -179,7 +186,7 @@ class Host:
         """
         while (until := needed_until()) > self.now:
             self._received.clear()
-            timer = self._timers.call_at(self._opening + until + TIMER_SECONDS, self._received.set)
+            timer = self._timers.call_at(self._opening_time + until + TIMER_SECONDS, self._received.set)
             try:
                 await self._received.wait()
             finally:
@@ -188,7 +195,7 @@ class Host:
     @property
     def broken(self) -> str | None:
         """The error that stopped the host, for example a full disk; None if there was none."""
-        return None if self._broken is None else f"{type(self._broken).__name__}: {self._broken}"
+        return None if self._broken is None else f"{type(self._fatal_error).__name__}: {self._fatal_error}"
 
     @property
     def unready(self) -> str | None:
@@ -253,7 +260,8 @@ class Host:
             self.reached.set()
         message = self._codec.decode(body)
         if self._machine is None or self._broken is not None:
-            self.on_reply(sender, not_ready := Refusal("not_ready", retry=True))
+            not_ready = Refusal("not_ready", retry=True)
+            self.on_reply(sender, not_ready)
             refusal = encode(not_ready)
             return Uncounted(refusal) if message._private else refusal
         if type(message) in self.fixed_replies:
@@ -264,9 +272,11 @@ class Host:
         self._settle()
         self._received.set()
         self.on_reply(sender, reply)
-        encoded = (Uncounted if self._hides(type(message)) else Reply)(self._codec.encode(reply))
+        reply_type = Uncounted if self._hides(type(message)) else Reply
+        encoded = reply_type(self._codec.encode(reply))
         if detail := getattr(self._machine, "refusal_detail", ""):  # a program's own machine can lack it
-            encoded.detail, self._machine.refusal_detail = detail, ""
+            encoded.detail = detail
+            self._machine.refusal_detail = ""
         return encoded
 
     def _hides(self, kind: type[Message]) -> bool:
@@ -339,7 +349,7 @@ class Host:
             self._alarm = None
         self._due = due
         if due is not None:  # must not fire early: nothing would be due yet, and the host would wake it in a loop
-            self._alarm = self._timers.call_at(self._opening + due + TIMER_SECONDS, self._wake)
+            self._alarm = self._timers.call_at(self._opening_time + due + TIMER_SECONDS, self._wake)
 
     def _carry_out(self, machine: StateMachine) -> None:
         members = () if self._looked_up else getattr(machine, "members", ())  # a program's own machine can lack it

@@ -32,7 +32,8 @@ class _Content(msgspec.Struct, array_like=True, tag=_FORMAT):
 class _KeptInFile(Kept):
     def __init__(self, path: Path, content: _Content) -> None:
         super().__init__(content.state, content.messages, content.size)
-        self._path, self._peer_id = path, content.peer_id
+        self._path = path
+        self._peer_id = content.peer_id
 
     def save(self, state: bytes) -> None:
         self.write(state)
@@ -53,7 +54,7 @@ def opened(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Iterator[Kept]
     """
     with refusing_path(path, "opened", field="state"):
         file = Path(path).resolve()  # a link must share the lock of its target, and must not be replaced
-        _read(file, peer_id, codec)  # so that no lock file is left beside a file that was named by mistake
+        _read_state_file(file, peer_id, codec)  # so that no lock file is left beside a file that was named by mistake
         lock = os.open(file.with_name(f"{file.name}.lock"), os.O_RDWR | os.O_CREAT, 0o600)
     try:
         with refusing_path(path, "opened", field="state"):
@@ -61,7 +62,7 @@ def opened(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Iterator[Kept]
                 durable_files.lock(lock)
             except BlockingIOError:
                 raise InUse(f"another program uses {str(path)!r}; end it first", field="state") from None
-            kept = _KeptInFile(file, _read(file, peer_id, codec))
+            kept = _KeptInFile(file, _read_state_file(file, peer_id, codec))
         try:
             kept.write(kept.state)  # a new file belongs to this key from now on
         except OSError as exc:
@@ -72,7 +73,7 @@ def opened(path: str | Path, peer_id: bytes, codec: NodeCodec) -> Iterator[Kept]
         os.close(lock)
 
 
-def _read(file: Path, peer_id: bytes, codec: NodeCodec) -> _Content:
+def _read_state_file(file: Path, peer_id: bytes, codec: NodeCodec) -> _Content:
     name = repr(str(file))
     if not file.exists():
         return _Content(peer_id)

@@ -52,7 +52,8 @@ class SharedClock:
 
     def __init__(self, head: Numbers, row: Numbers, *, parties: int, progressed: Callable[[], object]) -> None:
         self.peers = int(head[PEERS])
-        self._head, self._row = head, row
+        self._head = head
+        self._row = row
         self._holds = parties
         self.progressed = progressed
         self._timers: list[Timer] = []
@@ -69,37 +70,44 @@ class SharedClock:
         """Sets a timer. It fires in a later step, so that a chain of timers cannot stop the clock."""
         timer = Timer(max(when, self.time() + _SOON_SECONDS), call)
         heapq.heappush(self._timers, timer)
-        self._publish()
+        self._publish_due_time()
         return timer
 
     def hold(self) -> None:
         """Stops the clock until ``release``."""
         self._holds += 1
-        self._publish()
+        self._publish_due_time()
 
     def release(self, _task: object = None) -> None:
         """Ends one ``hold``."""
         self._holds -= 1
-        self._publish()
+        self._publish_due_time()
         self.progressed()
 
     def wake(self) -> None:
         """Runs the timers that are due, and shows the launcher that this process responds."""
         self._row[WAKINGS] += 1
-        timers, now = self._timers, self.time()
+        timers = self._timers
+        now = self.time()
         if not timers or timers[0].when > now:
             return
         self.hold()
         try:
             while timers and timers[0].when <= now:
-                if (call := heapq.heappop(timers).call) is not None:
+                call = heapq.heappop(timers).call
+                if call is not None:
                     call()
         finally:
             self.release()
 
-    def _publish(self) -> None:
+    def _publish_due_time(self) -> None:
         timers = self._timers
         while timers and timers[0].call is None:
             heapq.heappop(timers)
         self._row[CHANGES] += 1
-        self._row[DUE] = BUSY if self._holds else timers[0].when if timers else math.inf
+        if self._holds:
+            self._row[DUE] = BUSY
+        elif timers:
+            self._row[DUE] = timers[0].when
+        else:
+            self._row[DUE] = math.inf

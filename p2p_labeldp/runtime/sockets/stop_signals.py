@@ -34,14 +34,14 @@ class Stopping:
 
     def __init__(self) -> None:
         self.asked = self.interrupted = False
-        self._first = ""  # name of the first signal
+        self._first_signal = ""  # name of the first signal
         self._is_terminated = False  # whether any signal was SIGTERM
         self._event: asyncio.Event | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._before: dict[signal.Signals, Any] = {}
 
     def __enter__(self) -> Stopping:
-        self._before = {number: signal.signal(number, self._handle) for number in _SIGNALS}
+        self._before = {number: signal.signal(number, self._handle_signal) for number in _SIGNALS}
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -51,11 +51,13 @@ class Stopping:
     def expect_another(self) -> None:
         """Forgets the signal that has ended a round, before further work. After SIGTERM the system expects an exit."""
         if not self._is_terminated:
-            self.asked, self._first = False, ""
+            self.asked = False
+            self._first_signal = ""
 
     def event(self) -> asyncio.Event:
         """Returns an event of the running loop that is set after the first signal."""
-        self._loop, self._event = asyncio.get_running_loop(), asyncio.Event()
+        self._loop = asyncio.get_running_loop()
+        self._event = asyncio.Event()
         if self.asked:
             self._event.set()
         return self._event
@@ -75,17 +77,17 @@ class Stopping:
 
         async def cancelled() -> None:
             await signalled.wait()
-            if self._first == "SIGUSR1" or (self._first == "SIGINT" and ctrl_c_ends):
+            if self._first_signal == "SIGUSR1" or (self._first_signal == "SIGINT" and ctrl_c_ends):
                 stopped.set()
                 await asyncio.Future()  # the work ends by itself
             self.interrupted = True
 
         return await first_of(work(stopped), cancelled())
 
-    def _handle(self, number: int, _frame: FrameType | None) -> None:
+    def _handle_signal(self, number: int, _frame: FrameType | None) -> None:
         if self.asked and number == signal.SIGINT:
             raise KeyboardInterrupt
-        self._first = self._first or signal.Signals(number).name
+        self._first_signal = self._first_signal or signal.Signals(number).name
         self._is_terminated |= signal.Signals(number).name in ("SIGTERM", "SIGBREAK")
         self.asked = True
         if self._loop is not None and self._event is not None and not self._loop.is_closed():

@@ -46,7 +46,8 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
     for file, field in ((certificate, "--tls-certificate"), (key, "--tls-key"), (authority, "--tls-authority")):
         with refusing_path(file, "read", field=field):
             Path(file).open("rb").close()
-    server, client = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     for context in (server, client):
         context.minimum_version = ssl.TLSVersion.TLSv1_3  # no older clients or servers have to be supported
     try:
@@ -56,7 +57,7 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
             f"{certificate!r} and {key!r} are not a PEM certificate and its private key without a password",
             field="--tls-certificate",
         ) from exc
-    _trust(authority, client)
+    _trust_authority(authority, client)
     return Tls(server=server, client=client)
 
 
@@ -71,7 +72,7 @@ def for_requests(authority: str | None) -> Tls:
     client = trusting_the_system() if authority is None else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     if authority is not None:
         with refusing_path(authority, "read", field="--tls-authority"):
-            _trust(authority, client)
+            _trust_authority(authority, client)
     return Tls(server=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), client=client)
 
 
@@ -102,7 +103,7 @@ def _trusting_the_keychain() -> ssl.SSLContext | None:
     return context
 
 
-def _trust(authority: str, client: ssl.SSLContext) -> None:
+def _trust_authority(authority: str, client: ssl.SSLContext) -> None:
     try:
         client.load_verify_locations(cafile=authority)
     except ssl.SSLError as exc:

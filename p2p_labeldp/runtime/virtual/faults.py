@@ -231,7 +231,8 @@ class Links:
         self, rng: random.Random, latency: tuple[float, float], faults: list[LinkFault], ids: dict[int, bytes]
     ) -> None:
         self._rng = rng
-        self._least, self._spread = latency[0], latency[1] - latency[0]
+        self._min_latency = latency[0]
+        self._latency_spread = latency[1] - latency[0]
         self._latencies = [fault for fault in faults if isinstance(fault, Latency)]
         self._losses = [fault.probability for fault in faults if isinstance(fault, Loss)]
         self._duplications = [fault for fault in faults if isinstance(fault, Duplication)]
@@ -241,6 +242,7 @@ class Links:
             for fault in faults
             if isinstance(fault, Partition)
         ]
+
         peers = [ids[i] for i in sorted(ids) if i >= 0]
         self._outages = next((fault for fault in faults if isinstance(fault, Outages)), None)
         # When each peer was last looked at, and whether it was offline then.
@@ -248,8 +250,10 @@ class Links:
         regions = next((fault for fault in faults if isinstance(fault, Regions)), None)
         self._region_delay = regions.seconds if regions else 0.0
         self._region_of = {peer: i * regions.count // len(peers) for i, peer in enumerate(peers)} if regions else {}
+
         # Most runs have none of these, and the network saves a call for every message by asking first.
-        self.can_lose, self.has_regions = bool(self._partitions or self._losses or self._outages), bool(regions)
+        self.can_lose = bool(self._partitions or self._losses or self._outages)
+        self.has_regions = bool(regions)
 
     def arrivals(self) -> list[float]:
         """Draws the seconds after which a request and its duplicates arrive."""
@@ -261,7 +265,8 @@ class Links:
 
     def latency(self) -> float:
         """Draws the seconds that a message takes."""
-        usual, added = self._least + self._spread * self._rng.random(), 0.0
+        usual = self._min_latency + self._latency_spread * self._rng.random()
+        added = 0.0
         for latency in self._latencies:
             match latency.law:
                 case "exponential":
@@ -280,7 +285,7 @@ class Links:
         regions = self._region_of
         return self._region_delay if regions and regions.get(sender, 0) != regions.get(to, 0) else 0.0
 
-    def _offline(self, party: bytes, now: float) -> bool:
+    def _draw_offline(self, party: bytes, now: float) -> bool:
         """Draws whether a party is in an outage. The times of successive calls must not decrease.
 
         With exponential lengths, a peer is a Markov chain with two states. Its state now depends only on the state at
@@ -288,15 +293,16 @@ class Links:
         """
         if self._outages is None or party not in self._last_seen:
             return False
-        share, (then, was_offline) = self._outages.share, self._last_seen[party]
-        memory = math.exp((then - now) / (self._outages.seconds * (1 - share)))
+        share = self._outages.share
+        last_seen_at, was_offline = self._last_seen[party]
+        memory = math.exp((last_seen_at - now) / (self._outages.seconds * (1 - share)))
         offline = self._rng.random() < share + (was_offline - share) * memory
         self._last_seen[party] = now, offline
         return offline
 
     def partitioned(self, sender: bytes, to: bytes, now: float) -> bool:
         """Whether a partition or an outage keeps the messages of ``sender`` from ``to``."""
-        if self._outages and (self._offline(sender, now) or self._offline(to, now)):
+        if self._outages and (self._draw_offline(sender, now) or self._draw_offline(to, now)):
             return True
         for cut, sources, targets in self._partitions:
             if cut.start <= now < cut.start + cut.seconds and (

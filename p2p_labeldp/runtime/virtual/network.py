@@ -103,7 +103,8 @@ class _Request(Struct, eq=False):  # a dataclass takes several times as long to 
     certain: bool = False  # whether a result is scheduled by then
 
     def finish(self, result: Message | str) -> None:
-        then, self.then = self.then, None
+        then = self.then
+        self.then = None
         if then is not None:
             then(result)
 
@@ -273,7 +274,9 @@ class VirtualNetwork:
 
         Returns the seconds that the disk needs for this, or None if the process crashed.
         """
-        party, watcher, delay = process.address.peer_id, self._watcher, 0.0
+        party = process.address.peer_id
+        watcher = self._watcher
+        delay = 0.0
         try:
             for effect in process.machine.effects():
                 crashes = None if watcher is None else watcher.dies(party, effect)
@@ -312,15 +315,15 @@ class VirtualNetwork:
 
     def _timer_arrives(self, process: _Process, due: float) -> None:
         if process.running and self.now >= process.blocked_until and not process.waiting:
-            self._fire(process, due)  # the usual case, in which a direct call is much faster
+            self._fire_timer(process, due)  # the usual case, in which a direct call is much faster
         else:
-            self._when_unblocked(process, self._fire, due)
+            self._when_unblocked(process, self._fire_timer, due)
 
-    def _fire(self, process: _Process, due: float) -> None:
+    def _fire_timer(self, process: _Process, due: float) -> None:
         if process.timer != due:
             return  # replaced by an earlier timer
         if process.asleep_until and self.now < due - process.skew:  # the timer was set before a sleep
-            self.at(due - process.skew, self._when_unblocked, process, self._fire, due)
+            self.at(due - process.skew, self._when_unblocked, process, self._fire_timer, due)
             return
         process.timer = None
         clock = self._clock(process)
@@ -353,7 +356,8 @@ class VirtualNetwork:
         """Sends a request. The sender gets exactly one result by the timeout: a reply or a failure."""
         if not process.running:
             return
-        then, expires = partial(self._result_arrives, process, send.send_id), self.now + send.timeout
+        then = partial(self._result_arrives, process, send.send_id)
+        expires = self.now + send.timeout
         request = _Request(process.address.peer_id, send.to.peer_id, send.message, then, expires, send.counted)
         if not has_port(send.to.host):  # as on the real host, it fails without a message
             self.at(self.now, request.finish, "unreachable")
@@ -378,11 +382,11 @@ class VirtualNetwork:
 
     def _result_arrives(self, process: _Process, send_id: int, result: AnyMessage | str) -> None:
         if process.running and self.now >= process.blocked_until and not process.waiting:
-            self._notify(process, send_id, result)
+            self._deliver_result(process, send_id, result)
         else:
-            self._when_unblocked(process, self._notify, send_id, result)
+            self._when_unblocked(process, self._deliver_result, send_id, result)
 
-    def _notify(self, process: _Process, send_id: int, result: AnyMessage | str) -> None:
+    def _deliver_result(self, process: _Process, send_id: int, result: AnyMessage | str) -> None:
         if isinstance(result, str):
             process.machine.failed(send_id, result, self._clock(process))
         else:
@@ -395,7 +399,8 @@ class VirtualNetwork:
         for latency in self._links.arrivals():
             if self._links.has_regions:
                 latency += self._links.distance(request.sender, request.to)
-            if (message := self._carried(request.sender, request.to, request.message)) is not None:
+            message = self._carry_over_link(request.sender, request.to, request.message)
+            if message is not None:
                 request.message = message
                 self.at(self.now + latency, self._arrive, request)
                 in_time |= self.now + latency < request.expires
@@ -416,7 +421,8 @@ class VirtualNetwork:
     def _handle_request(self, process: _Process, request: _Request) -> None:
         if self._traced:
             self._trace.append((self.now, request.to, type(request.message)))
-        clock, way_back = self._clock(process), self._links.latency()
+        clock = self._clock(process)
+        way_back = self._links.latency()
         reply = process.machine.receive(request.message, request.sender, clock)
         delay = self._run_effects(process)
         if delay is None:
@@ -424,10 +430,12 @@ class VirtualNetwork:
             return
         if request.to in self.tampers:
             reply = self.tampers[request.to](request.message, request.sender, reply)
-        if reply is not None and not delay:
-            self._reply(process, request, reply, clock, way_back)
-        elif reply is not None:
+        if reply is None:
+            return
+        if delay:
             self.at(self.now + delay, self._reply, process, request, reply, clock, way_back)
+        else:
+            self._reply(process, request, reply, clock, way_back)
 
     def _reply(self, process: _Process, request: _Request, reply: AnyMessage, clock: float, way_back: float) -> None:
         if not process.running:
@@ -435,12 +443,17 @@ class VirtualNetwork:
         self.messages += request.counted
         if self._watcher is not None:
             self._watcher.replied(request.to, request.sender, request.message, reply, clock)
-        if (carried := self._carried(request.to, request.sender, reply)) is not None:
+        carried = self._carry_over_link(request.to, request.sender, reply)
+        if carried is not None:
             self._finish_in(way_back, request, carried)
 
-    def _carried(self, sender: bytes, to: bytes, message: AnyMessage) -> AnyMessage | None:
+    def _carry_over_link(self, sender: bytes, to: bytes, message: AnyMessage) -> AnyMessage | None:
         """Returns a request or reply as it will arrive, or None if it is lost or blocked."""
-        carried = None if self._links.can_lose and self._links.lost(sender, to, self.now) else message
+        if self._links.can_lose and self._links.lost(sender, to, self.now):
+            return None
         for tap in self.taps:
-            carried = None if carried is None else tap(sender, to, carried)
-        return carried
+            tapped = tap(sender, to, message)
+            if tapped is None:
+                return None
+            message = tapped
+        return message

@@ -174,7 +174,7 @@ def test_against_a_curious_learner_a_peer_calls_only_its_selected_member():
 def curious_records(selections):
     """Returns the kinds of events of each peer, the times of the polls, and the number of counted messages."""
     cluster = Cluster("curious", selections=selections)
-    cluster.network._links._spread = 0.0  # otherwise the number of calls changes which latencies are drawn
+    cluster.network._links._latency_spread = 0.0  # otherwise the number of calls changes which latencies are drawn
     cluster.play()
     assert len(cluster.reports) == SIZE
     events = [[(type(one), getattr(one, "about", None), one.at) for one in cluster.events[i]] for i in range(SIZE)]

@@ -128,9 +128,11 @@ class HttpClient:
         self._local_host = local_host
         self._tls = tls
         self._proxy = proxy
+
         spare = spare_connections if clock is None else 0
         self._connections = ConnectionLimit(in_all=max_connections, to_one=to_one, apart=apart, spare=spare)
-        self._keep_alive, self._keep_all = keep_alive, keep_all and clock is not None
+        self._keep_alive = keep_alive
+        self._keep_all = keep_all and clock is not None
         self._gateways = gateways or {}
         self._names = HostNames()
         # Sessions with (True) and without keep-alive. Each is created at its first use, in the running loop.
@@ -185,11 +187,11 @@ class HttpClient:
     async def _exchange(
         self, key: SigningKey, to: Address, place: HostPort, body: bytes, traffic: "TrafficCount"
     ) -> bytes:
-        keep = self._keep_all or place in self._keep_alive
-        if keep not in self._sessions:
+        keeps_alive = self._keep_all or place in self._keep_alive
+        if keeps_alive not in self._sessions:
             idle = NEVER_SECONDS if self._keep_all else posting.IDLE_SECONDS
-            self._sessions[keep] = posting.open_session(
-                local_host=self._local_host, keep_alive=keep, idle_seconds=idle, resolver=self._names
+            self._sessions[keeps_alive] = posting.open_session(
+                local_host=self._local_host, keep_alive=keeps_alive, idle_seconds=idle, resolver=self._names
             )
         host = authority(to.host, to.port)
         signed = sign_request(
@@ -212,7 +214,7 @@ class HttpClient:
             body,
             longest=self._max_body,
             tls=self._tls,
-            session=self._sessions[keep],
+            session=self._sessions[keeps_alive],
             proxy=self._proxy,
         )
         try:
@@ -234,11 +236,11 @@ class HttpClient:
         traffic.bytes_received += len(answer.body)
         if answer.status == 200 and answer.fields["content-type"] == CONTENT_TYPE:
             return answer.body
-        raise self._refusal(
+        raise self._error_for_refusal(
             to, answer.status, answer.body, theirs=verified.created, detail=answer.fields.get(DETAIL, "")
         )
 
-    def _refusal(self, to: Address, status: int, reply: bytes, *, theirs: int, detail: str = "") -> Exception:
+    def _error_for_refusal(self, to: Address, status: int, reply: bytes, *, theirs: int, detail: str = "") -> Exception:
         text = reply[:80].decode("ascii", "replace")
         word, _, allowed = text.partition(" ") if _WORD.fullmatch(text) else ("unknown", "", "")
         if status == TOO_MANY:
@@ -247,11 +249,11 @@ class HttpClient:
             kind = PeerUnreachable if status == HTTPStatus.SERVICE_UNAVAILABLE else _FaultyResponse
             return kind(f"{format_address(to)} answered {status} {word}")
         if word == "clock_skew":
-            return ClockSkew(theirs=theirs, ours=self._clock(), allowed_seconds=_seconds(allowed))
+            return ClockSkew(theirs=theirs, ours=self._clock(), allowed_seconds=_parse_seconds(allowed))
         return Refused(word, status=status, explanation=detail)
 
 
-def _seconds(text: str) -> float:
+def _parse_seconds(text: str) -> float:
     try:
         return float(text)
     except ValueError:

@@ -82,7 +82,8 @@ class Listener:
         """Stops listening, gives clients ``SHUTDOWN_SECONDS`` to read their responses, and closes all connections."""
         if self._listener is None:
             return
-        listener, self._listener = self._listener, None
+        listener = self._listener
+        self._listener = None
         listener.close()
         for connection in [connection for waiting in self._arriving.values() for connection in waiting]:
             connection.hang_up()
@@ -123,11 +124,11 @@ class Listener:
     def gone(self, connection: Connection) -> None:
         """Stops counting a connection that has ended."""
         self._connections.pop(connection, None)
-        self._arrived(connection)
+        self._stop_awaiting_request(connection)
         if not self._connections:
             self._empty.set()
 
-    def _arrived(self, connection: Connection) -> None:
+    def _stop_awaiting_request(self, connection: Connection) -> None:
         """Stops counting a connection as waiting for a request: the request is complete or the connection ended."""
         waiting = self._arriving.get(connection.address, {})
         waiting.pop(connection, None)

@@ -93,10 +93,15 @@ class ConnectionLimit:
     """
 
     def __init__(self, *, in_all: int, to_one: int, apart: frozenset[HostPort] = frozenset(), spare: int = 0) -> None:
-        self._to_one, self._apart, self._spare = to_one, apart, spare
+        self._to_one = to_one
+        self._apart = apart
+        self._spare = spare
         self._to_a_host = max(in_all // 2, 1)
-        self._total, self._usual = _Limit(in_all + spare), _Limit(in_all)
+
+        self._total = _Limit(in_all + spare)
+        self._usual = _Limit(in_all)
         self._to_silent = _Limit(max(spare // 4, 1))  # the rest is for requests that become overdue
+
         self._queues: dict[HostPort, _Queue] = {}
         self._hosts: dict[str, _Host] = {}
         self._silent: dict[HostPort | str, None] = {}  # addresses and hosts; the oldest first
@@ -122,12 +127,12 @@ class ConnectionLimit:
         except OSError:
             raise
         except Exception:
-            self._answered(queue)
+            self._note_response(queue)
             raise
         else:
-            self._answered(queue)
+            self._note_response(queue)
         finally:
-            self._end(request, parties)
+            self._end_request(request, parties)
 
     def _new_queue(self, place: HostPort) -> _Queue:
         name = place[0]
@@ -159,10 +164,13 @@ class ConnectionLimit:
                 return
         for limit in limits:
             limit.used += 1
-        request.waits_for, request.holds = None, limits
+        request.waits_for = None
+        request.holds = limits
         if self._usual in limits:
             responses = queue.responses, queue.host.responses
-            request.timer = asyncio.get_running_loop().call_later(OVERDUE_SECONDS, self._overdue, request, *responses)
+            request.timer = asyncio.get_running_loop().call_later(
+                OVERDUE_SECONDS, self._move_to_spare, request, *responses
+            )
         if not request.granted.done():  # it can be cancelled already
             request.granted.set_result(None)
 
@@ -178,12 +186,13 @@ class ConnectionLimit:
             if request.waits_for is limit:
                 self._admit(request)
 
-    def _overdue(self, request: _Request, of_address: int, of_host: int) -> None:
+    def _move_to_spare(self, request: _Request, address_responses: int, host_responses: int) -> None:
         """Moves a request to a spare connection. The numbers are the responses that had arrived when it left."""
-        queue, host = request.queue, request.queue.host
-        if queue.responses == of_address:
+        queue = request.queue
+        host = queue.host
+        if queue.responses == address_responses:
             self._silent[queue.place] = None
-        if host.responses == of_host:
+        if host.responses == host_responses:
             self._silent[queue.place[0]] = None
             host.usual.most = _TO_A_SILENT_HOST
         while len(self._silent) > _KEPT_SILENT:
@@ -191,7 +200,7 @@ class ConnectionLimit:
         request.holds = queue.limit, self._total
         self._release((host.usual, self._usual))
 
-    def _answered(self, queue: _Queue) -> None:
+    def _note_response(self, queue: _Queue) -> None:
         host = queue.host
         queue.responses += 1
         host.responses += 1
@@ -204,7 +213,7 @@ class ConnectionLimit:
                 if request.waits_for in (host.to_silent, self._to_silent):
                     self._admit(request)
 
-    def _end(self, request: _Request, parties: bytes) -> None:
+    def _end_request(self, request: _Request, parties: bytes) -> None:
         queue = request.queue
         request.waits_for = None
         if request.timer is not None:

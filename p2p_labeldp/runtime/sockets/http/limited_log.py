@@ -19,17 +19,22 @@ class LimitedLog:
     """
 
     def __init__(self, write: Callable[[str], None], monotonic: Callable[[], float] = time.monotonic) -> None:
-        self._write, self._monotonic = write, monotonic
-        self._lines, self._same = Limiter(LINES, capacity=1), Limiter(SAME_LINE, capacity=_KEPT_LINES)
+        self._write = write
+        self._monotonic = monotonic
+        self._all_lines_limit = Limiter(LINES, capacity=1)
+        self._same_line_limit = Limiter(SAME_LINE, capacity=_KEPT_LINES)
         self._left_out = 0
 
     def say(self, text: str) -> None:
         """Writes a line if the limits allow it, with the number of other lines that were left out before it."""
-        line, now = printable(text), self._monotonic()
-        if self._same.charge(line.encode(), now):
+        line = printable(text)
+        now = self._monotonic()
+        if self._same_line_limit.charge(line.encode(), now):
             return
-        if self._lines.charge(b"", now):
+        if self._all_lines_limit.charge(b"", now):
             self._left_out += 1
             return
-        self._write(f"{line} (after {self._left_out:,} lines that were left out)" if self._left_out else line)
+        if self._left_out:
+            line = f"{line} (after {self._left_out:,} lines that were left out)"
+        self._write(line)
         self._left_out = 0

@@ -162,7 +162,8 @@ def _without_login(proxy: str) -> tuple[URL, dict[str, str]]:
 
 async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
     """Reads a response. Raises ``Unreadable`` for a repeated header field, or an encoded or too long body."""
-    fields, length = response.headers, response.content_length
+    fields = response.headers
+    length = response.content_length
     by_name = {name.lower(): value for name, value in fields.items()}
     if len(by_name) < len(fields) and (name := repeated_field(fields)) is not None:
         raise Unreadable(f"the field {name} is repeated")

@@ -140,7 +140,9 @@ class HttpServer(Listener):
         self.traffic = TrafficCount()
         self.refuses_first_release = False
         self.is_private: Callable[[bytes], bool] = lambda _body: False
-        self._warnings, self._notes = LimitedLog(_log.warning, monotonic), LimitedLog(_log.info, monotonic)
+        self._warnings = LimitedLog(_log.warning, monotonic)
+        self._notes = LimitedLog(_log.info, monotonic)
+
         self._key = key
         self._handler = handler
         self._clock = wall_clock
@@ -148,7 +150,9 @@ class HttpServer(Listener):
         self._max_body = max_body_bytes
         self._nonces = NonceCache(nonce_capacity, allowed_skew_seconds=allowed_skew_seconds)
         self._monotonic = monotonic
-        self._senders, self._everybody = Limiter(sender_rate), Limiter(total_rate, capacity=1)
+        self._senders = Limiter(sender_rate)
+        self._everybody = Limiter(total_rate, capacity=1)
+
         self._buffered = 0
         self._guests: dict[str, HttpServer] = {}  # servers that share this listener, by their field Host
         self._leave: Callable[[], object] = lambda: None
@@ -168,20 +172,22 @@ class HttpServer(Listener):
         try:
             self._charge(self._everybody, b"")
         except Unfit as unfit:
-            return self._refusal(None, unfit)
-        return self._refusal(None, Unfit(400, "malformed", "not HTTP, or its header is above the limits"))
+            return self._make_refusal(None, unfit)
+        return self._make_refusal(None, Unfit(400, "malformed", "not HTTP, or its header is above the limits"))
 
     async def _answer(self, request: web.BaseRequest) -> web.Response:
         """Handles a request whose header has arrived. Raises nothing."""
-        if (guest := self._guests.get(request.headers.get("host", ""))) is not None:
-            self._arrived(cast(Connection, request.protocol))
+        guest = self._guests.get(request.headers.get("host", ""))
+        if guest is not None:
+            self._stop_awaiting_request(cast(Connection, request.protocol))
             return await guest._answer(request)
-        body, who = b"", request.remote
+        body = b""
+        client = request.remote
         try:
             body = await self._receive(request)
-            self._arrived(cast(Connection, request.protocol))
+            self._stop_awaiting_request(cast(Connection, request.protocol))
             sender = self._verify(request, body)
-            who = f"{sender.peer_id.hex()[:SHORT_ID]} at {who}"
+            client = f"{sender.peer_id.hex()[:SHORT_ID]} at {client}"
             self.traffic.messages_received += 1
             self.traffic.bytes_received += len(body)
             reply = self._handler(sender.peer_id, body)
@@ -190,16 +196,19 @@ class HttpServer(Listener):
             if len(reply) > MAX_BODY_BYTES:
                 raise ValueError(f"reply of {len(reply)} bytes; at most {MAX_BODY_BYTES} can be sent")
         except Unfit as unfit:
-            return self._refusal(request, unfit, counted=not self.is_private(body))
+            return self._make_refusal(request, unfit, counted=not self.is_private(body))
         except ProtocolError as error:
-            malformed, private = isinstance(error, MalformedMessage), self.is_private(body)
-            if not private:  # anyone can send a request that does not verify, so that is no warning
-                (self._warnings if malformed else self._notes).say(f"refused a request of {who}: {cause(error)}")
-            refusal = Unfit(*_refusal_for(error), str(error) if malformed else "")
-            return self._refusal(request, refusal, counted=not private)
+            is_malformed = isinstance(error, MalformedMessage)
+            is_private = self.is_private(body)
+            if not is_private:
+                # Anyone can send a request that does not verify, so that is no warning.
+                log = self._warnings if is_malformed else self._notes
+                log.say(f"refused a request of {client}: {cause(error)}")
+            refusal = Unfit(*_refusal_for(error), str(error) if is_malformed else "")
+            return self._make_refusal(request, refusal, counted=not is_private)
         except Exception:
             _log.exception("the handler failed on a request from %s", request.remote)
-            return self._refusal(request, Unfit(500, "failed"))
+            return self._make_refusal(request, Unfit(500, "failed"))
         signed = sign_response(
             self._key,
             status=200,
@@ -209,7 +218,7 @@ class HttpServer(Listener):
             request_signature=sender.signature,
             now=self._clock(),
         )
-        return self._response(200, reply, signed, getattr(reply, "detail", ""))
+        return self._make_response(200, reply, signed, getattr(reply, "detail", ""))
 
     async def _receive(self, request: web.BaseRequest) -> bytes:
         """Reads the body, after checking everything that the header shows."""
@@ -217,7 +226,7 @@ class HttpServer(Listener):
         self._charge(self._everybody, b"")
         if (repeated := repeated_field(fields)) is not None:
             raise Unfit(400, "malformed", f"the field {repeated} is repeated")
-        if _target(request)[1] != ROUTE:  # a query is not allowed: the signature does not cover it
+        if _authority_and_path(request)[1] != ROUTE:  # a query is not allowed: the signature does not cover it
             raise Unfit(404, "path")
         if request.method != "POST":
             raise Unfit(405, "method")
@@ -252,7 +261,7 @@ class HttpServer(Listener):
     def _verify(self, request: web.BaseRequest, body: bytes) -> VerifiedRequest:
         """Checks a complete request's signature, time and nonce, and its sender's rate limit. Returns the sender."""
         now = self._clock()
-        host, path = _target(request)
+        host, path = _authority_and_path(request)
         sender = verify_request(
             request.headers,
             method=request.method,
@@ -269,9 +278,11 @@ class HttpServer(Listener):
             raise Unfit(403, "this_peer_is_too_old_please_upgrade_it")  # that version prints this word for its user
         return sender
 
-    def _refusal(self, request: web.BaseRequest | None, unfit: Unfit, *, counted: bool = True) -> web.Response:
+    def _make_refusal(self, request: web.BaseRequest | None, unfit: Unfit, *, counted: bool = True) -> web.Response:
         """Returns a signed refusal. It closes the connection, since the rest of the request may still arrive."""
-        status, body, now = unfit.status, unfit.word.encode(), self._clock()
+        status = unfit.status
+        body = unfit.word.encode()
+        now = self._clock()
         try:
             if request is None:
                 raise AuthenticationFailed("no request")
@@ -290,11 +301,11 @@ class HttpServer(Listener):
             signed["retry-after"] = unfit.word.rpartition(" ")[2]  # for clients that know HTTP but not our words
         if status == 405:
             signed["allow"] = "POST"
-        response = self._response(status, body if counted else Uncounted(body), signed, unfit.detail)
+        response = self._make_response(status, body if counted else Uncounted(body), signed, unfit.detail)
         response.force_close()
         return response
 
-    def _response(self, status: int, body: bytes, signed: dict[str, str], detail: str) -> web.Response:
+    def _make_response(self, status: int, body: bytes, signed: dict[str, str], detail: str) -> web.Response:
         if detail:
             signed[DETAIL] = printable(detail).encode("ascii", "replace").decode()
         if not isinstance(body, Uncounted):
@@ -308,7 +319,7 @@ class HttpServer(Listener):
             raise Unfit(TOO_MANY, f"too_many {math.ceil(wait)}")
 
 
-def _target(request: web.BaseRequest) -> tuple[str, str]:
+def _authority_and_path(request: web.BaseRequest) -> tuple[str, str]:
     """Returns the authority and the path that a request is for (RFC 9112, section 3.2).
 
     If the request line has an absolute URL, as in requests to a proxy, its host overrides the Host header.

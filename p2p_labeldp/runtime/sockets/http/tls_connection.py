@@ -24,7 +24,8 @@ class Secured(asyncio.Protocol):
 
     def __init__(self, inner: asyncio.Protocol, tls: ssl.SSLContext) -> None:
         self._inner = inner
-        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._incoming = ssl.MemoryBIO()
+        self._outgoing = ssl.MemoryBIO()
         self._tls = tls.wrap_bio(self._incoming, self._outgoing, server_side=True)
         self._handshake_done = False
 
@@ -56,25 +57,25 @@ class Secured(asyncio.Protocol):
         except ssl.SSLWantReadError:
             pass
         except ssl.SSLError:
-            self._send()  # an alert with the reason, if TLS has one
+            self._flush_outgoing()  # an alert with the reason, if TLS has one
             self._plain.close()
-        self._send()
+        self._flush_outgoing()
 
     def write(self, data: bytes) -> None:
         """Encrypts and sends ``data``. Before the handshake nothing can be sent."""
         if self._handshake_done:
             self._tls.write(data)
-            self._send()
+            self._flush_outgoing()
 
     def close(self) -> None:
         """Tells the client that nothing follows, and closes the connection when everything is sent."""
         if self._handshake_done:
             with suppress(ssl.SSLError):  # raised because the client has not closed its side yet
                 self._tls.unwrap()
-            self._send()
+            self._flush_outgoing()
         self._plain.close()
 
-    def _send(self) -> None:
+    def _flush_outgoing(self) -> None:
         if self._outgoing.pending and not self._plain.is_closing():
             self._plain.write(self._outgoing.read())
 
