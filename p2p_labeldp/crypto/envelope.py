@@ -44,7 +44,7 @@ class Signed:
 
 def sign(key: SigningKey, kind: str, payload: bytes) -> bytes:
     """Returns ``payload`` in a signed envelope, which adds ``OVERHEAD_BYTES`` to its length."""
-    return b"".join((b"\x01", key.public, key.sign(_prefix(kind) + payload), payload))
+    return b"".join((b"\x01", key.public, key.sign(_signing_prefix(kind) + payload), payload))
 
 
 def open(data: bytes, kind: str, *, max_bytes: int = MAX_ENVELOPE_BYTES) -> Signed:
@@ -63,13 +63,17 @@ def open(data: bytes, kind: str, *, max_bytes: int = MAX_ENVELOPE_BYTES) -> Sign
         raise MalformedMessage(f"envelope of {len(data)} bytes; at least {OVERHEAD_BYTES} are needed")
     if data[0] != VERSION:
         raise MalformedMessage(f"envelope of version {data[0]}; only {VERSION} is supported")
-    public, payload = data[1:_SIGNATURE_AT], data[OVERHEAD_BYTES:]
-    prefix = _prefix(kind)
+
+    public = data[1:_SIGNATURE_AT]
+    signature = data[_SIGNATURE_AT:OVERHEAD_BYTES]
+    payload = data[OVERHEAD_BYTES:]
+    prefix = _signing_prefix(kind)
     digest = hashlib.sha256(prefix + data).digest()
     signer = _verified.get(digest)
     if signer is None:
-        verify(public, data[_SIGNATURE_AT:OVERHEAD_BYTES], prefix + payload)
-        signer = _verified[digest] = peer_id(public)
+        verify(public, signature, prefix + payload)
+        signer = peer_id(public)
+        _verified[digest] = signer
         if len(_verified) > KEPT_VERIFICATIONS:
             _verified.popitem(last=False)
     else:
@@ -78,7 +82,7 @@ def open(data: bytes, kind: str, *, max_bytes: int = MAX_ENVELOPE_BYTES) -> Sign
 
 
 @lru_cache(maxsize=64)
-def _prefix(kind: str) -> bytes:
+def _signing_prefix(kind: str) -> bytes:
     name = kind.encode()
     assert 0 < len(name) < 256  # kinds are constants of the protocol
     return _DOMAIN + bytes([len(name)]) + name

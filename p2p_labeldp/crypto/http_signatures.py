@@ -154,7 +154,7 @@ def sign_request(
     """
     assert len(nonce) == NONCE_BYTES
     created = int(now)
-    fields = _fields(content_type, body, recipient)
+    fields = _make_common_fields(content_type, body, recipient)
     values = (method, authority, path, *fields.values())
     params = f'{_REQUEST_LIST};created={created};expires={created + VALIDITY_SECONDS};nonce="{nonce.hex()}"'
     return _sign(key, fields, REQUEST_COMPONENTS, values, params)
@@ -174,7 +174,7 @@ def sign_response(
 
     The signature covers ``request_signature``, the request's ``Signature`` field, and so fits only that request.
     """
-    fields = _fields(content_type, body, recipient)
+    fields = _make_common_fields(content_type, body, recipient)
     values = (str(status), *fields.values(), request_signature[_VALUE_AT:])
     params = f"{_RESPONSE_LIST};created={int(now)}"
     return _sign(key, fields, RESPONSE_COMPONENTS, values, params)
@@ -208,16 +208,19 @@ def verify_request(
         ClockSkew: The signature is valid, but the time is not accepted.
         AuthenticationFailed: The signature is invalid, or the request is not signed in the supported format.
     """
-    claim, public, signature = _claim(headers)
-    params, created, expires, nonce = claim[1], int(claim[2]), int(claim[3]), bytes.fromhex(claim[4])
+    claim, public, signature = _parse_request_claim(headers)
+    params = claim[1]
+    created = int(claim[2])
+    expires = int(claim[3])
+    nonce = bytes.fromhex(claim[4])
     if not 0 < expires - created <= VALIDITY_SECONDS:
         raise AuthenticationFailed(
             f"the signature is valid for {expires - created} s; 1 to {VALIDITY_SECONDS} are accepted"
         )
-    digest, content_type, to = _common(headers, body, recipient)
+    digest, content_type, recipient_field = _check_common_fields(headers, body, recipient)
 
     def check(host: str) -> None:
-        values = (method, host, path, digest, content_type, to)
+        values = (method, host, path, digest, content_type, recipient_field)
         verify(public, signature, signature_base(REQUEST_COMPONENTS, values, params))
 
     try:
@@ -257,15 +260,16 @@ def verify_response(
         AuthenticationFailed: The signature is invalid, the response is not signed in the supported format, or it has
             another sender, recipient or request.
     """
-    claim = _match(headers, "signature-input", _RESPONSE_INPUT)
-    public, signature = bytes.fromhex(claim[3]), _signature(headers)
+    claim = _match_field(headers, "signature-input", _RESPONSE_INPUT)
+    public = bytes.fromhex(claim[3])
+    signature = _parse_signature(headers)
     signer = peer_id(public)
     if signer != sender:
         raise AuthenticationFailed(
             f"the response is signed by {signer.hex()}, but the request was sent to {sender.hex()}"
         )
-    digest, content_type, to = _common(headers, body, recipient)
-    values = (str(status), digest, content_type, to, request_signature[_VALUE_AT:])
+    digest, content_type, recipient_field = _check_common_fields(headers, body, recipient)
+    values = (str(status), digest, content_type, recipient_field, request_signature[_VALUE_AT:])
     verify(public, signature, signature_base(RESPONSE_COMPONENTS, values, claim[1]))
     return VerifiedResponse(public=public, peer_id=signer, created=int(claim[2]))
 
@@ -276,10 +280,10 @@ def claimed_sender(headers: Mapping[str, str]) -> bytes:
     Raises:
         AuthenticationFailed: The request has no signature in the supported format.
     """
-    return peer_id(_claim(headers)[1])
+    return peer_id(_parse_request_claim(headers)[1])
 
 
-def _fields(content_type: str, body: bytes, recipient: bytes) -> dict[str, str]:
+def _make_common_fields(content_type: str, body: bytes, recipient: bytes) -> dict[str, str]:
     """Returns the header fields that requests and responses share, in the order in which they are signed."""
     assert len(recipient) == ID_BYTES
     return {"content-digest": content_digest(body), "content-type": content_type, "p2p-recipient": recipient.hex()}
@@ -295,29 +299,30 @@ def _sign(
     return fields
 
 
-def _claim(headers: Mapping[str, str]) -> tuple[re.Match[str], bytes, bytes]:
+def _parse_request_claim(headers: Mapping[str, str]) -> tuple[re.Match[str], bytes, bytes]:
     """Returns the match of the request's ``Signature-Input``, the public key and the signature."""
-    claim = _match(headers, "signature-input", _REQUEST_INPUT)
-    return claim, bytes.fromhex(claim[5]), _signature(headers)
+    claim = _match_field(headers, "signature-input", _REQUEST_INPUT)
+    return claim, bytes.fromhex(claim[5]), _parse_signature(headers)
 
 
-def _signature(headers: Mapping[str, str]) -> bytes:
-    return base64.b64decode(_match(headers, "signature", _SIGNATURE)[1])
+def _parse_signature(headers: Mapping[str, str]) -> bytes:
+    return base64.b64decode(_match_field(headers, "signature", _SIGNATURE)[1])
 
 
-def _common(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[str, str, str]:
+def _check_common_fields(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[str, str, str]:
     """Returns the values of the fields that requests and responses share, after checking digest and recipient."""
-    to, digest = headers.get("p2p-recipient", ""), headers.get("content-digest", "")
-    if to != recipient.hex():
-        raise AuthenticationFailed(f"message for {to[:64]!r}, but the receiver's id is {recipient.hex()}")
+    recipient_field = headers.get("p2p-recipient", "")
+    digest = headers.get("content-digest", "")
+    if recipient_field != recipient.hex():
+        raise AuthenticationFailed(f"message for {recipient_field[:64]!r}, but the receiver's id is {recipient.hex()}")
     if digest != content_digest(body):
         raise AuthenticationFailed(f"content-digest {digest[:80]!r} does not match the body")
     if "content-type" not in headers:
         raise AuthenticationFailed("no content-type")
-    return digest, headers["content-type"], to
+    return digest, headers["content-type"], recipient_field
 
 
-def _match(headers: Mapping[str, str], field: str, form: re.Pattern[str]) -> re.Match[str]:
+def _match_field(headers: Mapping[str, str], field: str, form: re.Pattern[str]) -> re.Match[str]:
     """Parses a signature header. It must be there, in the one supported form."""
     value = headers.get(field, "")
     match = form.fullmatch(value)

@@ -34,10 +34,10 @@ class NonceCache:
             raise ConfigurationError(f"{capacity} given; at least 1 is needed", field="nonce capacity")
         self._capacity = capacity
         self._kept_seconds = VALIDITY_SECONDS + 2 * allowed_skew_seconds
-        self._seen: OrderedDict[bytes, float] = OrderedDict()  # public key and nonce -> arrival time
+        self._accepted_at: OrderedDict[bytes, float] = OrderedDict()  # public key and nonce -> arrival time
 
     def __len__(self) -> int:
-        return len(self._seen)
+        return len(self._accepted_at)
 
     def accept(self, public: bytes, nonce: bytes, *, now: float) -> None:
         """Records a request's nonce, or rejects the request as a replay.
@@ -49,12 +49,13 @@ class NonceCache:
             ReplayedMessage: This sender has used the nonce before.
             NonceCacheFull: The nonce is new, but there is no room for it.
         """
-        seen, horizon = self._seen, now - self._kept_seconds
-        while seen and next(iter(seen.values())) < horizon:
-            seen.popitem(last=False)
+        accepted_at = self._accepted_at
+        horizon = now - self._kept_seconds
+        while accepted_at and next(iter(accepted_at.values())) < horizon:
+            accepted_at.popitem(last=False)
         key = public + nonce
-        if key in seen:
+        if key in accepted_at:
             raise ReplayedMessage("nonce seen before")
-        if len(seen) >= self._capacity:
+        if len(accepted_at) >= self._capacity:
             raise NonceCacheFull("too many requests")
-        seen[key] = now
+        accepted_at[key] = now

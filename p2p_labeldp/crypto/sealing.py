@@ -76,7 +76,7 @@ def seal(public: bytes, plaintext: bytes | bytearray, *, info: bytes) -> bytes:
         MalformedMessage: ``public`` is not an X25519 key, or has low order and so gives an all-zero secret.
     """
     try:
-        return _SUITE.encrypt(plaintext, _parsed(public), info)
+        return _SUITE.encrypt(plaintext, _parse_public_key(public), info)
     except ValueError as error:
         raise MalformedMessage(f"not a usable X25519 public key: {public[:PUBLIC_BYTES].hex()}") from error
 
@@ -88,5 +88,5 @@ def check_public(public: bytes) -> None:
 
 
 @lru_cache(maxsize=KEPT_PUBLIC_KEYS)
-def _parsed(public: bytes) -> X25519PublicKey:
+def _parse_public_key(public: bytes) -> X25519PublicKey:
     return X25519PublicKey.from_public_bytes(public)

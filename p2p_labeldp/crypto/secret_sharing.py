@@ -43,7 +43,7 @@ def split(secret: bytes, *, holders: int, threshold: int, randomness: bytes) -> 
         )
     number = int.from_bytes(secret, "big")
     digits = [number // PRIME**place % PRIME for place in range(DIGITS)]
-    drawn = _uniform(randomness, (threshold - 1) * DIGITS).reshape(-1, DIGITS)
+    drawn = _uniform_below_prime(randomness, (threshold - 1) * DIGITS).reshape(-1, DIGITS)
     values = evaluate(np.vstack([np.array(digits), drawn]), holders=holders).astype("<u2").tobytes()
     return [values[start : start + SHARE_BYTES] for start in range(0, len(values), SHARE_BYTES)]
 
@@ -61,14 +61,14 @@ def join(shares: Mapping[int, bytes]) -> bytes:
         MalformedMessage: The shares combine to a number that does not fit into 32 bytes.
     """
     values = np.frombuffer(b"".join(shares.values()), dtype="<u2").reshape(len(shares), DIGITS)
-    digits = (_weights(tuple(shares)) @ values % PRIME).tolist()
+    digits = (_lagrange_coefficients(tuple(shares)) @ values % PRIME).tolist()
     secret: int = sum(digit * PRIME**place for place, digit in enumerate(digits))
     if secret >> 8 * SECRET_BYTES:
         raise MalformedMessage("the shares do not belong to one secret")
     return secret.to_bytes(SECRET_BYTES, "big")
 
 
-def _uniform(randomness: bytes, count: int) -> Numbers:
+def _uniform_below_prime(randomness: bytes, count: int) -> Numbers:
     """Returns ``count`` uniform numbers below the prime. It draws over twice as many 16-bit numbers, which is enough
     because only 1 in 4,369 is too large and is rejected."""
     stream = hashlib.shake_256(b"p2p-labeldp shares" + randomness).digest(4 * count + 64)
@@ -79,20 +79,22 @@ def _uniform(randomness: bytes, count: int) -> Numbers:
 @lru_cache(maxsize=4)
 def _powers(holders: int, count: int) -> Numbers:
     """Returns x^0, x^1, ... for each position x, shape (holders, count)."""
-    positions, powers = np.arange(1, holders + 1), np.ones((holders, count), dtype=np.int64)
+    positions = np.arange(1, holders + 1)
+    powers = np.ones((holders, count), dtype=np.int64)
     for exponent in range(1, count):
         powers[:, exponent] = powers[:, exponent - 1] * positions % PRIME
     return powers
 
 
 @lru_cache(maxsize=KEPT_WEIGHTS)
-def _weights(positions: tuple[int, ...]) -> Numbers:
+def _lagrange_coefficients(positions: tuple[int, ...]) -> Numbers:
     """Returns the Lagrange coefficients at 0, by which the shares at ``positions`` combine to the secret."""
-    weights = []
+    coefficients = []
     for x in positions:
         numerator = denominator = 1
         for other in positions:
             if other != x:
-                numerator, denominator = numerator * other % PRIME, denominator * (other - x) % PRIME
-        weights.append(numerator * pow(denominator, -1, PRIME) % PRIME)
-    return np.array(weights, dtype=np.int64)
+                numerator = numerator * other % PRIME
+                denominator = denominator * (other - x) % PRIME
+        coefficients.append(numerator * pow(denominator, -1, PRIME) % PRIME)
+    return np.array(coefficients, dtype=np.int64)
