@@ -51,7 +51,8 @@ from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
 from p2p_labeldp.randomness import keyed_stream
 
 WORDS_PER_PEER = 4
-FLIP_WORD, MATE_WORD = 0, 1
+FLIP_WORD = 0
+MATE_WORD = 1
 SAMPLING_WORD = 0
 MAX_SEED = 2**64 - 1
 PEERS_A_BLOCK = 256  # peers whose words are drawn together
@@ -327,7 +328,9 @@ class ShareWords:
     """
 
     def __init__(self, seed: int | None, round_number: int = 0, first: int = 0) -> None:
-        self._seed, self._round, self._first = seed, round_number, first
+        self._seed = seed
+        self._round = round_number
+        self._first = first
 
     def of(self, start: int, count: int, width: int) -> npt.NDArray[np.uint64]:
         """Returns ``width`` words for each of the peers ``start`` to ``start + count - 1``, shape (count, width)."""

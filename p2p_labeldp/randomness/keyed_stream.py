@@ -40,10 +40,11 @@ class _BitGen(ctypes.Structure):
     )
 
 
-def _capsule(struct_: _BitGen) -> Any:
-    new = ctypes.pythonapi.PyCapsule_New
-    new.restype, new.argtypes = ctypes.py_object, (ctypes.c_void_p, ctypes.c_char_p, ctypes.c_void_p)
-    return new(ctypes.addressof(struct_), _NAME, None)
+def _wrap_in_capsule(struct_: _BitGen) -> Any:
+    new_capsule = ctypes.pythonapi.PyCapsule_New
+    new_capsule.restype = ctypes.py_object
+    new_capsule.argtypes = (ctypes.c_void_p, ctypes.c_char_p, ctypes.c_void_p)
+    return new_capsule(ctypes.addressof(struct_), _NAME, None)
 
 
 class _KeyedBits:
@@ -62,7 +63,7 @@ class _KeyedBits:
             _Real(lambda _: (self.word() >> 11) * 2.0**-53),
             _Word(lambda _: self.word()),
         )
-        self.capsule = _capsule(self._struct)
+        self.capsule = _wrap_in_capsule(self._struct)
 
     def word(self) -> int:
         """Returns the next 64 random bits of the SHAKE-256 stream, which serves single draws."""
