@@ -45,7 +45,8 @@ def draw(scale: Fraction, rng: random.Random) -> int:
         scale: Scale of the noise, in counts.
         rng: ``random.SystemRandom()`` in a deployment. A seeded generator gives no privacy.
     """
-    width, step = scale.numerator, scale.denominator
+    width = scale.numerator
+    step = scale.denominator
     while True:
         remainder = rng.randrange(width)
         if not _bernoulli_exp(remainder, width, rng):
@@ -53,10 +54,10 @@ def draw(scale: Fraction, rng: random.Random) -> int:
         runs = 0
         while _bernoulli_exp(1, 1, rng):
             runs += 1
-        size = (remainder + width * runs) // step
-        negative = rng.getrandbits(1)
-        if not (negative and size == 0):
-            return -size if negative else size
+        magnitude = (remainder + width * runs) // step
+        is_negative = rng.getrandbits(1)
+        if not (is_negative and magnitude == 0):
+            return -magnitude if is_negative else magnitude
 
 
 def _bernoulli_exp(numerator: int, denominator: int, rng: random.Random) -> bool:

@@ -16,9 +16,11 @@ from p2p_labeldp import mechanisms
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.remedies import with_options
 
-RESAMPLING, OWN = "resampling", "own"
+RESAMPLING = "resampling"
+OWN = "own"
 CLAIMED = "claimed by {}, not proved"
-NOISY, ONE_LABEL = "noisy labels", "differ in one label"
+NOISY = "noisy labels"
+ONE_LABEL = "differ in one label"
 MethodCode = Literal["exact", "bound", "local", "own_noise", "encryption", "trusted", "unchanged", "claimed"]
 """What an epsilon rests on. Programs decide by this code, because the words of a method are for readers."""
 

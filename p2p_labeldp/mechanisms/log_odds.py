@@ -18,7 +18,8 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import check_number
 
-MIN_EPSILON, MAX_EPSILON = 1e-6, 1e5
+MIN_EPSILON = 1e-6
+MAX_EPSILON = 1e5
 """Range of epsilon in which the mechanisms' constants are tested against 50-digit arithmetic."""
 
 MAX_EXPONENT = 700.0

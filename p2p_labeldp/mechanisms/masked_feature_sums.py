@@ -22,7 +22,8 @@ from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.mechanisms.noise_shares import check_gaussian_sum, gaussian_noise
 from p2p_labeldp.randomness import ShareWords
 
-GRID, INTERCEPT = 1024, 205
+GRID = 1024
+INTERCEPT = 205
 MAX_NUMBERS = 10**6
 
 Integers = npt.NDArray[np.int64]

@@ -110,7 +110,8 @@ class Polya(ExactDistribution):
             raise ConfigurationError(f"{float(scale):g} given; it must be at most {MAX_SCALE}", field="noise_scale")
         if shares < 1:
             raise ConfigurationError(f"{shares} given; at least 1 is needed", field="shares")
-        self._scale, self._shares = scale, shares
+        self._scale = scale
+        self._shares = shares
         super().__init__(bits)
 
     def _probabilities(self, context: Context) -> Iterator[Decimal]:
@@ -147,10 +148,12 @@ class DiscreteGaussian(ExactDistribution):
 
     def _weights(self, context: Context) -> Iterator[Decimal]:
         ratio = context.exp(context.divide(Decimal(-1), Decimal(2 * self._variance)))
-        weight, growth = Decimal(1), context.multiply(ratio, ratio)
+        weight = Decimal(1)
+        growth = context.multiply(ratio, ratio)
         yield weight
         while True:
-            weight, ratio = context.multiply(weight, ratio), context.multiply(ratio, growth)
+            weight = context.multiply(weight, ratio)
+            ratio = context.multiply(ratio, growth)
             yield from (weight, weight)
 
 
@@ -159,13 +162,14 @@ _gaussian = lru_cache(maxsize=16)(DiscreteGaussian)
 
 def gaussian_noise(variance: int, words: ShareWords, *, members: int, length: int) -> npt.NDArray[np.int64]:
     """Returns the sum of the discrete Gaussian shares of the first ``members`` peers, shape (length,)."""
-    total, step = np.zeros(length, dtype=np.int64), max(1, WORDS_AT_ONCE // length)
+    total = np.zeros(length, dtype=np.int64)
+    peers_per_block = max(1, WORDS_AT_ONCE // length)
 
     def further(start: int, at: int) -> Iterator[int]:
         return words.further(start + at // length, at % length)
 
-    for start in range(0, members, step):
-        block = words.of(start, min(step, members - start), length)
+    for start in range(0, members, peers_per_block):
+        block = words.of(start, min(peers_per_block, members - start), length)
         total += _gaussian(variance).draw(block, partial(further, start)).sum(axis=0)
     return total
 

@@ -22,7 +22,8 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.interface import Labels, Words
 
 WORDS = 1 << 64
-MIN_CLASSES, MAX_CLASSES = 2, 256
+MIN_CLASSES = 2
+MAX_CLASSES = 256
 
 
 def check_classes(num_classes: int) -> int:
@@ -39,7 +40,8 @@ def largest_flip(num_classes: int = 2) -> float:
 
     Above it, the true label would be the least likely output.
     """
-    return (check_classes(num_classes) - 1) / num_classes
+    other_labels = check_classes(num_classes) - 1
+    return other_labels / num_classes
 
 
 def check_flip_probability(flip_probability: float, num_classes: int = 2) -> float:
@@ -58,10 +60,11 @@ def flip_threshold(flip_probability: float, num_classes: int = 2) -> int:
 
     It is the smallest multiple of ``num_classes`` - 1 that is at least ``flip_probability`` * 2^64, computed exactly.
     """
-    numerator, denominator = check_flip_probability(flip_probability, num_classes).as_integer_ratio()
-    others = num_classes - 1
-    width = -(-numerator * WORDS // (denominator * others))
-    return width * others
+    probability = check_flip_probability(flip_probability, num_classes)
+    numerator, denominator = probability.as_integer_ratio()
+    other_labels = num_classes - 1
+    words_per_label = -(-numerator * WORDS // (denominator * other_labels))  # rounds up
+    return words_per_label * other_labels
 
 
 def flip(label: int, word: int, threshold: int, num_classes: int = 2) -> int:
@@ -79,8 +82,9 @@ def flip(label: int, word: int, threshold: int, num_classes: int = 2) -> int:
         raise ConfigurationError(f"{label} given; it must be from 0 to {num_classes - 1}", field="label")
     if word >= threshold:
         return label
-    other = word // (threshold // (num_classes - 1))
-    return other + (other >= label)
+    words_per_label = threshold // (num_classes - 1)
+    other_label = word // words_per_label
+    return other_label + (other_label >= label)  # skips the true label, without a branch that depends on it
 
 
 def flip_all(labels: Labels, words: Words, threshold: int, num_classes: int = 2) -> Labels:
@@ -92,12 +96,13 @@ def flip_all(labels: Labels, words: Words, threshold: int, num_classes: int = 2)
     """
     if threshold == 0:
         return labels.copy()
-    flips = words < np.uint64(threshold)
+    is_flipped = words < np.uint64(threshold)
     if num_classes == 2:
-        return labels ^ flips.astype(labels.dtype)
-    other = (words // np.uint64(threshold // (num_classes - 1))).astype(np.int64)
-    other += other >= labels
-    return np.where(flips, other, labels).astype(labels.dtype)
+        return labels ^ is_flipped.astype(labels.dtype)
+    words_per_label = np.uint64(threshold // (num_classes - 1))
+    other_labels = (words // words_per_label).astype(np.int64)
+    other_labels += other_labels >= labels  # skips the true label
+    return np.where(is_flipped, other_labels, labels).astype(labels.dtype)
 
 
 def local_epsilon(flip_probability: float, num_classes: int = 2) -> float:
@@ -105,7 +110,8 @@ def local_epsilon(flip_probability: float, num_classes: int = 2) -> float:
 
     Epsilon is infinite at f = 0 and zero at f = (K - 1)/K.
     """
-    f = check_flip_probability(flip_probability, num_classes)
-    if f == 0:
+    probability = check_flip_probability(flip_probability, num_classes)
+    if probability == 0:
         return math.inf
-    return max(0.0, math.log1p(-f) - math.log(f) + math.log(num_classes - 1))
+    epsilon = math.log1p(-probability) - math.log(probability) + math.log(num_classes - 1)
+    return max(0.0, epsilon)

@@ -74,17 +74,19 @@ class Redraw:
         check_classes(len(self.distribution))
         if min(self.distribution) < 0 or sum(self.distribution) != 1:
             raise ConfigurationError("the probabilities must be at least 0 and sum to 1", field="distribution")
-        redrawn = Fraction(self.redraw_probability) * WORDS
-        outputs, last, end = [], [], 0
+        redrawn_words = Fraction(self.redraw_probability) * WORDS
+        outputs = []
+        last_words = []
+        end = 0
         for label, probability in enumerate(self.distribution):
-            width = math.ceil(redrawn * probability)
+            width = math.ceil(redrawn_words * probability)
             if width and end < WORDS:
                 end = min(WORDS, end + width)
                 outputs.append(label)
-                last.append(end - 1)
+                last_words.append(end - 1)
         # Words above the last threshold keep the label. If rounding leaves none, the output is independent of it.
         object.__setattr__(self, "_outputs", np.array(outputs, dtype=np.int64))
-        object.__setattr__(self, "_last", np.array(last, dtype=np.uint64))
+        object.__setattr__(self, "_last", np.array(last_words, dtype=np.uint64))
 
     @property
     def num_classes(self) -> int:

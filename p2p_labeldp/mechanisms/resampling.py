@@ -32,7 +32,7 @@ def mate_index(word: int, size: int) -> int:
     """
     if not 1 <= size < MAX_SIZE:
         raise ConfigurationError(f"{size} given; it must be from 1 to 2^32 - 1", field="cluster size")
-    return word * size >> 64
+    return (word * size) >> 64
 
 
 def mate_indices(words: Words, sizes: int | npt.NDArray[np.integer[Any]]) -> Words:
@@ -42,10 +42,12 @@ def mate_indices(words: Words, sizes: int | npt.NDArray[np.integer[Any]]) -> Wor
         words: One uniformly random uint64 for each peer, in any shape. The indices have the same shape.
         sizes: Cluster size: one for all peers, or one for each.
     """
-    factor = np.asarray(sizes).astype(np.uint64)
-    half = np.uint64(32)
-    low = (words & np.uint64(0xFFFFFFFF)) * factor  # below 2^64, since size < 2^32
-    indices: Words = ((words >> half) * factor + (low >> half)) >> half
+    # NumPy has no integers of 128 bits, so each half of a word is multiplied separately.
+    factors = np.asarray(sizes).astype(np.uint64)
+    half_bits = np.uint64(32)
+    low_products = (words & np.uint64(0xFFFFFFFF)) * factors  # below 2^64, since size < 2^32
+    high_products = (words >> half_bits) * factors
+    indices: Words = (high_products + (low_products >> half_bits)) >> half_bits
     return indices
 
 

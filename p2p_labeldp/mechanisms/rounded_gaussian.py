@@ -71,11 +71,13 @@ class RoundedGaussian:
         self.reach = 27 * self.scale // 2
         self.area = Fraction(49431, 10**7) * self.scale + Fraction(1, 100)  # slightly more than the layers need
         widths, floors, sure = self._layers()
-        self.widths, self.sure = np.array(widths, dtype=np.uint64), np.array(sure, dtype=np.uint64)
+        self.widths = np.array(widths, dtype=np.uint64)
+        self.sure = np.array(sure, dtype=np.uint64)
         self.floors = np.array([float(floor) for floor in floors])
         self._position_bits = np.uint64(64 - self.reach.bit_length())  # x * width then fits 64 bits
         self._position_mask = np.uint64((1 << int(self._position_bits)) - 1)
-        self._signed_widths, self._signed_sure = np.tile(self.widths, 2), np.tile(self.sure, 2)
+        self._signed_widths = np.tile(self.widths, 2)
+        self._signed_sure = np.tile(self.sure, 2)
 
     def draw(self, count: int, words: Callable[[int], Words]) -> Integers:
         """Draws ``count`` independent Gaussian values, each rounded down to an integer.
@@ -88,16 +90,18 @@ class RoundedGaussian:
 
     def _draw(self, count: int, words: Callable[[int], Words]) -> Integers:
         drawn = np.empty(count, dtype=np.int64)
-        indices, undecided = [], []
+        undecided_indices = []
+        undecided_words = []
         for start in range(0, count, _CHUNK):
             chunk = words(min(_CHUNK, count - start))
             x, rest, layer = self._positions(chunk)
             signs = chunk.view(np.int64) >> 63
             np.bitwise_xor(x.view(np.int64), signs, out=drawn[start : start + chunk.size])  # x or -x - 1
-            at = np.flatnonzero((x >= self._signed_sure[layer]) | (rest < np.uint64(self.reach)))
-            indices.append(at + start)
-            undecided.append(chunk[at])
-        rejected = np.concatenate(indices)[~self._accepted(np.concatenate(undecided), words)]
+            undecided_at = np.flatnonzero((x >= self._signed_sure[layer]) | (rest < np.uint64(self.reach)))
+            undecided_indices.append(undecided_at + start)
+            undecided_words.append(chunk[undecided_at])
+        accepted = self._test_acceptance(np.concatenate(undecided_words), words)
+        rejected = np.concatenate(undecided_indices)[~accepted]
         if rejected.size:
             drawn[rejected] = self._draw(rejected.size, words)
         return drawn
@@ -114,7 +118,7 @@ class RoundedGaussian:
         x >>= self._position_bits
         return x, rest, layer
 
-    def _accepted(self, undecided: Words, words: Callable[[int], Words]) -> npt.NDArray[np.bool_]:
+    def _test_acceptance(self, undecided: Words, words: Callable[[int], Words]) -> npt.NDArray[np.bool_]:
         """Runs the full acceptance test for words that the fast test in ``_draw`` left undecided."""
         x, rest, layer = self._positions(undecided)
         layer &= _LAYERS - 1
@@ -143,8 +147,12 @@ class RoundedGaussian:
         polynomials of u = (x + 1/2) / S over powers of S; those of odd order cancel.
         """
         with localcontext(prec=60):
-            u, scale = (x + Decimal("0.5")) / self.scale, Decimal(self.scale)
-            previous, hermite, total, weight = Decimal(1), u, Decimal(1), Decimal(1)
+            u = (x + Decimal("0.5")) / self.scale
+            scale = Decimal(self.scale)
+            previous = Decimal(1)
+            hermite = u
+            total = Decimal(1)
+            weight = Decimal(1)
             for k in range(1, 12):
                 previous, hermite = hermite, u * hermite - (2 * k - 1) * previous
                 weight /= 4 * scale * scale * (2 * k) * (2 * k + 1)
@@ -165,9 +173,11 @@ class RoundedGaussian:
             height: First 64 bits of the height as a share of the layer's height. More are drawn as needed.
             words: Returns the given number of uniformly random 64-bit integers.
         """
-        density, bits = Fraction(self.exact_density(x)), 64
+        density = Fraction(self.exact_density(x))
+        bits = 64
         error = density / 10**28
-        floor, layer_height = self.exact_floor(layer), self.area / int(self.widths[layer])
+        floor = self.exact_floor(layer)
+        layer_height = self.area / int(self.widths[layer])
         while True:
             low, high = (floor + layer_height * Fraction(value, 1 << bits) for value in (height, height + 1))
             if high <= density - error:
@@ -179,14 +189,17 @@ class RoundedGaussian:
                     "the noise sampler cannot accept or reject a random point that matches the density to 28 digits;"
                     " start the release again"
                 )
-            height, bits = (height << 64) + int(words(1)[0]), bits + 64
+            height = (height << 64) + int(words(1)[0])
+            bits += 64
 
     def _layers(self) -> tuple[list[int], list[Decimal], list[int]]:
         """Returns each ziggurat layer's width, lower edge, and the width of its part that is wholly under the density.
 
         Decimal arithmetic gives the same tables, and so the same noise from the same random bits, on every platform.
         """
-        widths, floors, sure = [self.reach], [Decimal(0)], []
+        widths = [self.reach]
+        floors = [Decimal(0)]
+        sure = []
         with localcontext(prec=40):
             area = Decimal(self.area.numerator) / self.area.denominator
             while True:

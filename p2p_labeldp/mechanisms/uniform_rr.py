@@ -25,7 +25,8 @@ from p2p_labeldp.mechanisms.probability_floor import uniform
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 from p2p_labeldp.mechanisms.redraw import Redraw, redraw_for
 
-MIN_EPSILON, MAX_EPSILON = 1e-6, MAX_EXPONENT
+MIN_EPSILON = 1e-6
+MAX_EPSILON = MAX_EXPONENT
 """Range of epsilon for calibration. Above 700, e^eps is too large for a double."""
 
 
