@@ -87,25 +87,27 @@ def play(
     """
     _check_exchange(exchange)
     _check_randomness(seed, round_number)
-    true, cluster = _checked_labels(labels, num_classes), np.asarray(clusters)
-    if true.ndim != 1 or cluster.shape != true.shape:
+    true_labels = _check_labels(labels, num_classes)
+    cluster_ids = np.asarray(clusters)
+    if true_labels.ndim != 1 or cluster_ids.shape != true_labels.shape:
         raise ConfigurationError(
-            f"shapes {true.shape} and {cluster.shape} given; labels and clusters must both have shape (n,)",
+            f"shapes {true_labels.shape} and {cluster_ids.shape} given; labels and clusters must both have shape (n,)",
             field="clusters",
         )
-    sizes = _sizes(cluster, len(flip_probabilities))
-    words = randomness.bulk_label_words(seed, 0, len(true), round_number)
-    by_cluster = np.argsort(cluster, kind="stable")  # stable: members stay sorted by ordinal
-    flipped, selected = np.empty(len(true), dtype=np.uint8), np.empty(len(true), dtype=np.int64)
+    sizes = _cluster_sizes(cluster_ids, len(flip_probabilities))
+    words = randomness.bulk_label_words(seed, 0, len(true_labels), round_number)
+    by_cluster = np.argsort(cluster_ids, kind="stable")  # stable: members stay sorted by ordinal
+    flipped = np.empty(len(true_labels), dtype=np.uint8)
+    selected = np.empty(len(true_labels), dtype=np.int64)
     end = 0
-    for (size, flip), alike in groupby(zip(sizes.tolist(), flip_probabilities, strict=True)):
+    for (size, flip), equal_clusters in groupby(zip(sizes.tolist(), flip_probabilities, strict=True)):
         threshold = randomized_response.flip_threshold(flip, num_classes)
-        members = by_cluster[end : end + size * len(list(alike))]
+        members = by_cluster[end : end + size * len(list(equal_clusters))]
         end += len(members)
         if not size:
             continue
         flipped[members], chosen, _ = flip_and_select(
-            true[members],
+            true_labels[members],
             partial(_words_of, words[members]),
             size=size,
             threshold=threshold,
@@ -113,7 +115,7 @@ def play(
             num_classes=num_classes,
         )
         selected[members] = members[chosen]
-    return Round(clusters=cluster.astype(np.int64), flipped=flipped, mates=selected, reports=flipped[selected])
+    return Round(clusters=cluster_ids.astype(np.int64), flipped=flipped, mates=selected, reports=flipped[selected])
 
 
 def count_ones(
@@ -150,7 +152,7 @@ def count_ones(
         if value < least:
             raise ConfigurationError(f"{value} given; at least {least} is needed", field=name)
     _check_randomness(seed, round_number)
-    true = _checked_labels(labels, 2)
+    true = _check_labels(labels, 2)
     if true.ndim not in (1, 2) or not true.shape[-1] or (true.ndim == 2 and len(true) != clusters):
         raise ConfigurationError(
             f"shape {true.shape} given; (s,) or ({clusters}, s) with s >= 1 is needed", field="labels"
@@ -198,12 +200,13 @@ def flip_and_select(
         threshold: From ``flip_threshold``.
     """
     peers = labels.shape[-1]
-    flipped, chosen = np.empty_like(labels), np.empty(peers, dtype=np.uint64)
-    for at in range(0, peers, CHUNK):
-        part = slice(at, min(at + CHUNK, peers))
-        flips, choices = words(part)
-        flipped[..., part] = randomized_response.flip_all(labels[..., part], flips, threshold, num_classes)
-        chosen[part] = resampling.mate_indices(choices, size) if exchange == "resample" else choices
+    flipped = np.empty_like(labels)
+    chosen = np.empty(peers, dtype=np.uint64)
+    for start in range(0, peers, CHUNK):
+        part = slice(start, min(start + CHUNK, peers))
+        flip_words, choice_words = words(part)
+        flipped[..., part] = randomized_response.flip_all(labels[..., part], flip_words, threshold, num_classes)
+        chosen[part] = resampling.mate_indices(choice_words, size) if exchange == "resample" else choice_words
     if exchange == "resample":
         selected = chosen.view(np.int64)
     else:
@@ -234,7 +237,7 @@ def _check_randomness(seed: int | None, round_number: int) -> None:
         raise ConfigurationError(f"{round_number} given; it must be from 0 to 2^32 - 1", field="round_number")
 
 
-def _checked_labels(labels: Labels, num_classes: int) -> npt.NDArray[np.uint8]:
+def _check_labels(labels: Labels, num_classes: int) -> npt.NDArray[np.uint8]:
     array = np.asarray(labels)
     randomized_response.check_classes(num_classes)
     if array.dtype.kind not in "iu" or (array.size and not 0 <= array.min() <= array.max() < num_classes):
@@ -242,7 +245,7 @@ def _checked_labels(labels: Labels, num_classes: int) -> npt.NDArray[np.uint8]:
     return array.astype(np.uint8, copy=False)
 
 
-def _sizes(clusters: npt.NDArray[np.integer[Any]], count: int) -> npt.NDArray[np.intp]:
+def _cluster_sizes(clusters: npt.NDArray[np.integer[Any]], count: int) -> npt.NDArray[np.intp]:
     if clusters.dtype.kind not in "iu" or (clusters.size and not 0 <= clusters.min() <= clusters.max() < count):
         raise ConfigurationError(
             f"ids 0 to {count - 1} are needed, because {count} flip probabilities are given", field="clusters"

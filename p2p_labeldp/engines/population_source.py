@@ -140,7 +140,7 @@ class PoolSource:
         of_roster = np.zeros((*labels.shape[:-1], size), dtype=np.uint8)
         of_roster[..., : self.pool] = labels
         selected, reports = self.roster._selected_and_reports(of_roster, rng)
-        return self._reported(selected - np.arange(len(selected))[:, None] * size, reports)
+        return self._reports_seen_by_learner(selected - np.arange(len(selected))[:, None] * size, reports)
 
     def draw_rounds(self, *, labels: Array) -> Rounds:
         """Like ``PopulationSource.draw_rounds``, for the labels of the whole roster."""
@@ -148,8 +148,8 @@ class PoolSource:
         assert rounds.mates is not None
         assert rounds.reports is not None
         reports = np.full(rounds.shape, UNSEEN, dtype=np.int8)
-        reports[:, : self.pool] = self._reported(rounds.mates, rounds.reports)
+        reports[:, : self.pool] = self._reports_seen_by_learner(rounds.mates, rounds.reports)
         return replace(rounds, reports=reports)
 
-    def _reported(self, selected: Array, reports: Array) -> Array:
+    def _reports_seen_by_learner(self, selected: Array, reports: Array) -> Array:
         return np.where(selected[:, : self.pool] < self.pool, reports[..., : self.pool].view(np.int8), np.int8(UNSEEN))

@@ -50,8 +50,11 @@ def check_processes(engine: str, *, peers: int, packed: int, most: int = MAX_PRO
     if named(engine).has_processes and processes > most:
         from p2p_labeldp.engines.processes import sharing
 
-        packing, fewer = f"network.peers_per_process={-(-peers // most)}", f"data.peers={most}"
-        settings = Wording(f", or --set {packing}, or --set {fewer}", python=f", or {packing}, or {fewer}")
+        pack_more = f"network.peers_per_process={-(-peers // most)}"
+        use_fewer_peers = f"data.peers={most}"
+        settings = Wording(
+            f", or --set {pack_more}, or --set {use_fewer_peers}", python=f", or {pack_more}, or {use_fewer_peers}"
+        )
         unit = "peers on one computer" if sharing.is_automatic(packed) else "processes"
         problem = f"{peers} rows for training would be {processes} {unit}, more than {most}"
         raise ConfigurationError(problem + with_options("; use {}", "--engine population") + settings, field="engine")

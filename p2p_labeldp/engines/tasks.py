@@ -86,12 +86,15 @@ def _on_dask(
     with client:
         if not client.nthreads():
             _log.warning("the scheduler has no worker yet; waiting for one: dask worker %s", address)
-        source, packed = inspect.getsource(_on_worker), pickle.dumps(work)
-        calls = ({"source": source, "arguments": (__version__, _PYTHON, packed, pickle.dumps(item))} for item in items)
+        source = inspect.getsource(_on_worker)
+        pickled_work = pickle.dumps(work)
+        calls = (
+            {"source": source, "arguments": (__version__, _PYTHON, pickled_work, pickle.dumps(item))} for item in items
+        )
         futures = [client.submit(eval, _CALL, call, pure=False, priority=-number) for number, call in enumerate(calls)]
         for future in futures if ordered else distributed.as_completed(futures, loop=client.loop):
             try:
-                found, python, result = future.result()
+                worker_version, worker_python, result = future.result()
             except distributed.KilledWorker as exc:
                 raise TransportError("Dask's workers kept crashing during one task; give them more memory") from exc
             except CancelledError as exc:
@@ -100,13 +103,19 @@ def _on_dask(
                 remedy = "install it on all workers, or give your own mechanism as FILE.py:NAME, which is sent to them"
                 raise ConfigurationError(f"a worker has no module {exc.name!r}; {remedy}", field="dask") from exc
             except ConfigurationError as exc:
-                same = "; each worker needs this file at the same path" * ("can't be read" in str(exc))
-                raise ConfigurationError("on a Dask worker, " + exc.wording + same, field=exc.field) from exc
-            if python != _PYTHON:
-                raise ConfigurationError(f"a worker has Python {python}; use {_PYTHON} on all workers", field="dask")
-            if found != __version__:
-                has = f"p2p-labeldp {found}" if found else "no p2p-labeldp"
-                raise ConfigurationError(f"a worker has {has}; install {__version__} on all workers", field="dask")
+                message = "on a Dask worker, " + exc.wording
+                if "can't be read" in str(exc):
+                    message += "; each worker needs this file at the same path"
+                raise ConfigurationError(message, field=exc.field) from exc
+            if worker_python != _PYTHON:
+                raise ConfigurationError(
+                    f"a worker has Python {worker_python}; use {_PYTHON} on all workers", field="dask"
+                )
+            if worker_version != __version__:
+                installed = f"p2p-labeldp {worker_version}" if worker_version else "no p2p-labeldp"
+                raise ConfigurationError(
+                    f"a worker has {installed}; install {__version__} on all workers", field="dask"
+                )
             future.release()
             yield pickle.loads(result)
 

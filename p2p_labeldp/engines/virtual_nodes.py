@@ -71,7 +71,8 @@ class _Nodes:
     """The nodes of one run, and their network."""
 
     def __init__(self, run: NodeRun) -> None:
-        self._run, numbers = run, range(len(run.values))
+        self._run = run
+        numbers = range(len(run.values))
         self._addresses = [Address(index.to_bytes(32, "little"), "node", 1) for index in numbers]
         self._group = Group(run.node, self._addresses, run.neighbours)
         self._network = VirtualNetwork(
@@ -81,9 +82,12 @@ class _Nodes:
             places={index: address.peer_id for index, address in enumerate(self._addresses)},
             traced=False,
         )
-        self._kind = _CopyingMachine if any(isinstance(fault, Duplication) for fault in run.faults) else NodeMachine
+        self._machine_class = (
+            _CopyingMachine if any(isinstance(fault, Duplication) for fault in run.faults) else NodeMachine
+        )
         leaving = node_generator(run.seed, Stream.FAULTS, LEAVING)
-        self._lasting = {  # a restarted node goes on with its generator, so that it does not repeat its choices
+        # A restarted node goes on with its generator, so that it does not repeat its choices.
+        self._kept_across_crashes = {
             index: (node_generator(run.seed, Stream.GOSSIP, index), Kept())
             for index in numbers
             if leaving.random() >= run.conditions.leaving
@@ -93,43 +97,48 @@ class _Nodes:
         self._is_sorted = True
 
     def results(self) -> dict[int, Any]:
-        run, network = self._run, self._network
-        self._schedule()
+        run = self._run
+        network = self._network
+        self._schedule_starts_and_faults()
         if run.every is not None:
             for step in range(math.floor(run.seconds / run.every * (1 + 1e-12)) + 1):  # 0.3 / 0.1 is below 3
-                network.run(until=(now := min(step * run.every, run.seconds)))
-                self._show(now)
+                now = min(step * run.every, run.seconds)
+                network.run(until=now)
+                self._call_watch(now)
         network.run(until=run.seconds)
         return {index: self._machines[index].node.result for index in sorted(self._machines)}
 
-    def _schedule(self) -> None:
-        run, network, late = self._run, self._network, set()
+    def _schedule_starts_and_faults(self) -> None:
+        run = self._run
+        network = self._network
+        starting_late = set()
         for index, start, end in _times_down(run.faults):
-            if index in self._lasting and start < run.seconds:
-                network.at(start, self._crash, index)
+            if index in self._kept_across_crashes and start < run.seconds:
+                network.at(start, self._crash_node, index)
                 if start == 0:
-                    late.add(index)
+                    starting_late.add(index)
                 if end < run.seconds:
-                    network.at(end, self._begin, index)
+                    network.at(end, self._start_node, index)
         for fault in run.faults:
             if isinstance(fault, Stop):
                 network.at(fault.start, network.stop, self._addresses[fault.party].peer_id, fault.seconds)
-        for index in self._lasting:
-            if index not in late:
-                self._begin(index)
+        for index in self._kept_across_crashes:
+            if index not in starting_late:
+                self._start_node(index)
 
-    def _begin(self, index: int) -> None:
+    def _start_node(self, index: int) -> None:
         if index in self._machines:  # it had closed itself, and so did not crash
             return
-        run, (rng, kept) = self._run, self._lasting[index]
+        run = self._run
+        rng, kept = self._kept_across_crashes[index]
         value = copy.deepcopy(run.values[index])
-        machine = self._kind(run.node, value, index, self._group, rng, run.seconds, on_error=_raise, kept=kept)
+        machine = self._machine_class(run.node, value, index, self._group, rng, run.seconds, on_error=_raise, kept=kept)
         if run.watch is not None:
             machine.after = self._after_handler
         self._machines[index] = machine
         self._network.begin(machine, self._addresses[index])
 
-    def _crash(self, index: int) -> None:
+    def _crash_node(self, index: int) -> None:
         if index in self._machines and not self._machines[index].over:
             self._network.kill(self._addresses[index].peer_id)
             del self._machines[index]
@@ -137,16 +146,18 @@ class _Nodes:
 
     def _after_handler(self, machine: NodeMachine) -> None:
         if machine.index not in self._started:
-            self._started[machine.index], self._is_sorted = machine.node, False
+            self._started[machine.index] = machine.node
+            self._is_sorted = False
         if self._run.every is None:
-            self._show(self._network.now)
+            self._call_watch(self._network.now)
         else:
             machine.after = None
 
-    def _show(self, now: float) -> None:
+    def _call_watch(self, now: float) -> None:
         assert self._run.watch is not None
         if not self._is_sorted:
-            self._started, self._is_sorted = dict(sorted(self._started.items())), True
+            self._started = dict(sorted(self._started.items()))
+            self._is_sorted = True
         try:
             self._run.watch(MappingProxyType(self._started), now)
         except Exception as exc:
@@ -165,12 +176,13 @@ def _times_down(faults: Sequence[NodeFault]) -> Iterator[tuple[int, float, float
     """Yields the node, the start and the end of each crash. Times that overlap or touch are one crash."""
     spans: dict[int, list[list[float]]] = defaultdict(list)
     for down in sorted((fault for fault in faults if isinstance(fault, Down)), key=lambda down: down.start):
-        own, end = spans[down.party], math.inf if down.seconds is None else down.start + down.seconds
-        if own and down.start <= own[-1][1]:
-            own[-1][1] = max(own[-1][1], end)
+        node_spans = spans[down.party]
+        end = math.inf if down.seconds is None else down.start + down.seconds
+        if node_spans and down.start <= node_spans[-1][1]:
+            node_spans[-1][1] = max(node_spans[-1][1], end)
         else:
-            own.append([down.start, end])
-    return ((index, start, end) for index, own in spans.items() for start, end in own)
+            node_spans.append([down.start, end])
+    return ((index, start, end) for index, node_spans in spans.items() for start, end in node_spans)
 
 
 def _raise(error: Exception) -> None:

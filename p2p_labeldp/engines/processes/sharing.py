@@ -10,12 +10,13 @@ import os
 from p2p_labeldp.config.fields import Default
 from p2p_labeldp.runtime.processes import spawns
 
-_FEWEST, _MOST = 2, 8  # shared processes. With one, no message would leave its process; more than eight gain little.
+_MIN_PROCESSES = 2  # with one shared process, no message would leave its process
+_MAX_PROCESSES = 8  # more gain little
 
 
 def default_processes() -> int:
     """Returns the number of spawned processes that the peers share by default: one for each core, within limits."""
-    return min(max(os.cpu_count() or 1, _FEWEST), _MOST)
+    return min(max(os.cpu_count() or 1, _MIN_PROCESSES), _MAX_PROCESSES)
 
 
 def is_automatic(setting: int) -> bool:
@@ -35,4 +36,7 @@ def processes(peers: int, setting: int) -> int:
 
 def described(peers: int, processes: int) -> str:
     """Returns the end of the line that announces a round. It is empty if each peer has a process of its own."""
-    return f"; the peers share {processes} process{'es' * (processes > 1)}" if processes < peers else ""
+    if processes >= peers:
+        return ""
+    noun = "processes" if processes > 1 else "process"
+    return f"; the peers share {processes} {noun}"

@@ -39,18 +39,19 @@ def main() -> int:
     match sys.argv[1:]:
         case ["learner", host, port] if port.isdigit():
             parameters = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=RoundParameters)
-            asyncio.run(_learner(parameters, host, int(port)))
+            asyncio.run(_run_learner(parameters, host, int(port)))
         case ["peer", seed] if seed.isdigit():
             spec = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=PeerSpec)
-            asyncio.run(_peer(msgspec.structs.replace(spec, seed=randomness.check_seed(int(seed)))))
+            asyncio.run(_run_peer(msgspec.structs.replace(spec, seed=randomness.check_seed(int(seed)))))
         case _:
             sys.stderr.write("usage: single_party learner HOST PORT | peer SEED; input on stdin\n")
             return 2
     return 0
 
 
-async def _learner(parameters: RoundParameters, host: str, port: int) -> None:
-    signalled, stopped = asyncio.Event(), asyncio.Event()
+async def _run_learner(parameters: RoundParameters, host: str, port: int) -> None:
+    signalled = asyncio.Event()
+    stopped = asyncio.Event()
     loop = asyncio.get_running_loop()
     loop.add_signal_handler(signal.SIGUSR1, signalled.set)
     loop.add_signal_handler(signal.SIGTERM, stopped.set)
@@ -64,7 +65,7 @@ async def _learner(parameters: RoundParameters, host: str, port: int) -> None:
     await run_learner(when_signalled, setup, stopped)
 
 
-async def _peer(spec: PeerSpec) -> None:
+async def _run_peer(spec: PeerSpec) -> None:
     keys = Keys(spec.coins().identity())
     stopped = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
