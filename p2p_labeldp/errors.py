@@ -66,7 +66,9 @@ class ConfigurationError(LabelDPError):
 
     def __init__(self, message: str, *, field: str | None = None, code: str = "") -> None:
         super().__init__(f"{field}: {message}" if field else str(message))
-        self.message, self.field, self.code = str(message), field, code
+        self.message = str(message)
+        self.field = field
+        self.code = code
         self._wordings = wordings_of([message])
 
     @property
@@ -287,13 +289,15 @@ def printing_warnings(say: Callable[[str], None]) -> Iterator[None]:
 
 def warn_caller(sentences: Iterable[str], category: type[Warning]) -> None:
     """Issues a warning for each sentence, at the line that called this package."""
-    if (say := _print_warning.get()) is not None:
+    print_warning = _print_warning.get()
+    if print_warning is not None:
         for sentence in sentences:
-            say(sentence)
+            print_warning(sentence)
         return
     frame: FrameType | None = sys._getframe()  # importing `inspect` would slow the start of every peer
-    level = 1
+    stack_level = 1
     while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "p2p_labeldp":
-        frame, level = frame.f_back, level + 1
+        frame = frame.f_back
+        stack_level += 1
     for sentence in sentences:
-        warnings.warn(sentence, category, stacklevel=level)
+        warnings.warn(sentence, category, stacklevel=stack_level)

@@ -40,9 +40,9 @@ def plain(value: Any, depth: int = _DEPTH) -> Any:
     if not depth:
         return value
     if isinstance(value, Mapping):
-        return {plain(key, 1): plain(one, depth - 1) for key, one in value.items()}
+        return {plain(key, 1): plain(item, depth - 1) for key, item in value.items()}
     if type(value) in (list, tuple):
-        return type(value)(plain(one, depth - 1) for one in value)
+        return type(value)(plain(item, depth - 1) for item in value)
     if isinstance(value, type) or not (hasattr(value, "shape") and hasattr(value, "tolist")):
         return value
     if getattr(getattr(value, "dtype", None), "kind", None) != "f":
@@ -50,7 +50,7 @@ def plain(value: Any, depth: int = _DEPTH) -> Any:
     if value.shape == ():
         return float(str(value))
     numbers = value.to_numpy() if hasattr(value, "to_numpy") else value  # pandas would give floats of full precision
-    return [plain(one, depth - 1) for one in numbers]
+    return [plain(item, depth - 1) for item in numbers]
 
 
 def plain_arguments(function: F) -> F:
@@ -61,21 +61,25 @@ def plain_arguments(function: F) -> F:
     ``user_paths`` says. An argument that takes a list gets one, or is refused by its name.
     """
     parameters = inspect.signature(function).parameters.values()
-    converters = {one.name: _converter(one.name, str(one.annotation)) for one in parameters}
-    positions = [converters[one.name] for one in parameters if one.kind is one.POSITIONAL_OR_KEYWORD]
+    converters = {
+        parameter.name: _choose_converter(parameter.name, str(parameter.annotation)) for parameter in parameters
+    }
+    positional_converters = [
+        converters[parameter.name] for parameter in parameters if parameter.kind is parameter.POSITIONAL_OR_KEYWORD
+    ]
 
-    def converted(args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        given = [convert(value) for convert, value in zip(positions, args, strict=False)]
-        named = {name: converters.get(name, _unchanged)(value) for name, value in kwargs.items()}
-        return function(*given, *args[len(given) :], **named)
+    def convert_and_call(args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+        positional = [convert(value) for convert, value in zip(positional_converters, args, strict=False)]
+        named = {name: converters.get(name, _keep_as_is)(value) for name, value in kwargs.items()}
+        return function(*positional, *args[len(positional) :], **named)
 
-    def called(*args: Any, **kwargs: Any) -> Any:
-        return converted(args, kwargs)
+    def sync_wrapper(*args: Any, **kwargs: Any) -> Any:
+        return convert_and_call(args, kwargs)
 
-    async def awaited(*args: Any, **kwargs: Any) -> Any:
-        return await converted(args, kwargs)
+    async def async_wrapper(*args: Any, **kwargs: Any) -> Any:
+        return await convert_and_call(args, kwargs)
 
-    wrapper = functools.wraps(function)(awaited if inspect.iscoroutinefunction(function) else called)
+    wrapper = functools.wraps(function)(async_wrapper if inspect.iscoroutinefunction(function) else sync_wrapper)
     vars(wrapper)["has_plain_arguments"] = True
     return cast("F", wrapper)
 
@@ -85,31 +89,36 @@ def is_path(name: str, annotation: str) -> bool:
     return "Path" in annotation or name in _FILES_AS_TEXT
 
 
-def _converter(name: str, annotation: str) -> Callable[[Any], Any]:
+def _choose_converter(name: str, annotation: str) -> Callable[[Any], Any]:
     if sequence := _SEQUENCE.fullmatch(annotation):
-        return functools.partial(_list, name=name, item=sequence[1], optional=bool(sequence[2]))
+        return functools.partial(_convert_to_list, name=name, item=sequence[1], optional=bool(sequence[2]))
     if "Mapping" not in annotation and any(word in annotation for word in _DATA):
-        return _text_if_path if annotation.startswith("str") else _unchanged  # a mechanism can be FILE.py:NAME
-    return functools.partial(_path, name=name) if is_path(name, annotation) else plain
+        return _text_if_path if annotation.startswith("str") else _keep_as_is  # a mechanism can be FILE.py:NAME
+    if is_path(name, annotation):
+        return functools.partial(_resolve_path, name=name)
+    return plain
 
 
-def _unchanged(value: Any) -> Any:
+def _keep_as_is(value: Any) -> Any:
     return value
 
 
-def _list(value: Any, *, name: str, item: str, optional: bool) -> Any:
+def _convert_to_list(value: Any, *, name: str, item: str, optional: bool) -> Any:
     """Takes one value for a list of numbers or texts, and a text such as ``"01"`` for classes of one letter each."""
     if value is None and optional:
         return None
-    given = plain(value)
-    if item == "Any" and isinstance(given, str):
-        return classes_in(given, field=name)
-    if isinstance(given, Iterable) and not isinstance(given, str | bytes if item == "str" else str):
-        kept = value if item == "Any" else given  # classes keep their types
-        return kept if isinstance(kept, Sized) else list(kept)  # a generator could be read only once
-    if type(given).__name__ == item or given == "":
-        return [given] if given != "" else []
-    raise ConfigurationError(f"{reprlib.repr(given)} given; a list is needed, such as {_LISTS[item]}", field=name)
+    converted = plain(value)
+    if item == "Any" and isinstance(converted, str):
+        return classes_in(converted, field=name)
+    is_single_text = isinstance(converted, str) or (item == "str" and isinstance(converted, bytes))
+    if isinstance(converted, Iterable) and not is_single_text:
+        items = value if item == "Any" else converted  # classes keep their types
+        return items if isinstance(items, Sized) else list(items)  # a generator could be read only once
+    if converted == "":
+        return []
+    if type(converted).__name__ == item:
+        return [converted]
+    raise ConfigurationError(f"{reprlib.repr(converted)} given; a list is needed, such as {_LISTS[item]}", field=name)
 
 
 def classes_in(text: str, *, field: str) -> list[str]:
@@ -128,8 +137,9 @@ def _text_if_path(value: Any) -> Any:
     return plain(value) if isinstance(value, os.PathLike) else value
 
 
-def _path(value: Any, *, name: str) -> Any:
-    if not isinstance(text := plain(value), str):
+def _resolve_path(value: Any, *, name: str) -> Any:
+    text = plain(value)
+    if not isinstance(text, str):
         return text
     text = user_paths.resolved(text, field=name)
     if name == "out":

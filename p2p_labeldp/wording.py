@@ -34,23 +34,30 @@ def as_typed(text: str) -> str:
 
     Users write ``$(cat learner.id)@HOST:PORT``, and a file from Windows brings all three along.
     """
-    return re.sub(r"[\r\n]+(?=[@:])", "", re.sub(f"\0|{_MARKS}", "", text)).strip()
+    without_marks = re.sub(f"\0|{_MARKS}", "", text)
+    return re.sub(r"[\r\n]+(?=[@:])", "", without_marks).strip()
 
 
 def counted(number: int, thing: str, *, separators: bool = False) -> str:
     """Returns a number with its noun, such as ``1 row`` or ``2000 rows``; with ``separators``, ``2,000 rows``."""
-    return f"{number:{',' * separators}} {thing}{'' if number == 1 else 's'}"
+    digits = f"{number:,}" if separators else f"{number}"
+    noun = thing if number == 1 else f"{thing}s"
+    return f"{digits} {noun}"
 
 
 def rounded_up(bound: float) -> str:
     """Returns an upper bound with three significant digits. It is rounded up, so that it stays true."""
     # repr gives the shortest decimal; the exact binary value can be slightly above a round number.
-    return f"{float(Context(prec=3, rounding=ROUND_CEILING).create_decimal(repr(float(bound)))):.3g}"
+    shortest_decimal = repr(float(bound))
+    rounded = Context(prec=3, rounding=ROUND_CEILING).create_decimal(shortest_decimal)
+    return f"{float(rounded):.3g}"
 
 
 def printable(line: str) -> str:
     """Replaces control characters by "?", so that text from another party cannot control the terminal."""
-    return line if line.isprintable() else "".join(character if character.isprintable() else "?" for character in line)
+    if line.isprintable():
+        return line
+    return "".join(character if character.isprintable() else "?" for character in line)
 
 
 def duration(seconds: float) -> str:
@@ -75,11 +82,15 @@ class StatusLine:
     """Decides when a learner says how far it is: whenever that has changed, and again before it is silent too long."""
 
     def __init__(self) -> None:
-        self.said, self._said_at = "", -math.inf
+        self.said = ""
+        self._said_at = -math.inf
 
     def is_due(self, state: str, now: float, most_silent: float = MOST_SILENT_SECONDS) -> bool:
         """Returns whether to say ``state`` now. If so, it counts as said."""
-        due = state != self.said or now + SECONDS_BETWEEN_LOOKS >= self._said_at + most_silent
-        if due:
-            self.said, self._said_at = state, now
-        return due
+        has_changed = state != self.said
+        would_be_silent_too_long = now + SECONDS_BETWEEN_LOOKS >= self._said_at + most_silent
+        if not (has_changed or would_be_silent_too_long):
+            return False
+        self.said = state
+        self._said_at = now
+        return True
