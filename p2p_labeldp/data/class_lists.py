@@ -25,7 +25,7 @@ def names_in(text: str) -> tuple[str, ...]:
     if any("," in (match["quoted"] or "") for match in matches):
         names = tuple(map(_name_of, matches))
     else:
-        names = tuple(map(_unescaped, _SEPARATOR.split(text)))
+        names = tuple(map(_unescape_commas, _SEPARATOR.split(text)))
     if len(set(names)) < len(names):
         problem = f"a class is named twice; give each name once, and {HOW_TO_NAME_A_COMMA}"
         raise ConfigurationError(problem, field="--classes")
@@ -50,9 +50,9 @@ def split_name_warning(text: str) -> str | None:
 
 def _name_of(match: re.Match[str]) -> str:
     if match["quoted"] is None:
-        return _unescaped(match["bare"])
+        return _unescape_commas(match["bare"])
     return match["quoted"].replace('""', '"').strip()
 
 
-def _unescaped(name: str) -> str:
+def _unescape_commas(name: str) -> str:
     return name.replace(r"\,", ",").strip()

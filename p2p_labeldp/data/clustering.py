@@ -36,15 +36,15 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
 
 _RESTARTS = 4  # KMeans keeps the best of four starts: one alone is often poor, the fifth seldom improves on them
-_BLOCK = 2**18  # distances that are estimated at a time: they stay in the processor's cache
-_FEW = 2**16  # distances that are computed exactly at once; more are first estimated
+_DISTANCES_PER_BLOCK = 2**18  # estimated at a time, so that they stay in the processor's cache
+_MAX_EXACT_DISTANCES = 2**16  # distances that are computed exactly at once; more are first estimated
 _MANY_ROWS = 10_000
 """Rows above which k-means starts once, on a sample: with many centroids, restarts and further rows improve little."""
-_SAMPLE = 50
+_ROWS_PER_CENTROID = 50
 """Number of rows per centroid that are sampled from a large input."""
 _MANY_CENTROIDS = 300
 """Centroids above which k-means first finds groups, and then the centroids of each group."""
-_MARKED = 0.2
+_MIN_MARKED_SHARE = 0.2
 """0/1 features count as categories if this share of rows has a 1 in any. Otherwise they may be mostly dark pixels."""
 _GROUP_STEPS = 10  # iterations for the groups, which only have to be near enough for the centroids within them
 
@@ -74,16 +74,29 @@ class Clustering:
 
     def __post_init__(self) -> None:
         for name in self.__slots__:
-            array = np.array(getattr(self, name), dtype=np.int64 if name == "cluster_of_centroid" else np.float64)
+            dtype = np.int64 if name == "cluster_of_centroid" else np.float64
+            array = np.array(getattr(self, name), dtype=dtype)
             array.setflags(write=False)
             object.__setattr__(self, name, array)
-        d, k = self.mean.size, self.cluster_of_centroid.size
-        shapes = (self.mean.shape, self.scale.shape, self.centroids.shape, self.cluster_of_centroid.shape)
-        if not (d and k) or shapes != ((d,), (d,), (k, d), (k,)):
+        self._check_shapes()
+        self._check_values()
+
+    def _check_shapes(self) -> None:
+        dimension = self.mean.size
+        centroid_count = self.cluster_of_centroid.size
+        shapes_match = (
+            self.mean.shape == (dimension,)
+            and self.scale.shape == (dimension,)
+            and self.centroids.shape == (centroid_count, dimension)
+            and self.cluster_of_centroid.shape == (centroid_count,)
+        )
+        if dimension == 0 or centroid_count == 0 or not shapes_match:
             raise ConfigurationError(
                 "mean and scale need shape (d,), centroids (k, d) and cluster_of_centroid (k,), with d, k >= 1",
                 field="clustering",
             )
+
+    def _check_values(self) -> None:
         if not (np.isfinite(self.mean).all() and np.isfinite(self.centroids).all()):
             raise ConfigurationError("all means and centroids must be finite", field="clustering")
         if not (np.isfinite(self.scale).all() and (self.scale > 0).all()):
@@ -111,14 +124,17 @@ class Clustering:
         Raises:
             ConfigurationError: The number of features is wrong, or a feature is not a finite number.
         """
-        nearest = _nearest(standardise(_rows(features, len(self.mean)), self.mean, self.scale), self.centroids)
+        rows = _as_feature_rows(features, self.dimension)
+        standardised = standardise(rows, self.mean, self.scale)
+        nearest = _nearest_centroids(standardised, self.centroids)
         return self.cluster_of_centroid[nearest]
 
     def merged_groups(self, sizes: Mapping[int, int], minimum_size: int) -> list[list[int]]:
         """Groups the clusters that have these sizes, in the way in which ``clustered`` merges small ones."""
         clusters = np.array(sorted(sizes))
-        group = _merge(self._centres(clusters), np.array([sizes[cluster] for cluster in clusters]), minimum_size)
-        return [clusters[group == number].tolist() for number in np.unique(group)]
+        counts = np.array([sizes[cluster] for cluster in clusters])
+        group_of_cluster = _merge_small_clusters(self._cluster_centres(clusters), counts, minimum_size)
+        return [clusters[group_of_cluster == group].tolist() for group in np.unique(group_of_cluster)]
 
     def two_groups(self, sizes: Mapping[int, int], minimum_size: int) -> list[list[int]]:
         """Divides the clusters that have these sizes into two groups of the minimum size; empty if none are found.
@@ -128,27 +144,31 @@ class Clustering:
         """
         clusters = np.array(sorted(sizes))
         counts = np.array([sizes[cluster] for cluster in clusters])
-        centres = self._centres(clusters)
+        centres = self._cluster_centres(clusters)
         centres -= np.average(centres, axis=0, weights=counts)
-        most = counts.sum() - minimum_size
-        best: list[list[int]] = []
+        total_size = counts.sum()
+        maximum_size = total_size - minimum_size
+
+        best_groups: list[list[int]] = []
         best_separation = -1.0
         for centre in centres:
+            distances = ((centres - centre) ** 2).sum(axis=1)
             inside = np.zeros(len(clusters), dtype=bool)
             size = 0
-            for neighbour in np.argsort(((centres - centre) ** 2).sum(axis=1), kind="stable"):
-                if size < minimum_size and size + counts[neighbour] <= most:
+            for neighbour in np.argsort(distances, kind="stable"):
+                if size < minimum_size and size + counts[neighbour] <= maximum_size:
                     inside[neighbour] = True
                     size += counts[neighbour]
             if size < minimum_size:
                 continue
-            separation = ((counts[inside] @ centres[inside]) ** 2).sum() / (size * (counts.sum() - size))
+            weighted_sum = counts[inside] @ centres[inside]
+            separation = (weighted_sum**2).sum() / (size * (total_size - size))
             if separation > best_separation:
-                best = [clusters[inside].tolist(), clusters[~inside].tolist()]
+                best_groups = [clusters[inside].tolist(), clusters[~inside].tolist()]
                 best_separation = separation
-        return best
+        return best_groups
 
-    def _centres(self, clusters: Ids) -> Floats:
+    def _cluster_centres(self, clusters: Ids) -> Floats:
         return np.array([self.centroids[self.cluster_of_centroid == cluster].mean(axis=0) for cluster in clusters])
 
     def to_payload(self) -> dict[str, Any]:
@@ -191,19 +211,23 @@ def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: i
     Raises:
         ConfigurationError: Fewer rows than clusters or than the minimum, or features that are not finite numbers.
     """
-    rows = _rows(features, None)
-    for field, given in (("clusters.count", count), ("clusters.minimum_size", minimum_size)):
-        if not 1 <= given <= len(rows):
+    rows = _as_feature_rows(features, None)
+    for field, value in (("clusters.count", count), ("clusters.minimum_size", minimum_size)):
+        if not 1 <= value <= len(rows):
             raise ConfigurationError(
-                f"{given} given; it must be from 1 to {len(rows)}, the number of rows", field=field
+                f"{value} given; it must be from 1 to {len(rows)}, the number of rows", field=field
             )
+
     mean, scale = _mean_and_scale(rows)
     standardised = standardise(rows, mean, scale)
-    centroids = _centroids(standardised, count, randomness.generator_seed(seed, Stream.DATA, 1))
-    nearest = _nearest(standardised, centroids)
-    cluster = _merge(centroids, np.bincount(nearest, minlength=count), minimum_size)
-    fitted = Clustering(mean=mean, scale=scale, centroids=centroids, cluster_of_centroid=cluster)
-    return Clustered(clustering=fitted, clusters=cluster[nearest])
+    kmeans_seed = randomness.generator_seed(seed, Stream.DATA, 1)
+    centroids = _fit_centroids(standardised, count, kmeans_seed)
+
+    nearest = _nearest_centroids(standardised, centroids)
+    sizes = np.bincount(nearest, minlength=count)
+    cluster_of_centroid = _merge_small_clusters(centroids, sizes, minimum_size)
+    clustering = Clustering(mean=mean, scale=scale, centroids=centroids, cluster_of_centroid=cluster_of_centroid)
+    return Clustered(clustering=clustering, clusters=cluster_of_centroid[nearest])
 
 
 def standardise(rows: Floats, mean: Floats, scale: Floats) -> Floats:
@@ -211,9 +235,11 @@ def standardise(rows: Floats, mean: Floats, scale: Floats) -> Floats:
     return (rows - mean) / scale
 
 
-def _rows(features: npt.ArrayLike, width: int | None) -> Floats:
+def _as_feature_rows(features: npt.ArrayLike, width: int | None) -> Floats:
+    """Converts features to shape (n, d), and checks them. ``width`` is the required d, or None if any will do."""
     rows = np.atleast_2d(np.asarray(features, dtype=np.float64))
-    if rows.ndim != 2 or not rows.size or (width is not None and rows.shape[1] != width):
+    is_table = rows.ndim == 2 and rows.size > 0
+    if not is_table or (width is not None and rows.shape[1] != width):
         wanted = "one or more" if width is None else str(width)
         raise ConfigurationError(f"shape {rows.shape} given; rows of {wanted} features are needed", field="features")
     # Squares of standardised values must stay finite, so very large numbers are refused like infinity.
@@ -223,27 +249,35 @@ def _rows(features: npt.ArrayLike, width: int | None) -> Floats:
 
 
 def _mean_and_scale(rows: Floats) -> tuple[Floats, Floats]:
-    mean, scale = rows.mean(axis=0), rows.std(axis=0)
+    mean = rows.mean(axis=0)
+    deviation = rows.std(axis=0)
     low, high = rows.min(axis=0), rows.max(axis=0)
     # Rounding gives a constant feature a slightly wrong mean and a standard deviation just above 0. Dividing by it
     # would magnify the error. A standard deviation that underflows cannot be used either.
-    constant = (low == high) | (scale <= 1e-150)
-    return np.where(constant, low, mean), np.where(constant | _indicators(rows, low, high), 1.0, scale)
+    is_constant = (low == high) | (deviation <= 1e-150)
+    is_unscaled = is_constant | _indicator_mask(rows, low, high)
+    return np.where(is_constant, low, mean), np.where(is_unscaled, 1.0, deviation)
 
 
-def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_]:
+def _indicator_mask(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_]:
     """Returns a mask of the features that are not rescaled: 0/1 indicators of categories and missing values.
 
     Rescaling would put a category with 1 % of the rows ten units away from all other rows. K-means would then spend its
-    centroids on rare categories and ignore the measurements. ``_MARKED`` says when 0/1 features count as indicators.
+    centroids on rare categories and ignore the measurements. ``_MIN_MARKED_SHARE`` says when 0/1 features count as
+    indicators.
     """
-    binary: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
-    marked = np.zeros(len(rows), dtype=np.bool_)
-    for feature in np.flatnonzero(binary):
-        ones = rows[:, feature] == 1
-        binary[feature] = np.count_nonzero(ones) == np.count_nonzero(rows[:, feature])
-        marked |= ones & binary[feature]
-    return binary if marked.mean() >= _MARKED else np.zeros_like(binary)
+    is_binary: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
+    marked_rows = np.zeros(len(rows), dtype=np.bool_)
+    for feature in np.flatnonzero(is_binary):
+        values = rows[:, feature]
+        is_one = values == 1
+        if np.count_nonzero(is_one) == np.count_nonzero(values):
+            marked_rows |= is_one
+        else:
+            is_binary[feature] = False  # it also has values between 0 and 1
+    if marked_rows.mean() >= _MIN_MARKED_SHARE:
+        return is_binary
+    return np.zeros_like(is_binary)
 
 
 @cache
@@ -255,27 +289,41 @@ def _thread_pools() -> Any:
     return ThreadpoolController()
 
 
-def _centroids(rows: Floats, count: int, seed: int) -> Floats:
+def _fit_centroids(rows: Floats, count: int, seed: int) -> Floats:
     """Returns k-means centroids of standardised rows. Large inputs are sampled and split to avoid quadratic time."""
     # One thread: with several, scikit-learn adds the threads' sums in the order they finish, and a seed would not
     # give one clustering.
     with _thread_pools().limit(limits=1):
         if len(rows) <= _MANY_ROWS:
-            return _kmeans(rows, count, seed, starts=_RESTARTS)
-        if len(rows) > _SAMPLE * count:
-            rows = rows[np.linspace(0, len(rows) - 1, _SAMPLE * count).astype(np.int64)]
+            return _run_kmeans(rows, count, seed, starts=_RESTARTS)
+        sample_size = _ROWS_PER_CENTROID * count
+        if len(rows) > sample_size:
+            sample = np.linspace(0, len(rows) - 1, sample_size).astype(np.int64)
+            rows = rows[sample]
         if count <= _MANY_CENTROIDS:
-            return _kmeans(rows, count, seed, starts=1)
-        groups = _kmeans(rows, round(math.sqrt(count)), seed, starts=1, steps=_GROUP_STEPS)
-        group = _nearest(rows, groups)
-        sizes = np.bincount(group, minlength=len(groups))
-        # Each group gets centroids in proportion to its rows; rounding the cumulated shares makes the sum right.
-        shares = np.diff(np.rint(np.cumsum(sizes) * count / len(rows)).astype(np.int64), prepend=0)
-        parts = [_kmeans(rows[group == i], share, seed, starts=1) for i, share in enumerate(shares.tolist()) if share]
-        return np.concatenate(parts)
+            return _run_kmeans(rows, count, seed, starts=1)
+        return _fit_centroids_by_group(rows, count, seed)
 
 
-def _kmeans(rows: Floats, count: int, seed: int, *, starts: int, steps: int = 300) -> Floats:
+def _fit_centroids_by_group(rows: Floats, count: int, seed: int) -> Floats:
+    """Divides the rows into about ``sqrt(count)`` groups, and runs k-means within each group."""
+    group_count = round(math.sqrt(count))
+    group_centres = _run_kmeans(rows, group_count, seed, starts=1, steps=_GROUP_STEPS)
+    group_of_row = _nearest_centroids(rows, group_centres)
+    group_sizes = np.bincount(group_of_row, minlength=group_count)
+
+    # Each group gets centroids in proportion to its rows; rounding the cumulated shares makes the sum right.
+    cumulated_shares = np.rint(np.cumsum(group_sizes) * count / len(rows)).astype(np.int64)
+    shares = np.diff(cumulated_shares, prepend=0)
+    centroids = [
+        _run_kmeans(rows[group_of_row == group], share, seed, starts=1)
+        for group, share in enumerate(shares.tolist())
+        if share > 0
+    ]
+    return np.concatenate(centroids)
+
+
+def _run_kmeans(rows: Floats, count: int, seed: int, *, starts: int, steps: int = 300) -> Floats:
     from sklearn.cluster import KMeans
     from sklearn.exceptions import ConvergenceWarning
 
@@ -284,7 +332,7 @@ def _kmeans(rows: Floats, count: int, seed: int, *, starts: int, steps: int = 30
     return np.asarray(model.cluster_centers_, dtype=np.float64)
 
 
-def _nearest(rows: Floats, centroids: Floats) -> Ids:
+def _nearest_centroids(rows: Floats, centroids: Floats) -> Ids:
     """Returns the index of each row's nearest centroid according to ``_exact_distances``. The lowest index wins a tie.
 
     For many rows, matrix products estimate the distances first: in float32, then in float64 for the rows that are
@@ -294,45 +342,51 @@ def _nearest(rows: Floats, centroids: Floats) -> Ids:
     nearest = np.zeros(len(rows), dtype=np.int64)
     undecided = np.arange(len(rows))
     for dtype in (np.float32, np.float64):
-        if len(undecided) * len(centroids) > _FEW:
-            found, sure = _estimated(rows if len(undecided) == len(rows) else rows[undecided], centroids, dtype)
-            nearest[undecided] = found
-            undecided = undecided[~sure]
-    step = max(1, _FEW // len(centroids))
-    for start in range(0, len(undecided), step):
-        batch = undecided[start : start + step]
+        if len(undecided) * len(centroids) > _MAX_EXACT_DISTANCES:
+            undecided_rows = rows if len(undecided) == len(rows) else rows[undecided]  # indexing would copy all rows
+            candidates, is_certain = _estimate_nearest_centroids(undecided_rows, centroids, dtype)
+            nearest[undecided] = candidates
+            undecided = undecided[~is_certain]
+
+    batch_size = max(1, _MAX_EXACT_DISTANCES // len(centroids))
+    for start in range(0, len(undecided), batch_size):
+        batch = undecided[start : start + batch_size]
         nearest[batch] = _exact_distances(rows[batch], centroids).argmin(axis=1)
     return nearest
 
 
-def _estimated(
+def _estimate_nearest_centroids(
     rows: Floats, centroids: Floats, dtype: type[np.float32] | type[np.float64]
 ) -> tuple[Ids, npt.NDArray[np.bool_]]:
     """Returns each row's nearest centroid by estimated distances, and whether it is certain despite rounding errors."""
     nearest = np.empty(len(rows), dtype=np.int64)
-    sure = np.empty(len(rows), dtype=np.bool_)
-    size = max(1, _BLOCK // len(centroids))
+    is_certain = np.empty(len(rows), dtype=np.bool_)
+    block_size = max(1, _DISTANCES_PER_BLOCK // len(centroids))
     with np.errstate(over="ignore", invalid="ignore"):  # rows that overflow count as uncertain
         weights: npt.NDArray[Any] = (-2 * centroids.T).astype(dtype)
-        squares = (centroids * centroids).sum(axis=1)
-        length, squares = math.sqrt(float(squares.max())), squares.astype(dtype)
+        squared_lengths = (centroids * centroids).sum(axis=1)
+        longest_centroid = math.sqrt(float(squared_lengths.max()))
+        offsets = squared_lengths.astype(dtype)
         # An estimate and the exact distance differ by at most (d + 7) eps/2 (|x| + |c|)^2. Two estimates are compared,
         # and a safety margin is added. The last term is for values whose squares underflow.
-        unit = 4 * (centroids.shape[1] + 8) * float(np.finfo(dtype).eps)
-        for start in range(0, len(rows), size):
-            block = rows[start : start + size]
-            rounded: npt.NDArray[Any] = block.astype(dtype)
-            estimates = rounded @ weights
-            estimates += squares
+        relative_error = 4 * (centroids.shape[1] + 8) * float(np.finfo(dtype).eps)
+        for start in range(0, len(rows), block_size):
+            block = rows[start : start + block_size]
+            rounded_block: npt.NDArray[Any] = block.astype(dtype)
+            estimates = rounded_block @ weights
+            estimates += offsets
             best = estimates.argmin(axis=1)
-            error = unit * (np.sqrt((block * block).sum(axis=1)) + length) ** 2 + 1e-30
-            every = np.arange(len(block))
-            limit = estimates[every, best] + error
-            estimates[every, best] = np.inf
-            second = estimates.min(axis=1)
-            nearest[start : start + size] = best
-            sure[start : start + size] = (second > limit.astype(dtype)) & np.isfinite(limit)
-    return nearest, sure
+
+            row_lengths = np.sqrt((block * block).sum(axis=1))
+            error = relative_error * (row_lengths + longest_centroid) ** 2 + 1e-30
+            positions = np.arange(len(block))
+            limit = estimates[positions, best] + error
+            estimates[positions, best] = np.inf
+            second_best = estimates.min(axis=1)
+
+            nearest[start : start + block_size] = best
+            is_certain[start : start + block_size] = (second_best > limit.astype(dtype)) & np.isfinite(limit)
+    return nearest, is_certain
 
 
 def _exact_distances(rows: Floats, centroids: Floats) -> Floats:
@@ -348,18 +402,33 @@ def _exact_distances(rows: Floats, centroids: Floats) -> Floats:
     return distances
 
 
-def _merge(centroids: Floats, sizes: npt.NDArray[np.intp], minimum_size: int) -> Ids:
-    group = np.arange(len(centroids))  # of each centroid; a group is named by its lowest centroid
-    centre, size = centroids.copy(), sizes.astype(np.int64)
-    alive = np.ones(len(centroids), dtype=bool)
-    while alive.sum() > 1 and len(small := np.flatnonzero(alive & (size < minimum_size))):
-        smallest = small[size[small].argmin()]
-        others = np.flatnonzero(alive & (np.arange(len(alive)) != smallest))
-        nearest = others[((centre[others] - centre[smallest]) ** 2).sum(axis=1).argmin()]
-        into, gone = min(smallest, nearest), max(smallest, nearest)
-        total = size[into] + size[gone]
-        if total:  # two empty clusters keep the centre of the lower one
-            centre[into] = (size[into] * centre[into] + size[gone] * centre[gone]) / total
-        size[into], alive[gone] = total, False
-        group[group == gone] = into
-    return np.unique(group, return_inverse=True)[1].astype(np.int64)
+def _merge_small_clusters(centroids: Floats, sizes: npt.NDArray[np.intp], minimum_size: int) -> Ids:
+    """Returns the cluster id of each centroid after the merging that ``clustered`` describes."""
+    # A cluster has the index of its lowest centroid, until the clusters are numbered without gaps at the end.
+    cluster_of_centroid = np.arange(len(centroids))
+    centres = centroids.copy()
+    cluster_sizes = sizes.astype(np.int64)
+    remains = np.ones(len(centroids), dtype=bool)
+
+    while remains.sum() > 1:
+        too_small = np.flatnonzero(remains & (cluster_sizes < minimum_size))
+        if len(too_small) == 0:
+            break
+        smallest = too_small[cluster_sizes[too_small].argmin()]
+        others = np.flatnonzero(remains)
+        others = others[others != smallest]
+        distances = ((centres[others] - centres[smallest]) ** 2).sum(axis=1)
+        nearest = others[distances.argmin()]
+
+        kept = min(smallest, nearest)
+        absorbed = max(smallest, nearest)
+        merged_size = cluster_sizes[kept] + cluster_sizes[absorbed]
+        if merged_size:  # two empty clusters keep the centre of the lower one
+            weighted_sum = cluster_sizes[kept] * centres[kept] + cluster_sizes[absorbed] * centres[absorbed]
+            centres[kept] = weighted_sum / merged_size
+        cluster_sizes[kept] = merged_size
+        remains[absorbed] = False
+        cluster_of_centroid[cluster_of_centroid == absorbed] = kept
+
+    _, cluster_ids = np.unique(cluster_of_centroid, return_inverse=True)
+    return cluster_ids.astype(np.int64)

@@ -91,14 +91,16 @@ def _columns(names: list[str], body: list[_Line]) -> list[int]:
 
 def _gives_the_size(lines: list[_Line], size: int, path: str) -> bool:
     """Returns whether the first line counts the peers or links that follow, as in ``24``, ``24 72`` or ``24 24 72``."""
-    first, rest = [_whole(cell) for cell in lines[0].cells], lines[1:]
-    ends = {_whole(cell) for line in rest for cell in line.cells[:2]}
-    peers, count = len(ends), len(rest)
-    if first != [peers, count] or len(rest[0].cells) != 2:
-        return first in ([peers], [count], [peers, count], [peers, peers, count])
-    if ends | set(first) == set(range(size)):
+    first_numbers = [_whole(cell) for cell in lines[0].cells]
+    link_lines = lines[1:]
+    ends = {_whole(cell) for line in link_lines for cell in line.cells[:2]}
+    peers = len(ends)
+    links = len(link_lines)
+    if first_numbers != [peers, links] or len(link_lines[0].cells) != 2:
+        return first_numbers in ([peers], [links], [peers, links], [peers, peers, links])
+    if ends | set(first_numbers) == set(range(size)):
         return False
-    if peers in ends and count in ends:
+    if peers in ends and links in ends:
         raise _error(
             f"line {lines[0].number} of {path!r} can be a link, or the numbers of peers and links; move it to the end"
             " if it is a link, and otherwise remove it"
@@ -108,15 +110,17 @@ def _gives_the_size(lines: list[_Line], size: int, path: str) -> bool:
 
 def _link(line: _Line, width: int, path: str) -> tuple[int, int]:
     """Returns the two peers of a line, in a file whose first link has ``width`` cells."""
-    one, other, *_ = (*map(_whole, line.cells), None, None)
-    if one is None or other is None or one == other:
+    numbers = [_whole(cell) for cell in line.cells]
+    peer = numbers[0] if numbers else None
+    neighbour = numbers[1] if len(numbers) > 1 else None
+    if peer is None or neighbour is None or peer == neighbour:
         remedy = _FORM
     elif len(line.cells) > 3 or len(line.cells) != width:
         remedy = f"{_FORM}, and a weight in all lines or in none"
     elif width == 3 and _whole(line.cells[2]) == 0:
         remedy = "weights play no part, so remove either the links with the weight 0 or the third column"
     else:
-        return one, other
+        return peer, neighbour
     raise _error(f"line {line.number} of {path!r} is {line.text[:40]!r}; {remedy}")
 
 
@@ -126,15 +130,16 @@ def _is_adjacency_list(lines: list[_Line]) -> bool:
     return len(rows) == len(lines) and all(peer in rows.get(other, ()) for peer in rows for other in rows[peer])
 
 
-def _peer_numbers(found: set[int], size: int, path: str) -> list[int]:
+def _peer_numbers(numbers: set[int], size: int, path: str) -> list[int]:
     """Returns the file's number of each peer. If the numbers span the run, a missing one is a peer without links."""
-    if len(found) == size:
-        return sorted(found)
-    if min(found) <= 1 and max(found) - min(found) == size - 1:
-        return list(range(min(found), max(found) + 1))
+    if len(numbers) == size:
+        return sorted(numbers)
+    if min(numbers) <= 1 and max(numbers) - min(numbers) == size - 1:
+        return list(range(min(numbers), max(numbers) + 1))
+    condition = " if the data have so many rows" if len(numbers) > size else ""
     raise _error(
-        f"the graph of {path!r} has {len(found):,} peers, but the run has {size:,}; set data.peers={len(found)}"
-        f"{' if the data have so many rows' * (len(found) > size)}, or use a graph of {size:,} peers"
+        f"the graph of {path!r} has {len(numbers):,} peers, but the run has {size:,}; set data.peers={len(numbers)}"
+        f"{condition}, or use a graph of {size:,} peers"
     )
 
 

@@ -53,15 +53,19 @@ def sorted_rows(table: UserTable) -> _Integers:
     """
     # Bits are compared, since 0.0 and -0.0 are equal numbers that look different in a saved file.
     columns = sorted(np.asarray(table.features, dtype=np.float64).view(np.int64).T, key=_distinct, reverse=True)
-    order, tied = np.arange(len(table)), np.arange(len(table))  # tied: positions whose group has several rows
+    order = np.arange(len(table))
+    tied = np.arange(len(table))  # positions whose group has several rows
     groups = np.zeros(len(table), dtype=np.int64)  # of the tied positions, in rising order
     for column in columns:
         rows = order[tied]
-        order[tied] = rows = rows[np.lexsort((column[rows], groups))]
+        rows = rows[np.lexsort((column[rows], groups))]
+        order[tied] = rows
         values = column[rows]
-        groups = np.append(0, np.cumsum((values[1:] != values[:-1]) | (groups[1:] != groups[:-1])))
-        several = np.bincount(groups)[groups] > 1
-        tied, groups = tied[several], groups[several]
+        starts_group = (values[1:] != values[:-1]) | (groups[1:] != groups[:-1])
+        groups = np.append(0, np.cumsum(starts_group))
+        is_still_tied = np.bincount(groups)[groups] > 1
+        tied = tied[is_still_tied]
+        groups = groups[is_still_tied]
         if not len(tied):
             return order
     rows = order[tied]

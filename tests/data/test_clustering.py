@@ -86,12 +86,16 @@ def test_merging_stops_at_one_cluster():
 def test_the_merge_order_is_the_documented_one():
     centroids = np.array([[0.0], [1.0], [10.0], [10.4]])
     # 3 (size 1) joins 2 at 0.4; then 0 (size 2) joins 1 at 1.
-    assert clustering._merge(centroids, np.array([2, 9, 9, 1]), 5).tolist() == [0, 0, 1, 1]
+    assert clustering._merge_small_clusters(centroids, np.array([2, 9, 9, 1]), 5).tolist() == [0, 0, 1, 1]
     # Equally small: the lowest-numbered one goes first, and may thereby save the other.
-    assert clustering._merge(centroids, np.array([1, 9, 9, 1]), 2).tolist() == [0, 0, 1, 1]
-    assert clustering._merge(np.array([[0.0], [1.0], [1.5]]), np.array([2, 2, 9]), 4).tolist() == [0, 0, 1]
+    assert clustering._merge_small_clusters(centroids, np.array([1, 9, 9, 1]), 2).tolist() == [0, 0, 1, 1]
+    assert clustering._merge_small_clusters(np.array([[0.0], [1.0], [1.5]]), np.array([2, 2, 9]), 4).tolist() == [
+        0,
+        0,
+        1,
+    ]
     # Empty clusters vanish too.
-    assert clustering._merge(centroids, np.array([0, 0, 9, 9]), 2).tolist() == [0, 0, 0, 1]
+    assert clustering._merge_small_clusters(centroids, np.array([0, 0, 9, 9]), 2).tolist() == [0, 0, 0, 1]
 
 
 def test_fewer_distinct_rows_than_clusters_cause_no_warning():
@@ -208,13 +212,13 @@ FIRST_CLUSTERING = """
 import numpy, threadpoolctl
 from p2p_labeldp.data import clustering
 
-def watched(*arguments, kmeans=clustering._kmeans, **options):
+def watched(*arguments, kmeans=clustering._run_kmeans, **options):
     centroids = kmeans(*arguments, **options)
     print({pool["num_threads"] for pool in threadpoolctl.threadpool_info()})
     return centroids
 
-clustering._kmeans = watched
-clustering._centroids(numpy.eye(4), 2, 0)
+clustering._run_kmeans = watched
+clustering._fit_centroids(numpy.eye(4), 2, 0)
 """
 
 

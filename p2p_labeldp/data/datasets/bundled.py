@@ -11,7 +11,9 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.labels import LabelSpace
 
-_SITES, _DIMENSIONS, _RARE = 15, 8, 0.05
+_SITES = 15
+_DIMENSIONS = 8
+_RARE = 0.05
 
 Rows = tuple[npt.NDArray[np.float64], npt.NDArray[np.uint8]]
 

@@ -45,26 +45,29 @@ def fetch(
     """
     missing = []
     for file in wanted.files:
-        found = look(wanted, file, directory)
-        if found.state is FileState.MISSING:
+        local_file = look(wanted, file, directory)
+        if local_file.state is FileState.MISSING:
             missing.append(file)
-        elif found.state is not FileState.VERIFIED:
-            raise ConfigurationError(f"{str(found.path)!r} is {found.state.value}; remove it first", field="data fetch")
+        elif local_file.state is not FileState.VERIFIED:
+            raise ConfigurationError(
+                f"{str(local_file.path)!r} is {local_file.state.value}; remove it first", field="data fetch"
+            )
     if not missing:
         return []
-    home, written = directory / wanted.name, []
+    home = directory / wanted.name
+    written = []
     downloads = {wanted.archive: missing} if wanted.archive else {f"{file.name}.gz": [file] for file in missing}
     with refusing_path(home, "written to", field="--data-dir"):
         home.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(prefix=".fetch-", dir=home) as scratch:
             for name, files in downloads.items():
-                for path in _verified(wanted, files, sources or wanted.sources, Path(scratch, name), say):
+                for path in _download_and_verify(wanted, files, sources or wanted.sources, Path(scratch, name), say):
                     (home / wanted.folder).mkdir(exist_ok=True)
                     written.append(path.replace(home / wanted.folder / path.name))
     return written
 
 
-def _verified(
+def _download_and_verify(
     wanted: ImageSet, files: list[DataFile], sources: Sequence[str], path: Path, say: Callable[[str], None]
 ) -> list[Path]:
     """Downloads to ``path`` from the first source that has the published content. Returns the paths of ``files``."""
@@ -73,7 +76,7 @@ def _verified(
         say(url)
         try:
             _download(url, path)
-            return _unpacked(path, wanted.folder, files) if wanted.archive else [_checked(path, files[0])]
+            return _extract_files(path, wanted.folder, files) if wanted.archive else [_verify_gzip_file(path, files[0])]
         except TransportError as exc:
             failures.append(f"{url}: {exc}")
     raise TransportError("; ".join(failures))
@@ -94,7 +97,7 @@ def _download(url: str, path: Path) -> None:
         raise TransportError(f"can't be downloaded: {reason}") from exc
 
 
-def _checked(path: Path, file: DataFile) -> Path:
+def _verify_gzip_file(path: Path, file: DataFile) -> Path:
     try:
         _verify_checksum(file, read(path, most=file.size + 1))
     except (EOFError, zlib.error, OSError) as exc:
@@ -110,7 +113,7 @@ def _verify_checksum(file: DataFile, content: bytes) -> None:
         )
 
 
-def _unpacked(archive: Path, folder: str, files: list[DataFile]) -> list[Path]:
+def _extract_files(archive: Path, folder: str, files: list[DataFile]) -> list[Path]:
     """Extracts only these files from a folder of an archive, and puts them next to the archive."""
     try:
         with tarfile.open(archive) as members:

@@ -41,12 +41,14 @@ def read_images(name: str, *, directory: str | Path | None = None, verify: bool 
         ConfigurationError: The name is unknown, or a file is missing, truncated or of another format. With ``verify``,
             also if a file does not have the published content.
     """
-    wanted, place = catalogue.find(name), data_directory(directory)
-    parts, verified = [], True
-    for files in (wanted.train, wanted.test):
-        found = [_accepted(look(wanted, file, place), verify=verify) for file in files]
-        verified = verified and all(one.state is FileState.VERIFIED for one in found)
-        parts.append(_parsed(wanted, files, [one.content for one in found]))
+    image_set = catalogue.find(name)
+    place = data_directory(directory)
+    parts = []
+    verified = True
+    for files in (image_set.train, image_set.test):
+        local_files = [_require_usable_file(look(image_set, file, place), verify=verify) for file in files]
+        verified = verified and all(one.state is FileState.VERIFIED for one in local_files)
+        parts.append(_parse_files(image_set, files, [one.content for one in local_files]))
     (train_pixels, train_labels), (test_pixels, test_labels) = parts
     if train_pixels.shape[1] != test_pixels.shape[1]:
         raise ConfigurationError(
@@ -59,22 +61,23 @@ def read_images(name: str, *, directory: str | Path | None = None, verify: bool 
         train_labels=train_labels,
         test_pixels=test_pixels,
         test_labels=test_labels,
-        label_space=wanted.classes,
+        label_space=image_set.classes,
         verified=verified,
     )
 
 
-def _accepted(found: Found, *, verify: bool) -> Found:
-    if found.state is FileState.VERIFIED or (found.state is FileState.UNVERIFIED and not verify):
-        return found
-    raise ConfigurationError(found.detail, field="data.name")
+def _require_usable_file(local_file: Found, *, verify: bool) -> Found:
+    if local_file.state is FileState.VERIFIED or (local_file.state is FileState.UNVERIFIED and not verify):
+        return local_file
+    raise ConfigurationError(local_file.detail, field="data.name")
 
 
-def _parsed(wanted: ImageSet, files: tuple[DataFile, ...], contents: list[bytes]) -> tuple[Bytes, Bytes]:
-    count, names = len(wanted.classes), [f"{wanted.name}/{file.name}" for file in files]
-    if wanted.archive is None:
-        return idx_pair(contents[0], contents[1], (names[0], names[1]), count)
-    batches = [cifar_batch(content, name, count) for content, name in zip(contents, names, strict=True)]
+def _parse_files(image_set: ImageSet, files: tuple[DataFile, ...], contents: list[bytes]) -> tuple[Bytes, Bytes]:
+    num_classes = len(image_set.classes)
+    names = [f"{image_set.name}/{file.name}" for file in files]
+    if image_set.archive is None:
+        return idx_pair(contents[0], contents[1], (names[0], names[1]), num_classes)
+    batches = [cifar_batch(content, name, num_classes) for content, name in zip(contents, names, strict=True)]
     return np.concatenate([pixels for pixels, _ in batches]), np.concatenate([labels for _, labels in batches])
 
 
@@ -96,13 +99,14 @@ def idx(content: bytes, name: str) -> Bytes:
 
 def idx_pair(images: bytes, labels: bytes, names: tuple[str, str], num_classes: int) -> tuple[Bytes, Bytes]:
     """Parses an IDX image file and its label file. Returns pixels, shape (n, d), and labels, shape (n,)."""
-    pixels, indices = idx(images, names[0]), idx(labels, names[1])
+    pixels = idx(images, names[0])
+    indices = idx(labels, names[1])
     if pixels.ndim != 3 or indices.ndim != 1 or len(pixels) != len(indices) or not len(indices):
         raise _unfit(
             names[0],
             f"image shape {pixels.shape}, label shape {indices.shape}; (n, h, w) and (n,) with n >= 1 are needed",
         )
-    return pixels.reshape(len(pixels), -1), _checked(indices, names[1], num_classes)
+    return pixels.reshape(len(pixels), -1), _check_label_range(indices, names[1], num_classes)
 
 
 def cifar_batch(content: bytes, name: str, num_classes: int) -> tuple[Bytes, Bytes]:
@@ -110,10 +114,10 @@ def cifar_batch(content: bytes, name: str, num_classes: int) -> tuple[Bytes, Byt
     if not content or len(content) % CIFAR_RECORD:
         raise _unfit(name, f"{len(content)} bytes, which is not a multiple of {CIFAR_RECORD}, the size of a record")
     records = np.frombuffer(content, dtype=np.uint8).reshape(-1, CIFAR_RECORD)
-    return records[:, 1:], _checked(records[:, 0], name, num_classes)
+    return records[:, 1:], _check_label_range(records[:, 0], name, num_classes)
 
 
-def _checked(labels: Bytes, name: str, num_classes: int) -> Bytes:
+def _check_label_range(labels: Bytes, name: str, num_classes: int) -> Bytes:
     if labels.max() >= num_classes:
         raise _unfit(name, f"label {labels.max()} found; labels must be from 0 to {num_classes - 1}")
     return labels

@@ -91,7 +91,8 @@ def load(
         raise ConfigurationError(
             f"{test_share!r} leaves {available} training rows; at least 2 are needed", field="data.test_share"
         )
-    test, train = order[:held_out], order[held_out:][:peers]
+    test = order[:held_out]
+    train = order[held_out:][:peers]
     return Split(
         train_features=features[train],
         train_labels=labels[train],
@@ -102,18 +103,18 @@ def load(
     )
 
 
-def _of_images(found: Images, name: str, random: np.random.RandomState, peers: int | None) -> Split:
-    available = len(found.train_labels)
+def _of_images(images: Images, name: str, random: np.random.RandomState, peers: int | None) -> Split:
+    available = len(images.train_labels)
     _check_peers(peers, available, name)
     train = random.permutation(available)[:peers]
     return Split(
-        train_features=found.train_pixels[train] / 255.0,
-        train_labels=found.train_labels[train],
-        test_features=found.test_pixels / 255.0,
-        test_labels=found.test_labels,
-        label_space=found.label_space,
+        train_features=images.train_pixels[train] / 255.0,
+        train_labels=images.train_labels[train],
+        test_features=images.test_pixels / 255.0,
+        test_labels=images.test_labels,
+        label_space=images.label_space,
         name=name,
-        verified=found.verified,
+        verified=images.verified,
     )
 
 

@@ -77,8 +77,8 @@ def _merge_notes(column: Column, spellings: dict[str, str]) -> list[Finding]:
     by_meant: dict[str, list[str]] = {}
     for text, meant in spellings.items():
         by_meant.setdefault(meant, []).append(text)
-    found = {meant: f"{', '.join(map(repr, some))} {'are' if some[1:] else 'is'}" for meant, some in by_meant.items()}
-    return [column.note(f"{column.name!r}: {texts} read as {to!r}", kind="spelling") for to, texts in found.items()]
+    phrases = {meant: f"{', '.join(map(repr, some))} {'are' if some[1:] else 'is'}" for meant, some in by_meant.items()}
+    return [column.note(f"{column.name!r}: {texts} read as {to!r}", kind="spelling") for to, texts in phrases.items()]
 
 
 def _spelling_notes(column: Column, ambiguous: list[tuple[str, str]], counts: dict[str, int]) -> list[Finding]:
@@ -97,7 +97,7 @@ def _spelling_notes(column: Column, ambiguous: list[tuple[str, str]], counts: di
     for text, meant in mistyped(counts):
         if counts[text] <= _MOST_SLIPS and text not in column.choice.texts:
             answer = list(column.read_as(f"{text}={meant}"))
-            found = f"{column.name!r}: {text!r} in {counted(counts[text], 'row')}"
-            asked = f"{found}, did you mean {meant!r}?" + remedy(f" Then {quoted(answer)}")
+            evidence = f"{column.name!r}: {text!r} in {counted(counts[text], 'row')}"
+            asked = f"{evidence}, did you mean {meant!r}?" + remedy(f" Then {quoted(answer)}")
             findings.append(column.note(asked, *(answer if is_slip(text, meant) else ()), kind="typing error"))
     return findings

@@ -77,26 +77,27 @@ class ColumnChoice:
 
 def check_column(name: str, rows: Rows, key: str) -> str:
     """Returns a column's name as the table spells it. An unknown name raises an error about the option ``key``."""
-    if (found := rows.find(name)) is not None:
-        return found
-    given, names = folded(name)[:100], {folded(other)[:100]: other for other in rows.names}
-    near = difflib.get_close_matches(given, names, n=1, cutoff=0.75)
-    near += sorted((other for other in names if len(given) > 2 and given in other), key=len)
-    guess = f" did you mean {names[near[0]]!r}?" if near else ""
+    if (column := rows.find(name)) is not None:
+        return column
+    folded_name = folded(name)[:100]
+    names = {folded(other)[:100]: other for other in rows.names}
+    close_matches = difflib.get_close_matches(folded_name, names, n=1, cutoff=0.75)
+    close_matches += sorted((other for other in names if len(folded_name) > 2 and folded_name in other), key=len)
+    guess = f" did you mean {names[close_matches[0]]!r}?" if close_matches else ""
     listed = ", ".join(short(other, 60) for other in rows.names[:12]) + (", ..." if len(rows.names) > 12 else "")
     raise ConfigurationError(f"no column {name!r};{guess} the columns are {listed}", field=key, code="no column")
 
 
 def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
     """Returns the columns that match ``names``. ``*`` matches any characters, unless it is part of a column's name."""
-    found: set[str] = set()
+    matches: set[str] = set()
     for name in names:
         means_rows = name == HIDDEN_ROWS or (name == UNLABELLED_ROWS and key == "data.leave_out")
         if means_rows and name not in rows.names:
             continue
         alike = fnmatch.filter(rows.names, name.replace("[", "[[]")) if "*" in name and not rows.find(name) else []
-        found.update(alike or [check_column(name, rows, key)])
-    return found
+        matches.update(alike or [check_column(name, rows, key)])
+    return matches
 
 
 def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
@@ -106,7 +107,8 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
     """
     if not rows.hidden_rows or (HIDDEN_ROWS in choices.keep and HIDDEN_ROWS not in choices.leave_out):
         return rows, []
-    leave_out, keep = ("--leave-out", HIDDEN_ROWS), ("--keep", HIDDEN_ROWS)
+    leave_out = ("--leave-out", HIDDEN_ROWS)
+    keep = ("--keep", HIDDEN_ROWS)
     if len(rows.hidden_rows) == len(rows):
         option = Wording(f"add {quoted(keep)}", python=f"name {HIDDEN_ROWS!r} in data.keep")
         raise table_error("the workbook hides all rows; remove its filter, or " + option)
@@ -127,7 +129,7 @@ def column_choices(read: Iterable[str], rows: Rows, *, absent: bool = False) -> 
 
     A text that no row has is an error, unless it may be ``absent`` because these rows are only a part of the table.
     """
-    found: dict[str, ColumnChoice] = {}
+    choice_of_column: dict[str, ColumnChoice] = {}
     for entry in read:
         # Names and texts can contain both signs, so the table decides where an option is split.
         parts = _splits(entry, ":") or [("", "")]
@@ -135,7 +137,8 @@ def column_choices(read: Iterable[str], rows: Rows, *, absent: bool = False) -> 
         if what not in KINDS and "=" not in what[1:]:
             raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
         name = check_column(stem, rows, READ)
-        choice, texts = found.setdefault(name, ColumnChoice()), rows.column(name).texts
+        choice = choice_of_column.setdefault(name, ColumnChoice())
+        texts = rows.column(name).texts
         if what in KINDS:
             choice.kind = what
             continue
@@ -145,8 +148,8 @@ def column_choices(read: Iterable[str], rows: Rows, *, absent: bool = False) -> 
         if not meant and not absent:
             raise ConfigurationError(f"{entry!r} given; no row has {text!r} in column {name!r}", field=READ)
         choice.texts.update(dict.fromkeys(meant or [text], reading.strip()))
-    return found
+    return choice_of_column
 
 
 def _splits(text: str, sign: str) -> list[tuple[str, str]]:
-    return [(text[: found.start()], text[found.end() :]) for found in re.finditer(sign, text)]
+    return [(text[: match.start()], text[match.end() :]) for match in re.finditer(sign, text)]

@@ -143,8 +143,8 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
 
 def _far_outside(extremes: tuple[float, float] | None, values: Floats) -> npt.NDArray[np.bool_]:
     low, high = extremes or (-np.inf, np.inf)
-    least = max(low - (high - low) / 2, low / 10 if low > 0 else -np.inf)
-    return np.isfinite(values) & ((values < least) | (values > high + (high - low) / 2))
+    lowest = max(low - (high - low) / 2, low / 10 if low > 0 else -np.inf)
+    return np.isfinite(values) & ((values < lowest) | (values > high + (high - low) / 2))
 
 
 def _plain_values(texts: list[str], decimal: str) -> Floats | None:
@@ -188,12 +188,15 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         if len(loose) < len(place):
             loose = {}
         meant = [self.texts.get(text, text) for text in cells.texts]
-        found = [place.get(text, missing if is_missing(text) else loose.get(normalised(text), -1)) for text in meant]
-        alike = self._look_alikes()
-        found = [
-            alike.get(normalised(straightened(text)), -1) if i < 0 else i for text, i in zip(meant, found, strict=True)
+        positions = [
+            place.get(text, missing if is_missing(text) else loose.get(normalised(text), -1)) for text in meant
         ]
-        return np.array(found, dtype=np.int64)
+        alike = self._look_alikes()
+        positions = [
+            alike.get(normalised(straightened(text)), -1) if i < 0 else i
+            for text, i in zip(meant, positions, strict=True)
+        ]
+        return np.array(positions, dtype=np.int64)
 
     def _look_alikes(self) -> dict[str, int]:
         """Maps each category without its typography to its index, or to -1 if another one looks the same."""

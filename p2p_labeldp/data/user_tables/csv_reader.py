@@ -77,15 +77,15 @@ def parse(
     chosen, header = _separator(sample, separator, label)
     check_size(data.count(b"\n") - header.line, len(header.names))  # fail before the slow parsing
     parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
-    found = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"), classes=classes)
-    notes += found.notes
+    table = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"), classes=classes)
+    notes += table.notes
     return Rows(
-        names=found.names,
-        columns=found.columns,
-        lines=found.lines.tolist(),
+        names=table.names,
+        columns=table.columns,
+        lines=table.lines.tolist(),
         separator=chosen,
         notes=notes,
-        unnamed_columns=found.unnamed_columns(header),
+        unnamed_columns=table.unnamed_columns(header),
     )
 
 
@@ -124,12 +124,12 @@ def _lines(data: bytes, encoding: str) -> Iterator[str]:
     return io.TextIOWrapper(io.BytesIO(data), encoding=encoding, newline="")
 
 
-def _separator(sample: list[str], given: str | None, label: Known) -> tuple[str, Header]:
+def _separator(sample: list[str], requested: str | None, label: Known) -> tuple[str, Header]:
     """Detects the separator from the first lines, and returns it with the header."""
-    found: dict[str, tuple[tuple[bool, int, int], Header]] = {}
+    candidates: dict[str, tuple[tuple[bool, int, int], Header]] = {}
     errors: list[ConfigurationError] = []
-    for candidate in [given] if given else [*SEPARATORS, " "]:
-        if candidate == " " and found:
+    for candidate in [requested] if requested else [*SEPARATORS, " "]:
+        if candidate == " " and candidates:
             break  # R's write.table puts spaces between fields; in other files, spaces belong to the fields
         try:
             records = _sample_records(sample, candidate)
@@ -139,15 +139,15 @@ def _separator(sample: list[str], given: str | None, label: Known) -> tuple[str,
         if not records:
             continue
         width, count = Counter(len(record) for _, record in records).most_common(1)[0]
-        if width < 2 and not given:
+        if width < 2 and not requested:
             continue
         header = header_of(records, width, label)
         regular = count > 0.9 * (len(records) - header.place)
-        if (len(header.names) >= 2 and (regular or candidate != " ")) or given:
-            found[candidate] = (regular, -header.place, width), header
-    if found:
-        best = max(found, key=lambda candidate: found[candidate][0])
-        return best, found[best][1]
+        if (len(header.names) >= 2 and (regular or candidate != " ")) or requested:
+            candidates[candidate] = (regular, -header.place, width), header
+    if candidates:
+        best = max(candidates, key=lambda candidate: candidates[candidate][0])
+        return best, candidates[best][1]
     if errors:
         raise errors[0]
     raise table_error(

@@ -25,47 +25,56 @@ def same_dates(texts: Iterable[str], known: Iterable[str]) -> tuple[dict[str, st
     Returns the known text for each of them, and the texts that may be known dates but are ambiguous.
     """
     known = list(known)
-    theirs = _readings(known)
-    if not any(not _SERIAL.fullmatch(text) for text in theirs):
+    known_readings = _readings(known)
+    if not any(not _SERIAL.fullmatch(text) for text in known_readings):
         return {}, []
-    same, ambiguous = {}, []
+    known_text_of = {}
+    ambiguous = []
     for text, moments in _readings(texts).items():
-        fitting = [other for other, meant in theirs.items() if moments & meant and _same_century(text, other)]
-        if text in known or not fitting:
+        matches = [other for other, meant in known_readings.items() if moments & meant and _same_century(text, other)]
+        if text in known or not matches:
             continue
-        if len(fitting) == len(moments) == len(theirs[fitting[0]]) == 1:
-            same[text] = fitting[0]
+        if len(matches) == len(moments) == len(known_readings[matches[0]]) == 1:
+            known_text_of[text] = matches[0]
         else:
             ambiguous.append(text)
-    return same, ambiguous
+    return known_text_of, ambiguous
 
 
 def _readings(texts: Iterable[str]) -> dict[str, set[_Moment]]:
     """Returns what each date among the texts can mean, in the orders of day and month that fit all of them."""
-    both = {text: (_moment(text, day_first=True), _moment(text, day_first=False)) for text in texts}
-    both = {text: pair for text, pair in both.items() if any(pair)}
-    orders = [order for order in (0, 1) if all(pair[order] for pair in both.values())] or [0, 1]
-    return {text: {moment for order in orders if (moment := pair[order])} for text, pair in both.items()}
+    moment_pairs = {text: (_moment(text, day_first=True), _moment(text, day_first=False)) for text in texts}
+    moment_pairs = {text: pair for text, pair in moment_pairs.items() if any(pair)}
+    orders = [order for order in (0, 1) if all(pair[order] for pair in moment_pairs.values())] or [0, 1]
+    return {text: {moment for order in orders if (moment := pair[order])} for text, pair in moment_pairs.items()}
 
 
 def _moment(text: str, *, day_first: bool) -> _Moment | None:
     if _SERIAL.fullmatch(text):
-        counted = _DAY_ZERO + timedelta(days=int(text))
-        return counted.year % 100, counted.month, counted.day, 0, 0, 0
+        serial_date = _DAY_ZERO + timedelta(days=int(text))
+        return serial_date.year % 100, serial_date.month, serial_date.day, 0, 0, 0
     if not (parts := _PARTS.fullmatch(text)):
         return None
     first, sign, second, third, *time = parts.groups(default="0")
     if first.isdecimal() and len(first) == 4:
-        year, month, day = first, second, third
+        year = first
+        month = second
+        day = third
     elif first.isdecimal() and (day_first or "." in sign or not second.isdecimal()):  # with points, the day is first
-        day, month, year = first, second, third
+        day = first
+        month = second
+        year = third
     else:
-        month, day, year = first, second, third
+        month = first
+        day = second
+        year = third
     try:
-        found = date(2000 + int(year) % 100, _MONTH.get(month[:3].casefold()) or int(month), int(day))
+        calendar_date = date(2000 + int(year) % 100, _MONTH.get(month[:3].casefold()) or int(month), int(day))
     except ValueError:
         return None
-    return (found.year % 100, found.month, found.day, *map(int, time)) if len(year) in (2, 4) else None
+    if len(year) not in (2, 4):
+        return None
+    return (calendar_date.year % 100, calendar_date.month, calendar_date.day, *map(int, time))
 
 
 def _same_century(*texts: str) -> bool:

@@ -29,43 +29,48 @@ def decimal_signs(
         if given not in (".", ","):
             raise ConfigurationError(f"{given!r} given; it must be '.' or ','", field="data.decimal")
         return dict.fromkeys(columns, given), []
-    seen = {name: _signs(cells) for name, cells in columns.items()}
-    commas = next((name for name, evidence in seen.items() if evidence.comma), None)
-    points = next((name for name, evidence in seen.items() if evidence.point), None)
-    found: dict[str, str] = {}
+    signs_of_column = {name: _signs(cells) for name, cells in columns.items()}
+    commas = next((name for name, evidence in signs_of_column.items() if evidence.comma), None)
+    points = next((name for name, evidence in signs_of_column.items() if evidence.point), None)
+    decimals: dict[str, str] = {}
     findings: list[Finding] = []
     unsure: list[str] = []
-    for name, evidence in seen.items():
+    for name, evidence in signs_of_column.items():
         if evidence.comma and evidence.point:
-            found[name] = ""
+            decimals[name] = ""
             if evidence.either_comma or evidence.either_point:
-                findings.append(_mixed(name, evidence))
+                findings.append(_mixed_signs_finding(name, evidence))
         elif evidence.comma or evidence.point:
-            found[name] = "," if evidence.comma else "."
+            decimals[name] = "," if evidence.comma else "."
         elif not (evidence.either_comma or evidence.either_point):
-            found[name] = "."
+            decimals[name] = "."
         elif (commas is None) != (points is None):
-            found[name] = "," if commas else "."
+            decimals[name] = "," if commas else "."
             if commas or evidence.either_comma:
                 other = commas or points or ""
-                because = f"{other!r} has {seen[other].comma or seen[other].point!r}"
-                findings += _noted(name, evidence, found[name], because)
+                because = f"{other!r} has {signs_of_column[other].comma or signs_of_column[other].point!r}"
+                findings += _note_on_chosen_sign(name, evidence, decimals[name], because)
         elif expected and (sign := expected(name)):
-            found[name] = sign
+            decimals[name] = sign
             if evidence.either_comma or (sign, separator) != (".", ","):
-                findings += _noted(name, evidence, sign, "this suits what is known of the column")
+                findings += _note_on_chosen_sign(name, evidence, sign, "this suits what is known of the column")
         else:
             unsure.append(name)
     if unsure:
-        sign, more = _by_separator({name: seen[name] for name in unsure}, separator)
-        found.update(dict.fromkeys(unsure, sign))
+        sign, more = _by_separator({name: signs_of_column[name] for name in unsure}, separator)
+        decimals.update(dict.fromkeys(unsure, sign))
         findings += more
-    return found, findings
+    return decimals, findings
 
 
 def evident_signs(columns: Iterable[Cells]) -> set[str]:
     """Returns the decimal signs that some number of these columns shows beyond doubt, as 1,5 does."""
-    return {sign for seen in map(_signs, columns) for sign, text in ((",", seen.comma), (".", seen.point)) if text}
+    return {
+        sign
+        for evidence in map(_signs, columns)
+        for sign, text in ((",", evidence.comma), (".", evidence.point))
+        if text
+    }
 
 
 def _signs(cells: Cells) -> Signs:
@@ -80,19 +85,24 @@ def _signs(cells: Cells) -> Signs:
     return signs(texts) if numbers > len(sample) / 2 else Signs()
 
 
-def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[Finding]]:
+def _by_separator(signs_of_column: Mapping[str, Signs], separator: str) -> tuple[str, list[Finding]]:
     """Infers the decimal sign from the field separator, for columns with only ambiguous numbers such as 4.100."""
-    commas = next(((name, one.either_comma) for name, one in seen.items() if one.either_comma), None)
-    points = next(((name, one.either_point) for name, one in seen.items() if one.either_point), None)
+    commas = next(((name, one.either_comma) for name, one in signs_of_column.items() if one.either_comma), None)
+    points = next(((name, one.either_point) for name, one in signs_of_column.items() if one.either_point), None)
     if not commas and separator == ",":
         return ".", []
     if points and commas and separator in (",", ";"):
         sign = "," if separator == ";" else "."
         because = f"{'semicolons' if separator == ';' else 'commas'} divide the fields"
-        return sign, [finding for name, one in seen.items() for finding in _noted(name, one, sign, because)]
+        return sign, [
+            finding
+            for name, one in signs_of_column.items()
+            for finding in _note_on_chosen_sign(name, one, sign, because)
+        ]
     name, text = commas or points or ("", "")
     assert text
-    whole, fraction = text.replace(",", "").replace(".", ""), text.replace(",", ".")
+    whole = text.replace(",", "").replace(".", "")
+    fraction = text.replace(",", ".")
     python = "; convert the column to numbers, or set data.decimal for a file"
     use = f"; use --decimal {',' if commas else '.'} for {fraction}, or --decimal {'.' if commas else ','} for {whole}"
     return ".", [
@@ -104,24 +114,24 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
     ]
 
 
-def _noted(name: str, evidence: Signs, sign: str, because: str) -> list[Finding]:
+def _note_on_chosen_sign(name: str, evidence: Signs, sign: str, because: str) -> list[Finding]:
     text = evidence.either_comma or evidence.either_point
     if text is None:
         return []
     read = number(text, sign)
     other = "." if sign == "," else ","
     value = f"{read.value:.15g}" if read else text
-    shown = f"{text!r} in {name!r} is read as {value}, because {because}"
-    shown += remedy(f"; --decimal {other} reads it otherwise")
+    note = f"{text!r} in {name!r} is read as {value}, because {because}"
+    note += remedy(f"; --decimal {other} reads it otherwise")
     saved = f"{sign!r} is taken for the decimal sign" + remedy(f"; --decimal {other} reads its numbers otherwise")
-    return [_finding(name, shown, saved=saved, open=False)]
+    return [_finding(name, note, saved=saved, open=False)]
 
 
-def _mixed(name: str, one: Signs) -> Finding:
-    found = f"{one.comma!r} in {name!r} has a decimal comma and {one.point!r} a decimal point"
+def _mixed_signs_finding(name: str, signs: Signs) -> Finding:
+    examples = f"{signs.comma!r} in {name!r} has a decimal comma and {signs.point!r} a decimal point"
     choose = remedy(", or choose one with --decimal")
     saved = "it has decimal commas and decimal points; use one sign" + choose
-    return _finding(name, f"{found}; use one sign in all rows" + choose, saved=saved)
+    return _finding(name, f"{examples}; use one sign in all rows" + choose, saved=saved)
 
 
 def _finding(name: str, text: str, *, saved: str, open: bool = True) -> Finding:

@@ -164,39 +164,40 @@ def disclosures(
     if len(labels) < _MIN_ROWS:
         return Disclosures(warnings=[], notes=[])
     step = -(-len(labels) // _MOST_ROWS)
-    features, labels = features[::step], labels[::step]
+    features = features[::step]
+    labels = labels[::step]
     commonest = np.bincount(labels).max() / len(labels)
-    found: dict[str, str] = {}  # the start of a sentence for each column
+    openings: dict[str, str] = {}  # the start of a sentence for each column
     partly: dict[str, str] = {}
     by_ranges = {ranges.name: ranges for ranges in telling_ranges(features, names, labels)}
     for name, column in zip(names, features.T, strict=True):
         counts = _counts(column, labels)
         accuracy = counts.max(axis=1).sum() / len(labels)
         if name in by_ranges and _is_definition(by_ranges[name]):
-            found[name] = f"{name!r} alone reveals the label of {_share_of_rows(by_ranges[name], len(labels))}"
+            openings[name] = f"{name!r} alone reveals the label of {_share_of_rows(by_ranges[name], len(labels))}"
         elif accuracy >= TELLS and accuracy - commonest > (1 - commonest) / 2:
-            found[name] = f"{name!r} alone reveals the label of {accuracy:.0%} of the rows"
+            openings[name] = f"{name!r} alone reveals the label of {accuracy:.0%} of the rows"
         elif _marks_a_class(counts):
-            found[name] = f"{name!r} alone reveals which rows have one of the classes"
+            openings[name] = f"{name!r} alone reveals which rows have one of the classes"
         elif revealed := revealed_by(name, column, labels):
             partly.setdefault(column_of(name), f"{name!r} alone reveals {revealed}")
     for whole, revealed, is_all in revealing_categories(features, names, labels):
-        if whole in found or _is_of_persons(whole):  # several rows of one person have one label, and reveal nothing
+        if whole in openings or _is_of_persons(whole):  # several rows of one person have one label, and reveal nothing
             continue
         if is_all:
-            found = {name: text for name, text in found.items() if column_of(name) != whole}
-        (found if is_all else partly)[whole] = f"{whole!r} alone reveals {revealed}"
-    named = {column_of(name) for name in found}
+            openings = {name: text for name, text in openings.items() if column_of(name) != whole}
+        (openings if is_all else partly)[whole] = f"{whole!r} alone reveals {revealed}"
+    named = {column_of(name) for name in openings}
     for checkboxes, revealed in revealing_checkboxes(features, names, labels):
         if not named.intersection(checkboxes):
             partly = {name: text for name, text in partly.items() if name not in checkboxes}
-            found[", ".join(checkboxes)] = f"{', '.join(map(repr, checkboxes))} together reveal {revealed}"
+            openings[", ".join(checkboxes)] = f"{', '.join(map(repr, checkboxes))} together reveal {revealed}"
     further = [name for name in partly if name not in named]
-    starts = [*found.values(), *(partly[name] for name in further[:_MOST_LINES])]
+    starts = [*openings.values(), *(partly[name] for name in further[:_MOST_LINES])]
     if further[_MOST_LINES:]:
         starts.append(f"each of {', '.join(map(repr, further[_MOST_LINES:]))} also reveals some labels")
     advice = remedy or "leave it out unless they may be public"
-    others = [ranges for name, ranges in by_ranges.items() if name not in found and column_of(name) not in partly]
+    others = [ranges for name, ranges in by_ranges.items() if name not in openings and column_of(name) not in partly]
     return Disclosures(
         warnings=[f"{start}: features are public, so these labels are not protected; {advice}" for start in starts],
         notes=_note_on_strongest(others, len(labels), remedy=remedy or "leave it out"),
@@ -237,7 +238,8 @@ def _is_of_persons(name: str) -> bool:
 def _counts(column: npt.NDArray[np.float64], labels: npt.NDArray[np.integer]) -> npt.NDArray[np.int64]:
     """Counts the rows of each class for each value or bin of a column. Returns shape (values or bins, classes)."""
     values, place = np.unique(column, return_inverse=True)
-    bins, classes = min(_BINS, max(2, len(labels) // 20)), int(labels.max()) + 1
+    bins = min(_BINS, max(2, len(labels) // 20))
+    classes = int(labels.max()) + 1
     if len(values) > max(bins, classes):
         place = np.searchsorted(np.quantile(column, np.arange(1, bins) / bins, method="lower"), column)
     counts = np.bincount(place.ravel() * classes + labels, minlength=(int(place.max()) + 1) * classes)

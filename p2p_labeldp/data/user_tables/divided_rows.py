@@ -93,34 +93,40 @@ def alone(rows: Rows, kept: _Positions) -> Rows:
 
 
 def _of_body(body: Body, *, label: str, choices: Choices, share: float, words: Words) -> Divided:
-    present = np.array([i for i, one in enumerate(body.records) if any(map(_has_value, one))], dtype=np.int64)
+    present = np.array([i for i, record in enumerate(body.records) if any(map(_has_value, record))], dtype=np.int64)
     if not len(present):
         raise table_error("the file has a header and no rows; each person needs one row")
-    held_out, protected = positions(_shown(body, present, choices), share=share, words=words)
+    held_out, protected = positions(_participating_positions(body, present, choices), share=share, words=words)
     # Records are counted, not lines, because a line break within a protected cell would change the later numbers.
-    lines, records = held_out + body.line + 1, [body.records[i] for i in held_out.tolist()]
+    lines = held_out + body.line + 1
+    records = [body.records[i] for i in held_out.tolist()]
     sample = [(body.line, body.header), *zip(lines[:SAMPLE].tolist(), records, strict=False)]
     header = header_of(sample, len(body.header), label, place=0)
-    rows, names = None, unique([name or f"column {place + 1}" for place, name in enumerate(header.names)])[0]
+    names, _ = unique([name or f"column {place + 1}" for place, name in enumerate(header.names)])
+
+    held_out_rows = None
     if records:
         separator = csv_reader.SEPARATORS.get(body.separator, "space")
-        found = table_of([(records, lines)], header, separator=separator, classes=choices.classes or ())
+        table = table_of([(records, lines)], header, separator=separator, classes=choices.classes or ())
         hidden = {place + len(names) - len(body.header) for place in body.hidden_columns}
-        rows = Rows(
-            names=found.names,
-            columns=found.columns,
-            lines=found.lines.tolist(),
+        held_out_rows = Rows(
+            names=table.names,
+            columns=table.columns,
+            lines=table.lines.tolist(),
             separator=body.separator,
-            notes=found.notes,
-            unnamed_columns=found.unnamed_columns(header),
-            hidden_columns=tuple(name for name, at in zip(found.names, found.places, strict=True) if at in hidden),
+            notes=table.notes,
+            unnamed_columns=table.unnamed_columns(header),
+            hidden_columns=tuple(name for name, at in zip(table.names, table.places, strict=True) if at in hidden),
         )
-    fitted = [_fitted(body.records[i], len(names)) for i in protected.tolist()]
-    columns = collected([(fitted, protected)], len(names)).columns
-    return Divided(held_out=rows, protected=Rows(names=names, columns=columns, separator=body.separator, notes=[]))
+
+    protected_records = [_fit_to_width(body.records[i], len(names)) for i in protected.tolist()]
+    columns = collected([(protected_records, protected)], len(names)).columns
+    return Divided(
+        held_out=held_out_rows, protected=Rows(names=names, columns=columns, separator=body.separator, notes=[])
+    )
 
 
-def _shown(body: Body, present: _Positions, choices: Choices) -> _Positions:
+def _participating_positions(body: Body, present: _Positions, choices: Choices) -> _Positions:
     """Returns the positions of the rows that take part. If a workbook hides some, the user must say whether they do."""
     if not body.hidden_rows:
         return present
@@ -138,11 +144,13 @@ def _has_value(cell: object) -> bool:
     return bool(str(cell).strip())
 
 
-def _fitted(record: Record, width: int) -> Sequence[object]:
+def _fit_to_width(record: Record, width: int) -> Sequence[object]:
     """Returns a protected record with ``width`` fields. If its fields cannot be matched to columns, all are empty."""
     if len(record) > width and not any(map(_has_value, record[width:])):
         record = record[:width]
     elif len(record) == width + 1:
         record = record[1:]  # R writes the name of the row first
+    if len(record) != width:
+        return [""] * width
     # True equals 1, so a column would store both under the text of the one that comes first.
-    return [str(cell) if isinstance(cell, bool) else cell for cell in record] if len(record) == width else [""] * width
+    return [str(cell) if isinstance(cell, bool) else cell for cell in record]

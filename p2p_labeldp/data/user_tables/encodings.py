@@ -30,7 +30,7 @@ def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
         ConfigurationError: The file is not text, has an overlong line, or is not in the given encoding.
     """
     if given is not None:
-        return _checked(data, given), []
+        return _check_encoding(data, given), []
     head = data[:4096]
     marked = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
     if marked is not None:
@@ -58,21 +58,28 @@ def text_of(data: bytes, given: str | None, *, otherwise: str | None = None) -> 
     Unless the user has ``given`` an encoding or the first bytes show one, a line is UTF-8, or else it has the encoding
     ``otherwise``, by default Windows-1252.
     """
-    if name := _shown(data) if given is None else _checked(b"", given):
+    if name := _evident_encoding(data) if given is None else _check_encoding(b"", given):
         return data.decode(name, errors="replace")
     # In an encoding such as UTF-16, a line would swallow its line break, and so change the next one.
-    other = otherwise if otherwise and "\n".encode(_checked(b"", otherwise)) == b"\n" else "cp1252"
+    other = otherwise if otherwise and "\n".encode(_check_encoding(b"", otherwise)) == b"\n" else "cp1252"
     return "".join(_line_of(line, other) for line in data.splitlines(keepends=True))
 
 
 def shows_encoding(data: bytes) -> bool:
     """Returns whether the first bytes of a file show its encoding."""
-    return _shown(data) is not None
+    return _evident_encoding(data) is not None
 
 
-def _shown(data: bytes) -> str | None:
-    marked = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
-    return marked or ("utf-16-le" if data[1:2] == b"\0" else "utf-16-be" if data[:1] == b"\0" else None)
+def _evident_encoding(data: bytes) -> str | None:
+    """Returns the encoding that a byte order mark or a zero byte at the start shows, or None."""
+    for mark, name in _MARKS.items():
+        if data.startswith(mark):
+            return name
+    if data[1:2] == b"\0":
+        return "utf-16-le"
+    if data[:1] == b"\0":
+        return "utf-16-be"
+    return None
 
 
 def _line_of(line: bytes, otherwise: str) -> str:
@@ -96,19 +103,20 @@ def _check_damage(data: bytes) -> None:
         ) from exc
 
 
-def _checked(data: bytes, given: str) -> str:
+def _check_encoding(data: bytes, encoding: str) -> str:
     try:
-        codecs.lookup(given)
-        "".encode(given)  # some codecs change bytes to bytes
+        codecs.lookup(encoding)
+        "".encode(encoding)  # some codecs change bytes to bytes
     except LookupError as exc:
         raise ConfigurationError(
-            f"{given!r} given; there is no such encoding; examples are utf-8 and cp1252", field="data.encoding"
+            f"{encoding!r} given; there is no such encoding; examples are utf-8 and cp1252", field="data.encoding"
         ) from exc
-    if not _fits(data, given):
+    if not _fits(data, encoding):
         raise ConfigurationError(
-            f"{given!r} given; the file has another encoding; leave this option out to detect it", field="data.encoding"
+            f"{encoding!r} given; the file has another encoding; leave this option out to detect it",
+            field="data.encoding",
         )
-    return "utf-8-sig" if given.lower().replace("_", "-") in ("utf-8", "utf8") else given
+    return "utf-8-sig" if encoding.lower().replace("_", "-") in ("utf-8", "utf8") else encoding
 
 
 def _fits(data: bytes, name: str) -> bool:

@@ -60,10 +60,10 @@ class Features:
 
 def features(rows: Rows, *, label: str, choices: Choices) -> Features:
     """Converts all columns except the label to features, as ``examine`` does. Questions raise ``UnsettledTable``."""
-    found = examine(rows, label=label, choices=choices)
-    if any(finding.open for finding in found.findings):
-        raise UnsettledTable(found.findings)
-    return found
+    result = examine(rows, label=label, choices=choices)
+    if any(finding.open for finding in result.findings):
+        raise UnsettledTable(result.findings)
+    return result
 
 
 def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> Features:
@@ -73,41 +73,51 @@ def examine(rows: Rows, *, label: str, choices: Choices, part: bool = False) -> 
     """
     left_out = columns_named(choices.leave_out, rows, "data.leave_out")
     kept = columns_named(choices.keep, rows, "data.keep")
-    chosen = column_choices(choices.read, rows, absent=part)
-    wanted = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
+    choice_of_column = column_choices(choices.read, rows, absent=part)
+    candidates = {name: cells for name, cells in zip(rows.names, rows.columns, strict=True) if name != label}
     decimals, findings = decimal_signs(
-        {name: cells for name, cells in wanted.items() if name not in left_out},
+        {name: cells for name, cells in candidates.items() if name not in left_out},
         given=choices.decimal,
         separator=rows.separator,
     )
-    found, hidden, index = Features(findings=findings), set(rows.hidden_columns) - kept, index_columns(rows) - kept
-    for name, cells in wanted.items():
-        choice = _with_signs(cells, chosen.get(name, ColumnChoice()))
+    hidden = set(rows.hidden_columns) - kept
+    index = index_columns(rows) - kept
+
+    result = Features(findings=findings)
+    for name, cells in candidates.items():
+        choice = _with_signs(cells, choice_of_column.get(name, ColumnChoice()))
         column = Column(name, cells, rows, decimal=decimals.get(name, "."), choice=choice, keep=name in kept)
         if name in left_out:
-            found.summaries.append(column.summary("left out", why="as asked"))
+            result.summaries.append(column.summary("left out", why="as asked"))
             continue
-        decision = _hidden(column) if name in hidden else _index(column) if name in index else _decided(column)
-        found.summaries.append(decision.summary)
-        found.findings += decision.findings
+        if name in hidden:
+            decision = _leave_out_hidden(column)
+        elif name in index:
+            decision = _leave_out_index(column)
+        else:
+            decision = _decide_by_content(column)
+        result.summaries.append(decision.summary)
+        result.findings += decision.findings
         if decision.reading is not None:
-            found.readings.append(decision.reading)
+            result.readings.append(decision.reading)
             for feature, values in zip(decision.reading.features, decision.features, strict=True):
-                found.add(feature, values, name)
+                result.add(feature, values, name)
             example = remedy(f", for example with --leave-out {name[:4] + '*'!r}")
-            check_features(len(rows), len(found.columns), "use fewer rows, or leave columns out" + example)
-    found.findings = _grouped(found.findings, {one.name: one.missing / max(len(rows), 1) for one in found.summaries})
-    found.notes = [finding.text for finding in found.findings if not finding.open]
-    if not found.columns and not any(finding.open for finding in found.findings):
+            check_features(len(rows), len(result.columns), "use fewer rows, or leave columns out" + example)
+
+    empty_shares = {summary.name: summary.missing / max(len(rows), 1) for summary in result.summaries}
+    result.findings = _merge_questions_on_empty_columns(result.findings, empty_shares)
+    result.notes = [finding.text for finding in result.findings if not finding.open]
+    if not result.columns and not any(finding.open for finding in result.findings):
         other = f" other than {label!r}" if label else ""
-        raise table_error(f"no column{other} can be a feature" + _why_none_is_left(found, rows, left_out))
-    return found
+        raise table_error(f"no column{other} can be a feature" + _why_none_is_left(result, rows, left_out))
+    return result
 
 
-def _why_none_is_left(found: Features, rows: Rows, as_asked: set[str]) -> str:
+def _why_none_is_left(result: Features, rows: Rows, as_asked: set[str]) -> str:
     """Returns the end of the error for a table without features: which columns were left out and why, and advice."""
     reasons = [note for note in rows.notes if note.startswith("left out ")]
-    reasons += [finding.wording for finding in found.findings if finding.kind == "left out"]
+    reasons += [finding.wording for finding in result.findings if finding.kind == "left out"]
     reasons += [f"left out {name!r}: as asked" for name in rows.names if name in as_asked]
     shown = reasons[:_MOST_REASONS]
     if len(reasons) > len(shown):
@@ -115,7 +125,7 @@ def _why_none_is_left(found: Features, rows: Rows, as_asked: set[str]) -> str:
     text = joined("", ("; " + reason for reason in shown))
     if SPLIT_VECTORS in text or FREE_TEXT in text or GROUP_THE_VALUES in text:
         return text
-    has_texts = any("different texts" in summary.why for summary in found.summaries)
+    has_texts = any("different texts" in summary.why for summary in result.summaries)
     return text + (FREE_TEXT if has_texts else "; add a column whose values vary")
 
 
@@ -129,23 +139,25 @@ def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
     return choice
 
 
-def _hidden(column: Column) -> Decision:
-    keep, leave_out = ("--keep", column.name), ("--leave-out", column.name)
+def _leave_out_hidden(column: Column) -> Decision:
+    keep = ("--keep", column.name)
+    leave_out = ("--leave-out", column.name)
     hint = remedy(f"; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public")
     return column.left_out("it is hidden in the workbook", *leave_out, hint=hint)
 
 
-def _index(column: Column) -> Decision:
+def _leave_out_index(column: Column) -> Decision:
     keep = remedy(f" ({quoted(['--keep', column.name])} if not)")
     hint = ", which can show an earlier order of the rows and so their labels" + keep
     return column.left_out("the index of a data frame", hint=hint)
 
 
-def _decided(column: Column) -> Decision:
+def _decide_by_content(column: Column) -> Decision:
     present = len(column.cells) - column.missing
     if not present:
         in_workbook = column.rows.lines is not None and not column.rows.separator
-        return column.left_out("it is empty", hint="; if it has formulas, open the workbook and save it" * in_workbook)
+        hint = "; if it has formulas, open the workbook and save it" if in_workbook else ""
+        return column.left_out("it is empty", hint=hint)
     if column.present.sum() == 1 and not column.missing:
         return column.left_out("it never changes")
     if column.missing > MAX_MISSING * len(column.cells) and not column.keep:
@@ -156,7 +168,7 @@ def _decided(column: Column) -> Decision:
     return decision or category_column(column)
 
 
-def _grouped(findings: list[Finding], empty_shares: dict[str, float]) -> list[Finding]:
+def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dict[str, float]) -> list[Finding]:
     """Merges the questions about columns with too many empty cells into one question."""
     empty = [item for item in findings if item.kind == "mostly empty"]
     if not empty:

@@ -79,19 +79,19 @@ def content(path: str | Path, *, member: str | None = None) -> Content:
     file = Path(user_paths.resolved(path, field=FIELD))
     with refusing_path(path, "read", field=FIELD):
         if file.stat().st_size > MAX_BYTES:
-            raise _refused(path, "larger than 1 GiB; remove rows or columns from the file")
+            raise _refusal(path, "larger than 1 GiB; remove rows or columns from the file")
         data = file.read_bytes()
-    return _unpacked(data, file.name, member)
+    return _unpack_content(data, file.name, member)
 
 
-def _unpacked(data: bytes, name: str, member: str | None, depth: int = 0) -> Content:
+def _unpack_content(data: bytes, name: str, member: str | None, depth: int = 0) -> Content:
     if data.startswith(b"\x1f\x8b") and depth < 2:
         try:
             with gzip.GzipFile(fileobj=io.BytesIO(data)) as packed:
-                inner = _bounded(packed, len(data), name)
+                inner = _read_within_limits(packed, len(data), name)
         except (OSError, EOFError, zlib.error) as exc:
-            raise _refused(name, _DAMAGED) from exc
-        return _unpacked(inner, name.removesuffix(".gz"), member, depth + 1)
+            raise _refusal(name, _DAMAGED) from exc
+        return _unpack_content(inner, name.removesuffix(".gz"), member, depth + 1)
     if data.startswith(b"PK\x03\x04") and depth < 2:
         return _of_archive(data, name, member, depth)
     return Content(kind=_kind(data, name), data=data, name=name)
@@ -100,7 +100,7 @@ def _unpacked(data: bytes, name: str, member: str | None, depth: int = 0) -> Con
 def _kind(data: bytes, name: str) -> str:
     for start, what in _NO_TABLE.items():
         if data.startswith(start):
-            raise _refused(name, what)
+            raise _refusal(name, what)
     for start, kind in _BINARY.items():
         if data.startswith(start):
             return kind
@@ -109,7 +109,7 @@ def _kind(data: bytes, name: str) -> str:
     if data[84:92] == b"SAS FILE":
         return "sas"
     if data[:1024].lstrip(b"\xef\xbb\xbf \r\n\t").lower().startswith(_TAGS):
-        raise _refused(name, "a web page, whatever its name says; open it in a spreadsheet and save it as a workbook")
+        raise _refusal(name, "a web page, whatever its name says; open it in a spreadsheet and save it as a workbook")
     return "text"
 
 
@@ -117,7 +117,7 @@ def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Conte
     try:
         archive = zipfile.ZipFile(io.BytesIO(data))
     except (zipfile.BadZipFile, ValueError, NotImplementedError) as exc:  # the last: unknown ZIP version
-        raise _refused(name, _DAMAGED) from exc
+        raise _refusal(name, _DAMAGED) from exc
     with archive:
         files = [file for file in archive.infolist() if not file.is_dir()]
         _check_size(sum(file.file_size for file in files), len(data), name)
@@ -125,9 +125,9 @@ def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Conte
         if "xl/workbook.xml" in names or "xl/workbook.bin" in names or "content.xml" in names:
             return Content(kind="workbook", data=data, name=name)
         if any(file.endswith(".iwa") for file in names):
-            raise _refused(name, "an Apple Numbers document; in Numbers: File, Export To, Excel")
+            raise _refusal(name, "an Apple Numbers document; in Numbers: File, Export To, Excel")
         if any(file.startswith(("word/", "ppt/")) for file in names):
-            raise _refused(name, "a text document; copy the table into a spreadsheet and save that")
+            raise _refusal(name, "a text document; copy the table into a spreadsheet and save that")
         tables = [file for file in files if not _HIDDEN_FILE.search(file.filename)]
         chosen = [file for file in tables if member in (None, file.filename, Path(file.filename).name)]
         if len(chosen) != 1:
@@ -136,18 +136,19 @@ def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Conte
             raise ConfigurationError(f"{name!r} " + problem, field=SHEET if member else FIELD)
         try:
             with archive.open(chosen[0]) as packed:
-                inner = _bounded(packed, max(1, chosen[0].compress_size), name)
+                inner = _read_within_limits(packed, max(1, chosen[0].compress_size), name)
         except (zipfile.BadZipFile, OSError, EOFError, zlib.error, NotImplementedError) as exc:
             # zipfile raises NotImplementedError for an unknown compression method.
-            raise _refused(name, _DAMAGED) from exc
+            raise _refusal(name, _DAMAGED) from exc
         except RuntimeError as exc:
-            raise _refused(name, "protected by a password; unpack it first") from exc
-    return _unpacked(inner, chosen[0].filename, None if depth else member, depth + 1)
+            raise _refusal(name, "protected by a password; unpack it first") from exc
+    return _unpack_content(inner, chosen[0].filename, None if depth else member, depth + 1)
 
 
-def _bounded(packed: IO[bytes] | gzip.GzipFile, size: int, name: str) -> bytes:
+def _read_within_limits(packed: IO[bytes] | gzip.GzipFile, size: int, name: str) -> bytes:
     """Reads a compressed file. Raises an error as soon as it exceeds the limit on size or compression ratio."""
-    parts, total = [], 0
+    parts = []
+    total = 0
     while part := packed.read(_BLOCK):
         total += len(part)
         _check_size(total, size, name)
@@ -158,8 +159,8 @@ def _bounded(packed: IO[bytes] | gzip.GzipFile, size: int, name: str) -> bytes:
 def _check_size(unpacked: int, packed: int, name: str) -> None:
     if unpacked > MAX_BYTES or unpacked > max(_FREE, MAX_RATIO * packed):
         problem = f"larger than 1 GiB once unpacked, or unpacks to more than {MAX_RATIO} times its size"
-        raise _refused(name, f"{problem}; take a part of its rows")
+        raise _refusal(name, f"{problem}; take a part of its rows")
 
 
-def _refused(path: str | Path, what: str) -> ConfigurationError:
+def _refusal(path: str | Path, what: str) -> ConfigurationError:
     return table_error(f"{str(path)!r} is {what}")

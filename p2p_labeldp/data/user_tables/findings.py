@@ -147,10 +147,10 @@ def short(text: str, length: int) -> str:
 
 def quoted(arguments: Iterable[str]) -> str:
     """Quotes arguments for a shell. Unprintable characters become escape sequences."""
-    return " ".join(map(_quoted_for_windows if sys.platform == "win32" else _quoted, arguments))
+    return " ".join(map(_quote_for_windows if sys.platform == "win32" else _quote_for_posix_shell, arguments))
 
 
-def _quoted_for_windows(argument: str) -> str:
+def _quote_for_windows(argument: str) -> str:
     """Puts an argument in double quotes, which both cmd and PowerShell read.
 
     A character that is still special for one of them becomes an expression. PowerShell turns it back into the
@@ -158,7 +158,7 @@ def _quoted_for_windows(argument: str) -> str:
     """
     if re.fullmatch(r"[\w./\\:=+-]+", argument):
         return argument
-    text = re.sub(r'[$`"“”„]|%(?=\w)', lambda found: _expression(found[0]), argument)
+    text = re.sub(r'[$`"“”„]|%(?=\w)', lambda match: _expression(match[0]), argument)
     text = "".join(c if c.isprintable() else _expression(c) for c in text)
     return '"' + text + "\\" * (len(text) - len(text.rstrip("\\"))) + '"'  # else the last backslash takes the quote
 
@@ -168,7 +168,7 @@ def _expression(character: str) -> str:
     return "".join(f"$([char]0x{unit})" for unit in units)
 
 
-def _quoted(argument: str) -> str:
+def _quote_for_posix_shell(argument: str) -> str:
     if argument.isprintable():
         return shlex.quote(argument)
     codes = {"\\": "\\\\", "'": "\\'"}

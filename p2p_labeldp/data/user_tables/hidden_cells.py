@@ -60,7 +60,8 @@ def hidden_in(data: bytes, sheet: str, *, height: int, width: int) -> Hidden | N
 
 
 def _of_excel(archive: zipfile.ZipFile, sheet: str, hidden: Hidden) -> None:
-    part, line = sheet_parts(archive)[sheet], 0
+    part = sheet_parts(archive)[sheet]
+    line = 0
 
     def element(tag: str, attributes: dict[str, str]) -> None:
         nonlocal line
@@ -107,7 +108,8 @@ def _of_open_document(archive: zipfile.ZipFile, sheet: str, hidden: Hidden) -> N
         if tag == "table":
             passed = dict.fromkeys(masks, 0) if attributes.get("name") == sheet else {}
         elif passed:
-            (mask, repeated), first = masks[tag], passed[tag]
+            mask, repeated = masks[tag]
+            first = passed[tag]
             passed[tag] += int(attributes.get(repeated, 1))
             mask[first : passed[tag]] = attributes.get("visibility", "visible") != "visible"
 
@@ -141,7 +143,8 @@ def parse_xml(
         raise expat.ExpatError("entities can fill the memory, and no spreadsheet writes them")
 
     parser = expat.ParserCreate()
-    parser.StartElementHandler, parser.EntityDeclHandler = start, refuse
+    parser.StartElementHandler = start
+    parser.EntityDeclHandler = refuse
     with archive.open(part) as file:
         while block := file.read(_BLOCK):
             parser.Parse(block)

@@ -22,12 +22,12 @@ def named_as_index(names: Sequence[str], *, unnamed: int = 0) -> list[str]:
     A text file or workbook has the index in its first ``unnamed`` columns, without a name. A program that reads such a
     file invents names for them, and so does ``reset_index``. Such a name counts only if all columns before it count.
     """
-    found: list[str] = []
+    index_names: list[str] = []
     for place, name in enumerate(names):
         invented = name in ("", f"Unnamed: {place}", f"level_{place}", f"...{place + 1}")
-        if place < unnamed or _ANYWHERE.fullmatch(name) or (invented and len(found) == place):
-            found.append(name)
-    return found
+        if place < unnamed or _ANYWHERE.fullmatch(name) or (invented and len(index_names) == place):
+            index_names.append(name)
+    return index_names
 
 
 def index_columns(rows: Rows) -> set[str]:
@@ -36,9 +36,9 @@ def index_columns(rows: Rows) -> set[str]:
     Some invented names are also usual for measurements: X and V1 for the first column in R, and level_1 behind a named
     level in pandas. Such a column counts only if it has a different whole number in every row.
     """
-    found = set(named_as_index(rows.names, unnamed=rows.unnamed_columns))
+    index_names = set(named_as_index(rows.names, unnamed=rows.unnamed_columns))
     for place, (name, cells) in enumerate(zip(rows.names, rows.columns, strict=True)):
         doubtful = name == f"level_{place}" or (place == 0 and name in ("X", "V1"))
         if doubtful and cells.counts().max(initial=0) == 1 and all(map(str.isdecimal, cells.texts)):
-            found.add(name)
-    return found
+            index_names.add(name)
+    return index_names

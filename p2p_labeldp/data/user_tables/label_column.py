@@ -28,7 +28,8 @@ from p2p_labeldp.remedies import Wording, remedy
 MAX_MISSING = 0.3
 MAX_READ = 20  # classes read from a column; more are a measurement, or must be given
 FEW = 10  # with three or more classes, a class with fewer rows gets a note
-FIELD, CLASSES = "data.label", "data.classes"
+FIELD = "data.label"
+CLASSES = "data.classes"
 CLASSES_OPTION = Wording("--classes", python="classes=")
 UNLABELLED = MISSING - {"-", "--", "."}
 """Texts for a missing label, unless the user gives them as classes. A dash can be a class: some tables have + and -."""
@@ -60,10 +61,10 @@ def settled(
     cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None
 ) -> tuple[npt.NDArray[np.int64], LabelSpace, list[Finding]]:
     """Like ``labels``, with all findings in place of the notes."""
-    found = examine(cells, name=name, classes=classes)
-    if found.space is None:
-        raise UnsettledTable(found.findings)
-    return found.indices, found.space, found.findings
+    examination = examine(cells, name=name, classes=classes)
+    if examination.space is None:
+        raise UnsettledTable(examination.findings)
+    return examination.indices, examination.space, examination.findings
 
 
 def examine(
@@ -106,7 +107,7 @@ def examine(
         space, more = _read(counts, questions)
         findings += more
     else:
-        space = _given(classes)
+        space = _label_space_of(classes)
     if space is None:
         return Labels(indices=np.full(len(cells), -1), space=None, missing=missing, findings=findings)
     index = {normalised(label): i for i, label in enumerate(space.classes)}
@@ -160,9 +161,9 @@ class _Questions:
     def one_or_two(self, text: str, other: str) -> Finding:
         """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
         answer = self.read(text, other)
-        found = f"column {self.name!r} has the classes {other!r} and {text!r}; if they are the same class"
+        question = f"column {self.name!r} has the classes {other!r} and {text!r}; if they are the same class"
         merge = Wording(f"add {quoted(answer)}", python="write them alike")
-        return self.note("spelling", f"{found}, " + merge + "; if not, rename one", *answer, open=True)
+        return self.note("spelling", f"{question}, " + merge + "; if not, rename one", *answer, open=True)
 
     def mistyped(self, text: str, meant: str, rows: int) -> Finding:
         """Returns a question about a label that looks like a typing error or abbreviation of the class ``meant``."""
@@ -177,12 +178,13 @@ class _Questions:
     def rare(self, text: str, rows: int) -> Finding:
         """Returns a note that a class has few rows, with the options that merge or remove it."""
         often = f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
-        merge, drop = quoted(self.read(text, "OTHER")), quoted(self.read(text, ""))
+        merge = quoted(self.read(text, "OTHER"))
+        drop = quoted(self.read(text, ""))
         cost = f"label {text!r} has {often}: every further class needs more noise for all labels"
         return self.note("rare class", cost + remedy(f"; {merge} merges it into class OTHER, {drop} leaves it out"))
 
 
-def _given(classes: tuple[str, ...]) -> LabelSpace:
+def _label_space_of(classes: tuple[str, ...]) -> LabelSpace:
     with renaming_field({"label space": CLASSES}):
         space = LabelSpace(classes=classes)
     if len({normalised(label) for label in classes}) < len(classes):
@@ -192,10 +194,11 @@ def _given(classes: tuple[str, ...]) -> LabelSpace:
 
 def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | None, list[Finding]]:
     """Derives the classes from the labels. Returns the classes (None if ambiguous), and notes and questions."""
-    name, rows = questions.name, sum(counts.values())
+    name = questions.name
+    rows = sum(counts.values())
     numeric = all(spellings.plain_number(text) is not None for text in counts)
     same, ambiguous = ({}, []) if numeric else spellings.merged(counts)
-    classes = _ordered(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
+    classes = _sorted_number_texts(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
     if len(classes) == 1:
         where = "every row" if rows == len(questions.cells) else "every row that has a label"
         problem = f"column {name!r} says {classes[0][:40]!r} in {where}; two classes or more are needed"
@@ -228,6 +231,6 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     return LabelSpace(classes=classes), [Finding(text=public, column=name, kind="classes"), *findings]
 
 
-def _ordered(numbers: Iterable[str]) -> tuple[str, ...]:
+def _sorted_number_texts(numbers: Iterable[str]) -> tuple[str, ...]:
     """Returns the distinct numbers as normalised texts, in increasing order."""
     return tuple(sorted({normalised(text) for text in numbers}, key=float))

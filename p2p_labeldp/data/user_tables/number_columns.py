@@ -66,9 +66,11 @@ def known_numbers(column: Column, reading: NumberColumn) -> tuple[list[Floats], 
 
 def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms, notes: list[Finding]) -> Decision:
     """Converts a numeric column to a feature, or leaves it out if it is an identifier or has several units."""
-    name, rows = column.name, len(column.cells)
+    name = column.name
+    rows = len(column.cells)
     known = ~np.isnan(values)
-    distinct, gaps = values[known], int(column.counts[~known].sum())
+    distinct = values[known]
+    gaps = int(column.counts[~known].sum())
     if not len(distinct):
         return column.left_out("it is empty")
     unit = min((form.unit for form in unusual.values() if form and form.unit), default="")
@@ -102,7 +104,8 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Fo
 
 def _notes(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms) -> list[Finding]:
     """Returns a note on each value that is changed or doubtful, and a question about several units."""
-    name, outside = column.name, reading.outside(values)
+    name = column.name
+    outside = reading.outside(values)
     notes = [*_units(column, reading, values, unusual), *_limits(column, values, unusual)]
     if reading.range and outside.any():
         text = f"{name!r}: {values[outside][0]:.15g} is far outside {reading.range[0]:.6g} to {reading.range[1]:.6g}"
@@ -120,7 +123,8 @@ def _with_value_labels(column: Column, reading: NumberColumn) -> tuple[NumberCol
     if not labels or (not reading.range and len(values := values[np.isfinite(values)]) < 2):
         return reading, []
     low, high = reading.range or (float(values.min()), float(values.max()))
-    step, settled = max(1.0, (high - low) / 10), reading.texts.keys() | column.choice.texts.keys()
+    step = max(1.0, (high - low) / 10)
+    settled = reading.texts.keys() | column.choice.texts.keys()
     scale = {
         text: value
         for text, value in sorted(labels.items())
@@ -140,30 +144,30 @@ def like_an_identifier(name: str, risk: str = "") -> str:
 
 def _replacements(column: Column) -> dict[str, float | None]:
     """Returns the user's ``--read`` replacements for this column as numbers. None means a missing value."""
-    found: dict[str, float | None] = {}
+    replacements: dict[str, float | None] = {}
     for text, meant in column.choice.texts.items():
         value = number(meant, column.decimal or ".") if meant else None
         if meant and value is None and column.choice.kind == "number":
             raise ConfigurationError(f"{column.name}:{text}={meant} given; {meant!r} is not a number", field=READ)
         if value is not None or not meant:
-            found[text] = None if value is None else value.value
-    return found
+            replacements[text] = None if value is None else value.value
+    return replacements
 
 
 def _unusual(column: Column, reading: NumberColumn, values: Floats) -> _Forms:
     """Finds the texts that are not plain numbers. Maps the index of each to its parsed form, or to None for a word."""
-    found: _Forms = {}
+    forms: _Forms = {}
     if column.cells.plain and not (values == UNKNOWN).any():
-        return found
+        return forms
     for code in np.flatnonzero(~np.isnan(values)).tolist():
         text = column.cells.texts[code]
         if values[code] == UNKNOWN:
-            found[code] = None
+            forms[code] = None
         elif not text.replace(".", "", 1).isdecimal() and text not in reading.texts:
             form = number(text, "")
             if form is not None and (form.limit or form.unit):
-                found[code] = form
-    return found
+                forms[code] = form
+    return forms
 
 
 def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:
@@ -179,7 +183,8 @@ def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:
 
 def _question(column: Column, words: list[int]) -> Decision:
     """Leaves out a numeric column that also contains words, with a question to the user."""
-    name, text = column.name, column.cells.texts[words[0]]
+    name = column.name
+    text = column.cells.texts[words[0]]
     more = "" if len(words) == 1 else f" and {counted(len(words) - 1, 'other text')}"
     few = int(column.present.sum()) <= MAX_CODES
     categories = f", {column.say_read('category')}" if few else ""
@@ -187,10 +192,10 @@ def _question(column: Column, words: list[int]) -> Decision:
     answers = [argument for word in texts for argument in column.read_as(f"{word}=")]
     if few and column.counts[words].sum() > _COMMON * len(column.cells) and column.choice.kind is None:
         answers = list(column.read_as("category"))
-    found = f"{text[:40]!r} in {column.place(words[0])}{more}"
+    evidence = f"{text[:40]!r} in {column.place(words[0])}{more}"
     options = f"{column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}"
     finding = column.note(
-        f"column {name!r} holds numbers, but {found}; put a number or nothing there" + remedy(f"; or {options}"),
+        f"column {name!r} holds numbers, but {evidence}; put a number or nothing there" + remedy(f"; or {options}"),
         *(answers if len(words) <= MAX_CODES else ("--leave-out", name)),
         open=True,
         saved="its numbers are mixed with texts",
@@ -204,28 +209,29 @@ def _codes(column: Column) -> Decision | None:
 
     With more than ``MAX_CODES`` distinct texts, codes like 0100 count as numeric, and codes like 1E2 are left out.
     """
-    found = _CODE.findall("\n".join(column.cells.texts))
-    if not found:
+    matches = _CODE.findall("\n".join(column.cells.texts))
+    if not matches:
         return None
     if int(column.present.sum()) <= MAX_CODES:
         decision = category_column(column)
         hint = remedy(f"; {column.say_read('number')} reads numbers")
-        text = f"{column.name!r}: {found[0]!r} is read as a name" + hint
+        text = f"{column.name!r}: {matches[0]!r} is read as a name" + hint
         decision.findings.append(column.note(text, saved="its codes are read as names" + hint, kind="codes"))
         return decision
-    if any(code[0] != "0" for code in found):
+    if any(code[0] != "0" for code in matches):
         hint = remedy(f" ({column.say_read('number')} if it is a number)")
         return column.left_out("codes with an E between digits", hint=hint)
     return None
 
 
 def _units(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms) -> list[Finding]:
-    name, texts = column.name, column.cells.texts
+    name = column.name
+    texts = column.cells.texts
     spelt = {form.unit: code for code, form in reversed(unusual.items()) if form and form.unit}
     codes = sorted({unit_of(unit): spelt[unit] for unit in sorted(spelt, key=lambda unit: -spelt[unit])}.values())
     if len(codes) > 1:
-        found = " and ".join(f"{texts[code]!r} in {column.place(code)}" for code in codes[:2])
-        text = f"column {name!r} has several units: {found}; convert them to one"
+        examples = " and ".join(f"{texts[code]!r} in {column.place(code)}" for code in codes[:2])
+        text = f"column {name!r} has several units: {examples}; convert them to one"
         text += remedy(f"; or {quoted(['--leave-out', name])}")
         return [column.note(text, "--leave-out", name, open=True, saved="it has several units", kind="several units")]
     saved = "its numbers are read without their unit"
@@ -250,10 +256,10 @@ def _limits(column: Column, values: Floats, unusual: _Forms) -> list[Finding]:
         return []
     text = column.cells.texts[codes[0]]
     more = "" if len(codes) == 1 else f", and {counted(len(codes) - 1, 'other text')} alike"
-    found = f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more}"
+    note = f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more}"
     saved = f"a limit or estimate is read as its number in {column.how_often(codes)}"
-    found += remedy(f"; {column.say_read(f'{text}=')} reads it as missing")
-    return [column.note(found, saved=saved, kind="limit")]
+    note += remedy(f"; {column.say_read(f'{text}=')} reads it as missing")
+    return [column.note(note, saved=saved, kind="limit")]
 
 
 def _dates(column: Column, values: Floats) -> list[Finding]:
@@ -262,15 +268,15 @@ def _dates(column: Column, values: Floats) -> list[Finding]:
     if not (DATES[0] <= first < last <= DATES[1] and last - first <= MAX_DAYS and (values % 1 == 0).all()):
         return []
     days = [datetime.date(1899, 12, 30) + datetime.timedelta(days=day) for day in (first, last)]
-    found = f"{column.name!r}: {first:.0f} to {last:.0f} can be dates of a spreadsheet, {days[0]} to {days[1]}"
+    note = f"{column.name!r}: {first:.0f} to {last:.0f} can be dates of a spreadsheet, {days[0]} to {days[1]}"
     hint = remedy(f"; {quoted(['--leave-out', column.name])} removes them")
-    return [column.note(f"{found}; they are read as a number of days" + hint, kind="dates")]
+    return [column.note(f"{note}; they are read as a number of days" + hint, kind="dates")]
 
 
 def missing_codes(values: Floats) -> list[float]:
     """Returns those of the finite values of a column that look like codes for a missing number, such as 999."""
     values = np.unique(values)
-    found: list[float] = []
+    suspects: list[float] = []
     for code in _CODES[np.searchsorted(values, _CODES) < np.searchsorted(values, _CODES, "right")].tolist():
         beside = values[np.abs(values - code) <= (NEIGHBOURS if abs(code) >= 99 and code == round(code) else 0)]
         others = values[~np.isin(values, [*beside, *CODES])]
@@ -278,22 +284,25 @@ def missing_codes(values: Floats) -> list[float]:
             continue
         far = code > FAR * max(abs(others[0]), abs(others[-1])) if code > 0 else others[0] >= 0
         if far:
-            found += [float(value) for value in beside if value not in found]
-    return found
+            suspects += [float(value) for value in beside if value not in suspects]
+    return suspects
 
 
 def _notes_on_codes(column: Column, reading: NumberColumn, values: Floats) -> list[Finding]:
     """Returns a note for each value, such as 999, that may be a code for a missing value."""
-    known, findings = values[np.isfinite(values)], []
-    numbers = missing_codes(known)
-    for value in numbers:
+    known = values[np.isfinite(values)]
+    findings = []
+    code_numbers = missing_codes(known)
+    for value in code_numbers:
         codes = [i for i in np.flatnonzero(values == value).tolist() if column.cells.texts[i] not in reading.texts]
         if not codes:
             continue
-        others, text = known[~np.isin(known, numbers)] + 0.0, min(column.cells.texts[code] for code in codes)
+        other_values = known[~np.isin(known, code_numbers)] + 0.0
+        text = min(column.cells.texts[code] for code in codes)
         # -1 and 88 are often real values. A code in many rows says something, and the column would be lost with it.
-        sure = (abs(value) > 90 or value == -9) and column.counts[codes].sum() <= _COMMON * len(column.cells)
-        found = f"{text} in {column.how_often(codes)}, all others are {others.min():.15g} to {others.max():.15g}"
-        asked = f"{column.name!r}: {found}; a code for missing?" + remedy(f" Then {column.say_read(f'{text}=')}")
-        findings.append(column.note(asked, *(column.read_as(f"{text}=") if sure else ()), kind="missing code"))
+        is_certain = (abs(value) > 90 or value == -9) and column.counts[codes].sum() <= _COMMON * len(column.cells)
+        usual_range = f"{other_values.min():.15g} to {other_values.max():.15g}"
+        evidence = f"{text} in {column.how_often(codes)}, all others are {usual_range}"
+        question = f"{column.name!r}: {evidence}; a code for missing?" + remedy(f" Then {column.say_read(f'{text}=')}")
+        findings.append(column.note(question, *(column.read_as(f"{text}=") if is_certain else ()), kind="missing code"))
     return findings

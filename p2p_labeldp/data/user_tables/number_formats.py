@@ -58,21 +58,21 @@ def number(text: str, decimal: str) -> Number | None:
 
     ``decimal`` is the decimal sign, ``.`` or ``,``; empty to infer it from ``text``.
     """
-    found = _parts(text)
-    if found is None:
+    parts = _parts(text)
+    if parts is None:
         return None
-    exponent = found["exponent"] or ""
-    value = _value(found["digits"], decimal or ".", exponent)
+    exponent = parts["exponent"] or ""
+    value = _value(parts["digits"], decimal or ".", exponent)
     if value is None and not decimal:
-        value = _value(found["digits"], ",", exponent)
-    signs = [sign for sign in (found["minus"], found["minus2"], found["minus3"]) if sign]
-    brackets = (found["open"] is not None) + (found["close"] is not None)
+        value = _value(parts["digits"], ",", exponent)
+    signs = [sign for sign in (parts["minus"], parts["minus2"], parts["minus3"]) if sign]
+    brackets = (parts["open"] is not None) + (parts["close"] is not None)
     if value is None or len(signs) > 1 or brackets == 1 or (brackets and signs):
         return None
     if brackets or signs[:1] not in ([], ["+"]):
         value = -value
-    unit = found["money"] or found["money2"] or found["unit"] or found["percent"] or ""
-    return Number(value, found["limit"] or found["more"] or "", unit)
+    unit = parts["money"] or parts["money2"] or parts["unit"] or parts["percent"] or ""
+    return Number(value, parts["limit"] or parts["more"] or "", unit)
 
 
 def unit_of(spelling: str) -> str:
@@ -128,20 +128,20 @@ def signs(texts: Iterable[str]) -> Signs:
 
     Which fields have an example does not depend on the order of the texts.
     """
-    seen = Signs()
+    evidence = Signs()
     for text in texts:
         if "," in text:
-            if not (seen.comma and _adds_nothing(text, ",", seen.either_comma)):
-                _add_evidence(text, seen)
+            if not (evidence.comma and _adds_nothing(text, ",", evidence.either_comma)):
+                _add_evidence(text, evidence)
         elif "." in text:
-            if not (seen.point and _adds_nothing(text, ".", seen.either_point)):
-                _add_evidence(text, seen)
-        elif text and (seen.ungrouped is None or seen.small is None):
+            if not (evidence.point and _adds_nothing(text, ".", evidence.either_point)):
+                _add_evidence(text, evidence)
+        elif text and (evidence.ungrouped is None or evidence.small is None):
             if len(text) <= 3:
-                seen.small = seen.small or text
+                evidence.small = evidence.small or text
             elif text.isdecimal():
-                seen.ungrouped = seen.ungrouped or text
-    return seen
+                evidence.ungrouped = evidence.ungrouped or text
+    return evidence
 
 
 def _adds_nothing(text: str, sign: str, either: str | None) -> bool:
@@ -150,19 +150,21 @@ def _adds_nothing(text: str, sign: str, either: str | None) -> bool:
     return whole.isdecimal() and fraction.isdecimal() and (either is not None or len(fraction) != 3)
 
 
-def _add_evidence(text: str, seen: Signs) -> None:
-    digits, exponent = text, None
+def _add_evidence(text: str, signs: Signs) -> None:
+    digits = text
+    exponent = None
     if not _EITHER.fullmatch(text):
-        if (found := _parts(text)) is None:
+        if (match := _parts(text)) is None:
             return
-        digits, exponent = found["digits"], found["exponent"]
+        digits = match["digits"]
+        exponent = match["exponent"]
     either = None if exponent else _EITHER.fullmatch(digits)
     if either and either[1] == ",":
-        seen.either_comma = seen.either_comma or text
+        signs.either_comma = signs.either_comma or text
     elif either:
-        seen.either_point = seen.either_point or text
+        signs.either_point = signs.either_point or text
     elif _value(digits, ".", "") is None:
         if _value(digits, ",", "") is not None:
-            seen.comma = seen.comma or text
+            signs.comma = signs.comma or text
     elif _value(digits, ",", "") is None:
-        seen.point = seen.point or text
+        signs.point = signs.point or text

@@ -46,7 +46,8 @@ def real_rows(
         if repeated.any():
             same = [" ".join(text.split()) == name for text in column.texts] if name else [True] * len(column.texts)
             repeated &= np.array(same, dtype=np.bool_)[column.codes]
-    is_data, notes = filled > 0, []
+    is_data = filled > 0
+    notes = []
     if (written & ~is_data).any():
         notes.append(f"line {_places(lines[written & ~is_data])} is left out: all its values are missing")
     repeated &= is_data
@@ -99,12 +100,12 @@ def _remarks(columns: list[Cells], filled: npt.NDArray[np.int64]) -> list[int]:
     if not len(alone) or np.median(filled[filled > 0]) < 3:
         return []
     below = alone[alone > np.flatnonzero(filled > 1)[-1]]
-    found = []
+    remark_rows = []
     for place, column in enumerate(columns):
         rows = below if place else alone
         once = rows[column.counts()[column.codes[rows]] == 1].tolist()
-        found += [row for row in once if not is_missing(column[row]) and number(column[row], "") is None]
-    return sorted(found)
+        remark_rows += [row for row in once if not is_missing(column[row]) and number(column[row], "") is None]
+    return sorted(remark_rows)
 
 
 def _summaries(columns: list[Cells]) -> list[int]:
@@ -151,7 +152,8 @@ def _total(columns: list[Cells], row: int, above: npt.NDArray[np.bool_]) -> str 
 
     In a row of totals the word stands among numbers, or a column that is always filled is empty, or the numbers add up.
     """
-    marked, agree = total_word(columns, row), []
+    marked = total_word(columns, row)
+    agree = []
     if marked is None or not above.any():
         return None
     leads = marked is next(column for column in columns if column[row])

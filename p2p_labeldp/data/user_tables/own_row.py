@@ -84,7 +84,8 @@ class OwnRow:
         cls, values: Iterable[Any], names: Iterable[str] = (), *, is_raw: bool = False, keep: Iterable[str] = ()
     ) -> OwnRow:
         """Checks what can be checked without a learner. Raises ``ConfigurationError``, which shows no value."""
-        values, names = list(values), tuple(names)
+        values = list(values)
+        names = tuple(names)
         for name, value in zip(names, values, strict=False):
             if hasattr(value, "__len__") and not isinstance(value, str) and getattr(value, "shape", None) != ():
                 raise ConfigurationError(f"{shown(name)} has several values; give one", field="features")
@@ -168,16 +169,18 @@ def converted(row: OwnRow, columns: Columns) -> Converted:
     features = features_of(columns)
     if not row.is_raw:
         if not row.names or not real_names(features):  # the order is all that is known
-            return _encoded(row, row.values, columns)
+            return _convert_encoded_row(row, row.values, columns)
         is_same = row.names == features or (len(row.names) == len(features) == len(set(row.names) & set(features)))
         could_be_raw = sorted(row.names) == sorted({column.name for column in columns})
         if is_same and (row.is_numeric or not could_be_raw):
-            given = dict(zip(row.names, row.values, strict=True))
-            return _encoded(row, row.values if row.names == features else [given[one] for one in features], columns)
+            value_of_name = dict(zip(row.names, row.values, strict=True))
+            return _convert_encoded_row(
+                row, row.values if row.names == features else [value_of_name[one] for one in features], columns
+            )
     pairs = list(zip(_by_column(row, columns), columns, strict=True))
     written = [value.text for value, column in pairs if isinstance(column, NumberColumn) and not value.is_typed]
     habits = Habits.of(columns, written)
-    kept = _kept(row, columns)
+    kept = _kept_column_names(row, columns)
     parts = [
         _number(value, column, habits, is_kept=column.name in kept)
         if isinstance(column, NumberColumn)
@@ -189,7 +192,7 @@ def converted(row: OwnRow, columns: Columns) -> Converted:
         mistakes=tuple(mistake for part in parts for mistake in part.mistakes),
         doubts=tuple(doubt for part in parts for doubt in part.doubts),
         guesses=tuple(guess for part in parts for guess in part.guesses),
-        notes=_unused(row, columns),
+        notes=_notes_on_unused_keep(row, columns),
     )
 
 
@@ -198,31 +201,35 @@ def _finder(names: Sequence[str]) -> Rows:
     return Rows(names=list(names), columns=[], separator="", notes=[])
 
 
-def _kept(row: OwnRow, columns: Columns) -> set[str | None]:
+def _kept_column_names(row: OwnRow, columns: Columns) -> set[str | None]:
     return set(map(_finder([column.name for column in columns]).find, row.keep))
 
 
-def _unused(row: OwnRow, columns: Columns) -> tuple[str, ...]:
+def _notes_on_unused_keep(row: OwnRow, columns: Columns) -> tuple[str, ...]:
     numeric = _finder([column.name for column in columns if isinstance(column, NumberColumn)])
-    others = [name for name in row.keep if numeric.find(name) is None]
-    return (f"keeping {listed(others)} has no effect, because the round has no such column of numbers",) * bool(others)
+    unmatched = [name for name in row.keep if numeric.find(name) is None]
+    if not unmatched:
+        return ()
+    return (f"keeping {listed(unmatched)} has no effect, because the round has no such column of numbers",)
 
 
 def _by_column(row: OwnRow, columns: Columns) -> list[Value]:
     """Returns the value for each column. An error shows no value, because a further one could be the label."""
-    given, needed = dict(zip(row.names, row.values, strict=True)), [column.name for column in columns]
-    if len(given) < len(row.names):
+    value_of_name = dict(zip(row.names, row.values, strict=True))
+    needed = [column.name for column in columns]
+    if len(value_of_name) < len(row.names):
         raise OtherNames("two features have the same name, so they cannot be matched")
     find = _finder(row.names).find
     matched = [name for name in map(find, needed) if name is not None]
-    if len(matched) == len(needed) and sorted(matched) == sorted(given):
-        return [given[name] for name in matched]
+    if len(matched) == len(needed) and sorted(matched) == sorted(value_of_name):
+        return [value_of_name[name] for name in matched]
     features = features_of(columns)
-    if not row.is_raw and len(given.keys() & set(features)) > len(given.keys() & set(needed)):
+    if not row.is_raw and len(value_of_name.keys() & set(features)) > len(value_of_name.keys() & set(needed)):
         needed = list(features)
-    found = {name: find(name) for name in needed}
-    missing, used = [name for name in needed if found[name] is None], set(found.values())
-    further = [name for name in given if name not in used]
+    matching_name = {name: find(name) for name in needed}
+    missing = [name for name in needed if matching_name[name] is None]
+    used = set(matching_name.values())
+    further = [name for name in value_of_name if name not in used]
     faults = [f"the row lacks the feature {listed(missing)}"] if missing else []
     faults += [f"the round has no feature {listed(further)}"] if further else []
     rules = next((one for one in columns if missing and one.name == missing[0]), None)
@@ -232,7 +239,7 @@ def _by_column(row: OwnRow, columns: Columns) -> list[Value]:
 
 def _category(value: Value, column: CategoryColumn) -> Converted:
     """Converts one value. A gap is always allowed, because the learner's table can lack a person's category."""
-    if (features := _applied(value, column)) is not None:
+    if (features := _convert_value(value, column)) is not None:
         return Converted(features=features)
     if is_missing(column.texts.get(value.text, value.text)):
         return Converted(features=_unknown(column))
@@ -244,7 +251,7 @@ def _number(value: Value, column: NumberColumn, habits: Habits, *, is_kept: bool
     choice = chosen_sign(value.text, column, habits, is_typed=value.is_typed)
     if choice is not None and not choice.sign:
         return _mistake(value, column, _ONE_MEANING)
-    features = _applied(value, column, decimal=None if choice is None else choice.sign)
+    features = _convert_value(value, column, decimal=None if choice is None else choice.sign)
     form = None if value.text in column.texts else number(value.text, "")
     has_other_unit = form is not None and form.unit and not column.unit  # `predict` reads 21 kPa as 21, with a note
     lacks_median = not has_median(column) and np.isnan(column.values(Cells.of([value.text]))[0])
@@ -276,17 +283,17 @@ def _unknown(column: ColumnReading) -> tuple[float, ...]:
     return (0.0,) * (len(column.categories) - 1) + (float(column.gaps),)
 
 
-def _applied(value: Value, column: ColumnReading, *, decimal: str | None = None) -> tuple[float, ...] | None:
+def _convert_value(value: Value, column: ColumnReading, *, decimal: str | None = None) -> tuple[float, ...] | None:
     """Converts a value as ``predict`` does, or returns None. A given ``decimal`` sign also holds for a typed number."""
     if value.is_typed and decimal is None:
         decimal = "."
     cells = Cells([_cell_for(value, column)], np.zeros(1, dtype=np.int32))
     rows = Rows(names=[column.name], columns=[cells], separator=",", notes=[])
     try:
-        found = TableReading(label="", classes=(), columns=(column,)).apply(rows, decimal=decimal).features
+        new_rows = TableReading(label="", classes=(), columns=(column,)).apply(rows, decimal=decimal).features
     except Exception:  # no rules of a learner may end a peer for only some values
         return None
-    return tuple(found[0].tolist()) if len(found) and np.isfinite(found).all() else None
+    return tuple(new_rows[0].tolist()) if len(new_rows) and np.isfinite(new_rows).all() else None
 
 
 def _cell_for(value: Value, column: ColumnReading) -> str:
@@ -300,32 +307,38 @@ def _cell_for(value: Value, column: ColumnReading) -> str:
 
 
 def _in_words(value: Value) -> str:
-    return value.text if value.is_typed else shown(value.text) if value.text else "unknown"
+    if value.is_typed:
+        return value.text
+    return shown(value.text) if value.text else "unknown"
 
 
-def _encoded(row: OwnRow, values: Sequence[Value], columns: Columns) -> Converted:
-    numbers, names = OwnRow(values=tuple(values)).numbers, features_of(columns)
+def _convert_encoded_row(row: OwnRow, values: Sequence[Value], columns: Columns) -> Converted:
+    numbers = OwnRow(values=tuple(values)).numbers
+    names = features_of(columns)
     fits = len(names) == len(numbers)
     named = zip(names if fits and real_names(names) else row.names, values, strict=False)
-    mistakes = tuple(Misfit(name, _in_words(one), "a number") for name, one in named if one.number is None)
+    mistakes = tuple(Misfit(name, _in_words(value), "a number") for name, value in named if value.number is None)
     if not fits:  # the peer refuses the round, if the manifest agrees with the columns
         order = f"the example has {len(numbers)} numbers, but needs one for each of {listed(names)}"
         return Converted(features=numbers, mistakes=mistakes, notes=(order,) if real_names(names) else ())
-    kept, doubts = _kept(row, columns), []
+    kept = _kept_column_names(row, columns)
+    doubts = []
     for column, part in _parts(columns, np.array([numbers])):
         if _is_unlikely(column, part)[0] and column.name not in kept:
-            words = ", ".join(f"{one:.12g}" for one in part[0, :30])
+            words = ", ".join(f"{number:.12g}" for number in part[0, :30])
             doubts.append(Misfit(column.name, words, _encodings(column)))
-    return Converted(features=numbers, mistakes=mistakes, doubts=tuple(doubts), notes=_unused(row, columns))
+    return Converted(
+        features=numbers, mistakes=mistakes, doubts=tuple(doubts), notes=_notes_on_unused_keep(row, columns)
+    )
 
 
 def unlikely_rows(columns: Columns, features: Floats) -> npt.NDArray[np.bool_]:
     """Returns a mask of the encoded rows, shape (n, d), that have an impossible value or one far outside its range."""
-    found = np.zeros(len(features), dtype=np.bool_)
+    is_unlikely = np.zeros(len(features), dtype=np.bool_)
     for column, part in _parts(columns, features):
         is_unknown = (part == _unknown(column)).all(axis=1)
-        found |= _is_unlikely(column, part) & ~is_unknown
-    return found
+        is_unlikely |= _is_unlikely(column, part) & ~is_unknown
+    return is_unlikely
 
 
 def _parts(columns: Columns, features: Floats) -> Iterator[tuple[ColumnReading, Floats]]:
@@ -339,10 +352,10 @@ def _parts(columns: Columns, features: Floats) -> Iterator[tuple[ColumnReading, 
 def _is_unlikely(column: ColumnReading, part: Floats) -> npt.NDArray[np.bool_]:
     is_number = isinstance(column, NumberColumn)
     marks = part[:, 1:] if is_number else part
-    found: npt.NDArray[np.bool_] = np.asarray(((marks != 0) & (marks != 1)).any(axis=1))
+    is_unlikely: npt.NDArray[np.bool_] = np.asarray(((marks != 0) & (marks != 1)).any(axis=1))
     if isinstance(column, NumberColumn):
-        return found | column.unusual(part[:, 0])
-    return found if len(column.categories) == 2 else found | ((marks == 1).sum(axis=1) != 1)
+        return is_unlikely | column.unusual(part[:, 0])
+    return is_unlikely if len(column.categories) == 2 else is_unlikely | ((marks == 1).sum(axis=1) != 1)
 
 
 def _encodings(column: ColumnReading) -> str:

@@ -54,7 +54,8 @@ class NumberForm:
 
     def values(self, rules: NumberColumn, cells: Cells) -> Floats:
         """Returns one number for each of ``cells.texts``, as ``NumberColumn.values`` does."""
-        usual, other = rules.values(cells, self.sign), rules.values(cells, "," if self.sign == "." else ".")
+        usual = rules.values(cells, self.sign)
+        other = rules.values(cells, "," if self.sign == "." else ".")
         doubted = np.array([any(sign in text for sign in self.doubtful) for text in cells.texts], dtype=np.bool_)
         better = (usual == UNKNOWN) | (doubted & rules.outside(usual) & np.isfinite(other) & ~rules.outside(other))
         return np.where(better, other, usual)
@@ -68,12 +69,15 @@ def examined(rows: Rows, *, label: str, choices: Choices, recoded: Collection[st
     Raises:
         ConfigurationError: The rows are ambiguous (``UnsettledTable``), or have no column of this name.
     """
-    label, given = check_column(label, rows, FIELD), column_choices(choices.read, rows, absent=True)
+    label = check_column(label, rows, FIELD)
+    choice_of_column = column_choices(choices.read, rows, absent=True)
     numbering = [name for name in _row_numbers(rows) if name != label and name not in choices.keep]
-    for_these = {name: ColumnChoice(kind=one.kind) if name in recoded else one for name, one in given.items()}
+    for_these = {
+        name: ColumnChoice(kind=one.kind) if name in recoded else one for name, one in choice_of_column.items()
+    }
     known = replace(choices, read=_present(for_these, rows), leave_out=(*choices.leave_out, *numbering))
-    found = look_at(rows, label=label, choices=known)
-    missing = next(column.missing for column in found.columns if column.kind == "label") / len(found.rows)
+    look = look_at(rows, label=label, choices=known)
+    missing = next(column.missing for column in look.columns if column.kind == "label") / len(look.rows)
     if missing > MAX_MISSING and UNLABELLED_ROWS not in choices.leave_out:
         option = Wording(
             f"add {quoted(['--leave-out', UNLABELLED_ROWS])}", python=f"name {UNLABELLED_ROWS!r} in data.leave_out"
@@ -85,21 +89,23 @@ def examined(rows: Rows, *, label: str, choices: Choices, recoded: Collection[st
         )
     findings = [
         replace(one, text=like_an_identifier(str(one.column))) if one.kind == "identifier" else one
-        for one in found.findings
+        for one in look.findings
         if one.open or one.kind not in _ABOUT_LABELS
     ]
     findings += [Finding(text=f"left out {name!r}: it numbers the rows", kind="left out") for name in numbering]
-    if found.table is None or found.table.reading is None:
+    if look.table is None or look.table.reading is None:
         raise UnsettledTable(findings)
-    columns = tuple(_with_texts(one, given.get(one.name, ColumnChoice()).texts) for one in found.table.reading.columns)
-    reading = msgspec.structs.replace(found.table.reading, columns=columns)
-    return replace(found.table, reading=reading, findings=tuple(findings), notes=saved_notes(findings))
+    columns = tuple(
+        _with_texts(one, choice_of_column.get(one.name, ColumnChoice()).texts) for one in look.table.reading.columns
+    )
+    reading = msgspec.structs.replace(look.table.reading, columns=columns)
+    return replace(look.table, reading=reading, findings=tuple(findings), notes=saved_notes(findings))
 
 
-def _present(given: Mapping[str, ColumnChoice], rows: Rows) -> tuple[str, ...]:
+def _present(choice_of_column: Mapping[str, ColumnChoice], rows: Rows) -> tuple[str, ...]:
     """Returns the ``--read`` options that apply to these rows. The ordinary reader refuses a text that no row has."""
-    kinds = [f"{name}:{choice.kind}" for name, choice in given.items() if choice.kind]
-    texts = [(name, *pair) for name, choice in given.items() for pair in choice.texts.items()]
+    kinds = [f"{name}:{choice.kind}" for name, choice in choice_of_column.items() if choice.kind]
+    texts = [(name, *pair) for name, choice in choice_of_column.items() for pair in choice.texts.items()]
     return (*kinds, *(f"{name}:{text}={meant}" for name, text, meant in texts if text in rows.column(name).texts))
 
 
@@ -134,8 +140,8 @@ def taking_part(rows: Rows, *, label: str, choices: Choices) -> Rows:
     if UNLABELLED_ROWS not in choices.leave_out:
         return rows
     name = check_column(label, rows, FIELD)
-    given = _label_choice(rows, name, choices)
-    return rows.taken(labelled_rows(rows.column(name), classes=choices.classes, choice=given))
+    choice = _label_choice(rows, name, choices)
+    return rows.taken(labelled_rows(rows.column(name), classes=choices.classes, choice=choice))
 
 
 def _label_choice(rows: Rows, name: str, choices: Choices) -> ColumnChoice:
@@ -177,7 +183,10 @@ def labels_of(rows: Rows, reading: TableReading, *, choices: Choices, otherwise:
 def label_places(rows: Rows, reading: TableReading, *, choices: Choices) -> npt.NDArray[np.int64]:
     """Returns the index of the class of each distinct text of the label column, or -1 if it is none of the classes."""
     name = check_column(reading.label, rows, FIELD)
-    given = _label_choice(rows, name, choices)
-    meant = {normalised(text): normalised(one) for text, one in given.texts.items()}
-    index, cells = {normalised(one): i for i, one in enumerate(reading.classes)}, rows.column(name)
-    return np.array([index.get(meant.get(text, text), -1) for text in map(normalised, cells.texts)], dtype=np.int64)
+    choice = _label_choice(rows, name, choices)
+    meant = {normalised(text): normalised(label) for text, label in choice.texts.items()}
+    place_of_class = {normalised(label): i for i, label in enumerate(reading.classes)}
+    cells = rows.column(name)
+    return np.array(
+        [place_of_class.get(meant.get(text, text), -1) for text in map(normalised, cells.texts)], dtype=np.int64
+    )

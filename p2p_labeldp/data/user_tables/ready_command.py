@@ -20,12 +20,16 @@ ROUNDS = 4
 
 def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
     """Returns the user's options for reading a table, plus the options that ``findings`` suggest."""
-    given = {"--leave-out": [*choices.leave_out], "--read": [*choices.read], "--decimal": [choices.decimal or ""]}
+    option_values = {
+        "--leave-out": [*choices.leave_out],
+        "--read": [*choices.read],
+        "--decimal": [choices.decimal or ""],
+    }
     for finding in findings:
         for option, value in zip(finding.answer[::2], finding.answer[1::2], strict=True):
-            given.get(option, []).append(value)
-    leave_out, read = (tuple(dict.fromkeys(given[option])) for option in ("--leave-out", "--read"))
-    return replace(choices, leave_out=leave_out, read=read, decimal=given["--decimal"][-1] or None)
+            option_values.get(option, []).append(value)
+    leave_out, read = (tuple(dict.fromkeys(option_values[option])) for option in ("--leave-out", "--read"))
+    return replace(choices, leave_out=leave_out, read=read, decimal=option_values["--decimal"][-1] or None)
 
 
 def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]) -> tuple[Look, Choices]:
@@ -34,13 +38,14 @@ def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]
     ``first`` is the result for the user's ``choices``. Returns the last result and its options. Questions without an
     answer stay open.
     """
-    found = first
+    look = first
     for _ in range(ROUNDS):
-        more = answered(choices, found.findings)
-        if more == choices:
+        next_choices = answered(choices, look.findings)
+        if next_choices == choices:
             break
-        choices, found = more, look_again(more)
-    return found, choices
+        choices = next_choices
+        look = look_again(next_choices)
+    return look, choices
 
 
 def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
@@ -110,7 +115,9 @@ def ready_command(
 def _free_directory(path: str) -> str:
     """Returns an unused directory name for the results, derived from the table's file name."""
     stem = re.sub(r"[^\w.-]", "-", Path(path).name.split(".")[0]).strip("-") or "table"
-    name, number = f"{stem}-result", 2
+    name = f"{stem}-result"
+    number = 2
     while Path(name).exists():
-        name, number = f"{stem}-result-{number}", number + 1
+        name = f"{stem}-result-{number}"
+        number += 1
     return name

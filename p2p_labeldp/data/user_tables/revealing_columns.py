@@ -34,9 +34,11 @@ _CUTS = np.arange(1, 50) / 50  # quantiles at which a number is cut into low and
 _CHANCE = 1e-6  # a group counts only if random labels would give one like it less often than this
 _CERTAIN = 0.03  # rows of other classes in a group, as a share of the number that random labels would put there
 _MOSTLY = 0.3  # the same for the shortest follow-up times, among which are also the people who were lost early
-_COMMON, _RARE = 2 / 3, 0.2  # shares of a class
+_COMMON = 2 / 3  # share of the rows above which a class is common
+_RARE = 0.2  # share of the rows up to which a class is rare
 _COPY = 0.2  # errors of a column that is almost a copy, as a share of those of guessing the most frequent class
-_ROWS_A_CATEGORY, _ROWS_A_CODE = 2, 5  # on average; a number needs more, because it can also be an id or a measurement
+_ROWS_A_CATEGORY = 2  # on average
+_ROWS_A_CODE = 5  # on average; a number needs more, because it can also be an id or a measurement
 _EXACT = 0.02  # share of the rows that a number may get wrong; a good measurement separates the classes almost as well
 _TIME = re.compile(r"(^|_)(time|days?|weeks?|months?|years?|duration|tenure|zeit|tage|wochen|monate|jahre|dauer)(_|$)")
 _AGE = re.compile(r"(^|_)(age|old|alter)(_|$)")
@@ -70,12 +72,15 @@ def revealed_by(name: str, column: _Floats, labels: _Labels) -> str:
     values, place = np.unique(column, return_inverse=True)
     totals = np.bincount(labels)
     if len(values) <= _FEW_VALUES:
-        return _by_value(_counted(place, labels), totals)
+        return _by_value(_class_counts_by_group(place, labels), totals)
     sizes = np.bincount(place)
-    usual = _by_value(_counted(1 * (place == sizes.argmax()), labels), totals) if sizes.max() >= len(place) / 4 else ""
+    by_usual_value = ""
+    if sizes.max() >= len(place) / 4:
+        has_usual_value = (place == sizes.argmax()).astype(np.int64)
+        by_usual_value = _by_value(_class_counts_by_group(has_usual_value, labels), totals)
     cuts = np.unique(np.searchsorted(np.cumsum(sizes), _CUTS * len(labels)))
-    low = np.cumsum(_counted(np.searchsorted(cuts, place), labels), axis=0)
-    return _by_time(words(name), low, totals) or usual or _by_limit(np.vstack([low, totals - low]), totals)
+    low = np.cumsum(_class_counts_by_group(np.searchsorted(cuts, place), labels), axis=0)
+    return _by_time(words(name), low, totals) or by_usual_value or _by_limit(np.vstack([low, totals - low]), totals)
 
 
 def revealing_categories(features: _Floats, names: tuple[str, ...], labels: _Labels) -> Iterator[tuple[str, str, bool]]:
@@ -94,13 +99,13 @@ def revealing_categories(features: _Floats, names: tuple[str, ...], labels: _Lab
             groups = np.zeros(len(labels), dtype=np.int64)
             for place in values:
                 groups = np.unique(2 * groups + (features[:, place] != features[0, place]), return_inverse=True)[1]
-            counts = _counted(groups, labels)
+            counts = _class_counts_by_group(groups, labels)
             if everything := _by_all_values(counts, totals, _ROWS_A_CATEGORY):
                 yield column, everything, True
             elif some := _by_pure_values(counts, totals):
                 yield column, some, False
         elif not values and (numbers := features[:, places[0]]).round().tobytes() == numbers.tobytes():
-            counts = _counted(np.unique(numbers, return_inverse=True)[1], labels)
+            counts = _class_counts_by_group(np.unique(numbers, return_inverse=True)[1], labels)
             is_exact = len(counts) > 2 and counts.max(axis=1).sum() >= (1 - _EXACT) * len(labels)
             if is_exact and (everything := _by_all_values(counts, totals, _ROWS_A_CODE)):
                 yield column, everything, True
@@ -112,7 +117,8 @@ def _by_all_values(counts: _Counts, totals: _Counts, rows_a_value: int) -> str:
     The evidence is a likelihood ratio: each value has a class of its own, against labels that are independent of the
     values. For independent labels it exceeds 1/p with probability p at most. A value with one row adds nothing to it.
     """
-    rows, repeated = totals.sum(), counts[counts.sum(axis=1) > 1]
+    rows = totals.sum()
+    repeated = counts[counts.sum(axis=1) > 1]
     errors = rows - counts.max(axis=1).sum()
     if rows < rows_a_value * len(counts) or errors > _COPY * (repeated.sum() - repeated.sum(axis=0).max()):
         return ""
@@ -129,13 +135,15 @@ def _by_pure_values(counts: _Counts, totals: _Counts) -> str:
     The pool has all values in which the class prevails by far. A risk factor brings other classes into it. The evidence
     is a likelihood ratio as above, for half of the values having only this class.
     """
-    sizes, share = counts.sum(axis=1, keepdims=True), np.clip(totals / totals.sum(), 1e-12, 1 - 1e-12)
+    sizes = counts.sum(axis=1, keepdims=True)
+    share = np.clip(totals / totals.sum(), 1e-12, 1 - 1e-12)
     pooled = (sizes > 1) & (counts >= sizes * np.maximum(0.7, (1 + share) / 2))
-    found, others = (counts * pooled).sum(axis=0), ((sizes - counts) * pooled).sum(axis=0)
+    in_pool = (counts * pooled).sum(axis=0)
+    others = ((sizes - counts) * pooled).sum(axis=0)
     ratios = np.logaddexp(0, np.where(counts == sizes, -sizes * np.log(share), -np.inf)) - np.log(2)
-    is_certain = ((ratios * (sizes > 1)).sum(axis=0) > -np.log(_CHANCE)) & (others <= _CERTAIN * found * (1 - share))
+    is_certain = ((ratios * (sizes > 1)).sum(axis=0) > -np.log(_CHANCE)) & (others <= _CERTAIN * in_pool * (1 - share))
     alone = (counts * _set_apart(counts, totals, _CERTAIN)).sum(axis=0)
-    return _of_one_class(np.maximum(found * is_certain, alone), totals, "values that other classes almost never have")
+    return _of_one_class(np.maximum(in_pool * is_certain, alone), totals, "values that other classes almost never have")
 
 
 def revealing_checkboxes(features: _Floats, names: tuple[str, ...], labels: _Labels) -> Iterator[tuple[list[str], str]]:
@@ -155,9 +163,10 @@ def revealing_checkboxes(features: _Floats, names: tuple[str, ...], labels: _Lab
         if len(ticks) > 1:
             chosen = features[:, list(ticks.values())]
             patterns = np.unique((chosen == chosen[0]) @ 2 ** np.arange(len(ticks)), return_inverse=True)[1]
-            counts, totals = _counted(patterns, labels), np.bincount(labels)
-            if found := _by_all_values(counts, totals, _ROWS_A_CODE) or _by_value(counts, totals):
-                yield list(ticks), found
+            counts = _class_counts_by_group(patterns, labels)
+            totals = np.bincount(labels)
+            if description := _by_all_values(counts, totals, _ROWS_A_CODE) or _by_value(counts, totals):
+                yield list(ticks), description
 
 
 def _by_value(counts: _Counts, totals: _Counts) -> str:
@@ -167,25 +176,28 @@ def _by_value(counts: _Counts, totals: _Counts) -> str:
     # Each group predicts one of its rows for free, so that many small groups prove nothing.
     if errors + len(counts) <= _COPY * (rows - totals.max()):
         return f"the label of {1 - errors / rows:.0%} of the rows"
-    found = (counts * _set_apart(counts, totals, _CERTAIN)).sum(axis=0)
-    return _of_one_class(found, totals, "a value that other classes almost never have")
+    revealed = (counts * _set_apart(counts, totals, _CERTAIN)).sum(axis=0)
+    return _of_one_class(revealed, totals, "a value that other classes almost never have")
 
 
-def _of_one_class(found: _Counts, totals: _Counts, mark: str) -> str:
-    """Words the largest share of a class that is given away, if it matters. ``found`` has these rows for each class."""
-    shares, rows = found / np.maximum(totals, 1), totals.sum()
+def _of_one_class(revealed: _Counts, totals: _Counts, mark: str) -> str:
+    """Words the largest share of a class that is given away, if it matters. ``revealed`` counts these rows by class."""
+    shares = revealed / np.maximum(totals, 1)
+    rows = totals.sum()
     # It is usual that a small group has no case of a rare disease, so a common class needs a large group.
     shares[shares < np.where(totals > _COMMON * rows, 0.5, 0.05)] = 0
-    return _part(shares.max(), mark)
+    return _describe_share(shares.max(), mark)
 
 
 def _by_time(name: str, low: _Counts, totals: _Counts) -> str:
     """Checks a follow-up time. It ends at the event, so short times are cases, and the longest ones are not."""
     if _FOLLOW_UP.search(name):
-        short, long = _largest(low, totals, _MOSTLY).max(), _largest(totals - low, totals, _CERTAIN).max()
+        short = _largest_share_set_apart(low, totals, _MOSTLY).max()
+        long = _largest_share_set_apart(totals - low, totals, _CERTAIN).max()
     elif _TIME.search(name) and not _AGE.search(name):
         # This time can also be a risk factor, such as years of smoking. Then its low values have the common class.
-        short, long = (_largest(low, totals, _MOSTLY) * (totals <= totals.sum() / 2)).max(), 0.0
+        short = (_largest_share_set_apart(low, totals, _MOSTLY) * (totals <= totals.sum() / 2)).max()
+        long = 0.0
     else:
         return ""
     return "many labels, like a follow-up time that ends at the event" if short >= 0.2 or long >= 0.5 else ""
@@ -193,15 +205,17 @@ def _by_time(name: str, low: _Counts, totals: _Counts) -> str:
 
 def _by_limit(ends: _Counts, totals: _Counts) -> str:
     """Checks whether only a rare class lies beyond some limit, as when the diagnosis is defined by that limit."""
-    shares = _largest(ends, totals, 0.0) * (totals <= _RARE * totals.sum())
-    return _part(shares.max() * (shares.max() >= 0.25), "values beyond a limit that no other class passes")
+    shares = _largest_share_set_apart(ends, totals, 0.0) * (totals <= _RARE * totals.sum())
+    if shares.max() < 0.25:
+        return ""
+    return _describe_share(shares.max(), "values beyond a limit that no other class passes")
 
 
-def _part(share: float, mark: str) -> str:
+def _describe_share(share: float, mark: str) -> str:
     return f"the label of {share:.0%} of the rows of one class, by {mark}" if share else ""
 
 
-def _largest(counts: _Counts, totals: _Counts, tolerance: float) -> _Floats:
+def _largest_share_set_apart(counts: _Counts, totals: _Counts, tolerance: float) -> _Floats:
     """Returns for each class the largest share of its rows that one group sets apart."""
     return np.asarray((counts * _set_apart(counts, totals, tolerance)).max(axis=0) / np.maximum(totals, 1))
 
@@ -211,15 +225,16 @@ def _set_apart(counts: _Counts, totals: _Counts, tolerance: float) -> npt.NDArra
 
     Chernoff's bound limits the probability that random labels put so many rows of the class into the group.
     """
-    sizes, share = counts.sum(axis=1, keepdims=True), np.clip(totals / totals.sum(), 1e-12, 1 - 1e-12)
+    sizes = counts.sum(axis=1, keepdims=True)
+    share = np.clip(totals / totals.sum(), 1e-12, 1 - 1e-12)
     others = sizes - counts
     surprise = sum(
-        found * np.log(np.maximum(found, 1) / np.maximum(sizes * expected, 1e-12))
-        for found, expected in ((counts, share), (others, 1 - share))
+        observed * np.log(np.maximum(observed, 1) / np.maximum(sizes * expected, 1e-12))
+        for observed, expected in ((counts, share), (others, 1 - share))
     )
     return np.asarray((others <= tolerance * sizes * (1 - share)) & (surprise > -np.log(_CHANCE)))
 
 
-def _counted(groups: npt.NDArray[np.integer], labels: _Labels) -> _Counts:
+def _class_counts_by_group(groups: npt.NDArray[np.integer], labels: _Labels) -> _Counts:
     classes = int(labels.max()) + 1
     return np.bincount(groups * classes + labels, minlength=(int(groups.max()) + 1) * classes).reshape(-1, classes)

@@ -36,14 +36,15 @@ def surveys(data: bytes, sheet: str | None) -> dict[str, Survey]:
     """Surveys the sheets of an .xlsx or .ods file, by name. Raises one of ``hidden_cells.FAULTY`` if it cannot."""
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         if "xl/workbook.xml" not in archive.namelist():
-            return _of_open_document(archive)
+            return _survey_open_document(archive)
         styles = _percent_styles(archive) if "xl/styles.xml" in archive.namelist() else set()
         parts = sheet_parts(archive).items()
-        return {name: _of_excel(archive, part, styles) for name, part in parts if sheet in (None, name)}
+        return {name: _survey_excel_sheet(archive, part, styles) for name, part in parts if sheet in (None, name)}
 
 
 def _percent_styles(archive: zipfile.ZipFile) -> set[str]:
-    formats, styles = {"9": "0%", "10": "0.00%"}, list[str]()
+    formats = {"9": "0%", "10": "0.00%"}
+    styles = list[str]()
 
     def element(tag: str, attributes: dict[str, str]) -> None:
         if tag == "cellXfs":
@@ -57,49 +58,61 @@ def _percent_styles(archive: zipfile.ZipFile) -> set[str]:
     return {str(number) for number, form in enumerate(styles) if "%" in form}
 
 
-def _of_excel(archive: zipfile.ZipFile, part: str, styles: set[str]) -> Survey:
-    found, line, column = Survey(), 0, 0
+def _survey_excel_sheet(archive: zipfile.ZipFile, part: str, styles: set[str]) -> Survey:
+    survey = Survey()
     for block in blocks(archive, part):  # a search is much faster than the parser
         if cells := _FILLED.findall(block):
-            found.height = max(found.height, *map(int, {digits for _, digits in cells}))
-            found.width = max(found.width, *(_column(letters.decode()) for letters in {one for one, _ in cells}))
-            found.cells += len(cells)
+            survey.height = max(survey.height, *map(int, {digits for _, digits in cells}))
+            survey.width = max(
+                survey.width, *(_column_number(letters.decode()) for letters in {name for name, _ in cells})
+            )
+            survey.cells += len(cells)
+
+    line = 0
+    column = 0
 
     def element(tag: str, attributes: dict[str, str]) -> None:
         nonlocal line, column
         if tag == "row":
-            line, column = int(attributes.get("r", line + 1)), 0
+            line = int(attributes.get("r", line + 1))
+            column = 0
             return
-        column = _column(attributes.get("r", "").rstrip("0123456789")) or column + 1
+        column = _column_number(attributes.get("r", "").rstrip("0123456789")) or column + 1
         if attributes.get("s", "0") in styles:
-            found.percent[line].append(column - 1)
+            survey.percent[line].append(column - 1)
 
     if styles:
         parse_xml(archive, part, ("row", "c"), element)
-    return found
+    return survey
 
 
-def _column(letters: str) -> int:
+def _column_number(letters: str) -> int:
     return sum((ord(letter) - ord("A") + 1) * 26**power for power, letter in enumerate(letters[2::-1]))
 
 
-def _of_open_document(archive: zipfile.ZipFile) -> dict[str, Survey]:
+def _survey_open_document(archive: zipfile.ZipFile) -> dict[str, Survey]:
     sheets: dict[str, Survey] = {}
-    found, lines, columns = Survey(), range(1, 1), range(0)
+    survey = Survey()
+    lines = range(1, 1)
+    columns = range(0)
 
     def element(tag: str, attributes: dict[str, str]) -> None:
-        nonlocal found, lines, columns
+        nonlocal survey, lines, columns
         if tag == "table":
-            found, lines = sheets.setdefault(attributes.get("name", ""), Survey()), range(1, 1)
+            survey = sheets.setdefault(attributes.get("name", ""), Survey())
+            lines = range(1, 1)
         elif tag == "table-row":
-            lines, columns = range(lines.stop, lines.stop + int(attributes.get("number-rows-repeated", 1))), range(0)
+            lines = range(lines.stop, lines.stop + int(attributes.get("number-rows-repeated", 1)))
+            columns = range(0)
         else:
             columns = range(columns.stop, columns.stop + int(attributes.get("number-columns-repeated", 1)))
             if "value-type" in attributes:
-                found.height, found.width = lines.stop - 1, max(found.width, columns.stop)
-                found.cells += len(lines) * len(columns)
-            for line in lines if attributes.get("value-type") == "percentage" and found.cells <= MAX_CELLS else ():
-                found.percent[line] += columns
+                survey.height = lines.stop - 1
+                survey.width = max(survey.width, columns.stop)
+                survey.cells += len(lines) * len(columns)
+            if attributes.get("value-type") == "percentage" and survey.cells <= MAX_CELLS:
+                for line in lines:
+                    survey.percent[line] += columns
 
     parse_xml(archive, "content.xml", ("table", "table-row", "table-cell", "covered-table-cell"), element)
     return sheets

@@ -70,15 +70,15 @@ def abbreviated(texts: Collection[str]) -> dict[str, str]:
 def mistyped(counts: Mapping[str, int]) -> list[tuple[str, str]]:
     """Finds probable typing errors. Returns pairs of a rare text and a frequent text that is one letter apart."""
     common = sorted(counts, key=lambda text: (-counts[text], text))
-    found = []
+    pairs = []
     for text in reversed(common):
         for other in common:
             if counts[text] > max(1, RARE * counts[other]) or counts[other] < 3:
                 break
             if _one_letter_apart(folded(text), folded(other)):
-                found.append((text, other))
+                pairs.append((text, other))
                 break
-    return found
+    return pairs
 
 
 def is_slip(text: str, meant: str) -> bool:
@@ -87,10 +87,12 @@ def is_slip(text: str, meant: str) -> bool:
     Other pairs often have two meanings: IIIA and IIIB, mar and may, typical and atypical.
     """
     pairs = zip(re.findall(r"\w+", text), re.findall(r"\w+", meant), strict=False)
-    one, other = next((pair for pair in pairs if folded(pair[0]) != folded(pair[1])), ("", ""))
-    is_word = other.isalpha() and other[1:].islower() and not re.fullmatch(r"(?i)[ivx]+[a-d]?", other)
-    one, other = one.casefold(), other.casefold()
-    return is_word and one[0] == other[0] and (len(one) != len(other) or sorted(one) == sorted(other))
+    typed_word, meant_word = next((pair for pair in pairs if folded(pair[0]) != folded(pair[1])), ("", ""))
+    is_word = meant_word.isalpha() and meant_word[1:].islower() and not re.fullmatch(r"(?i)[ivx]+[a-d]?", meant_word)
+    typed_word = typed_word.casefold()
+    meant_word = meant_word.casefold()
+    is_dropped_added_or_swapped = len(typed_word) != len(meant_word) or sorted(typed_word) == sorted(meant_word)
+    return is_word and typed_word[0] == meant_word[0] and is_dropped_added_or_swapped
 
 
 def _one_letter_apart(one: str, other: str) -> bool:

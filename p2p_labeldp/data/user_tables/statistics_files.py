@@ -26,13 +26,13 @@ _Column: TypeAlias = tuple[str, Cells | str, dict[str, float]]
 
 def read_statistics_file(content: Content) -> Rows:
     """Reads an SPSS, Stata, SAS, Parquet or Feather file. Value labels, such as 1 = male, are applied."""
-    found = _of_arrow(content) if content.kind in ("parquet", "feather") else _of_statistics(content)
-    left_out = [f"left out {name!r}: {cells}" for name, cells, _ in found if isinstance(cells, str)]
-    columns = [cells for _, cells, _ in found if isinstance(cells, Cells)]
+    file_columns = _of_arrow(content) if content.kind in ("parquet", "feather") else _of_statistics(content)
+    left_out = [f"left out {name!r}: {cells}" for name, cells, _ in file_columns if isinstance(cells, str)]
+    columns = [cells for _, cells, _ in file_columns if isinstance(cells, Cells)]
     if not columns or not len(columns[0]):
         problem = "the file has no rows of single values; each person needs one row"
         raise table_error(f"{problem}; {left_out[0]}" if left_out else problem)
-    used = [(" ".join(str(name).split()), labels) for name, cells, labels in found if isinstance(cells, Cells)]
+    used = [(" ".join(str(name).split()), labels) for name, cells, labels in file_columns if isinstance(cells, Cells)]
     names, notes = unique([name for name, _ in used])
     value_labels = {name: labels for name, (_, labels) in zip(names, used, strict=True) if labels}
     return Rows(names=names, columns=columns, separator="", notes=[*left_out, *notes], value_labels=value_labels)
@@ -54,9 +54,12 @@ def _of_arrow(content: Content) -> list[_Column]:
             table = feather.read_table(source)
             check_size(table.num_rows, table.num_columns)
         table.validate(full=True)
-        return [(name, _encoded(column), {}) for name, column in zip(table.column_names, table.columns, strict=True)]
+        return [
+            (name, _cells_of_arrow_column(column), {})
+            for name, column in zip(table.column_names, table.columns, strict=True)
+        ]
     except (pyarrow.ArrowException, OSError, UnicodeError) as exc:
-        raise _damaged(content) from exc
+        raise _damaged_file_error(content) from exc
     except TypeError as exc:  # pandas cannot read back the type that it wrote
         raise table_error(
             f"{content.name!r} has a column of a type that can't be read, such as the intervals of pandas.cut; convert"
@@ -64,9 +67,10 @@ def _of_arrow(content: Content) -> list[_Column]:
         ) from exc
 
 
-def _encoded(column: Any) -> Cells | str:
+def _cells_of_arrow_column(column: Any) -> Cells | str:
     """Converts an Arrow column to ``Cells``, using Arrow's own dictionary encoding. Otherwise returns the reason."""
-    whole, encoder = column.combine_chunks(), Encoder()
+    whole = column.combine_chunks()
+    encoder = Encoder()
     try:
         whole = whole if hasattr(whole, "indices") else whole.dictionary_encode()
         encoder.add(values := [*whole.dictionary.to_pylist(), None])
@@ -83,7 +87,8 @@ def _of_statistics(content: Content) -> list[_Column]:
         import pyreadstat
     except ImportError as exc:
         raise _missing("statistics", "a file of SPSS, Stata or SAS") from exc
-    read, dates = partial(getattr(pyreadstat, _READERS[content.kind]), output_format="dict"), []
+    read = partial(getattr(pyreadstat, _READERS[content.kind]), output_format="dict")
+    dates = []
     own_error = getattr(pyreadstat, "PyreadstatError", ValueError)  # since 1.3.4
     with tempfile.TemporaryDirectory() as scratch:  # the library reads files only
         path = Path(scratch, "table")
@@ -98,8 +103,8 @@ def _of_statistics(content: Content) -> list[_Column]:
                 forms = about.original_variable_types
                 dates = [name for name, form in forms.items() if _DATE_FORMAT.search(form or "")]
         except (pyreadstat.ReadstatError, own_error, ValueError) as exc:
-            raise _damaged(content) from exc
-    found: list[_Column] = [(name, "it holds dates, and a date of the file is out of range", {}) for name in dates]
+            raise _damaged_file_error(content) from exc
+    columns: list[_Column] = [(name, "it holds dates, and a date of the file is out of range", {}) for name in dates]
     for name, column in values.items():
         if name not in dates:
             encoder = Encoder()
@@ -107,8 +112,8 @@ def _of_statistics(content: Content) -> list[_Column]:
             labels = about.variable_value_labels.get(name, {})
             encoder.add([labels.get(cell, cell) for cell in cells] if labels else cells)
             numbers = {cleaned(text): float(value) for value, text in labels.items() if not isinstance(value, str)}
-            found.append((name, encoder.cells(), numbers))
-    return found
+            columns.append((name, encoder.cells(), numbers))
+    return columns
 
 
 def _missing(extra: str, what: str) -> ConfigurationError:
@@ -117,5 +122,5 @@ def _missing(extra: str, what: str) -> ConfigurationError:
     )
 
 
-def _damaged(content: Content) -> ConfigurationError:
+def _damaged_file_error(content: Content) -> ConfigurationError:
     return table_error(f"{content.name!r} is damaged; export it again, or save the table as CSV")

@@ -104,7 +104,8 @@ class UserTable:
         available = len(self) - held_out
         if not 2 <= (peers or available) <= available:
             raise ConfigurationError(f"{peers} given; 2 to {available} training rows are available", field="data.peers")
-        test, train = order[:held_out], order[held_out:][:peers]
+        test = order[:held_out]
+        train = order[held_out:][:peers]
         return Split(
             train_features=self.features[train],
             train_labels=self.labels[train],
@@ -160,13 +161,13 @@ def load(path: str | Path, *, label: str, choices: Choices | None = None) -> Use
         UnsettledTable: The table is ambiguous. The error lists all questions to the user.
         ConfigurationError: The file cannot be read, or a named column does not exist.
     """
-    return _settled(look(path, label=label, choices=choices))
+    return _require_settled_table(look(path, label=label, choices=choices))
 
 
-def _settled(found: Look) -> UserTable:
-    if found.table is None:
-        raise UnsettledTable(found.findings)
-    return found.table
+def _require_settled_table(examination: Look) -> UserTable:
+    if examination.table is None:
+        raise UnsettledTable(examination.findings)
+    return examination.table
 
 
 def look(path: str | Path, *, label: str | None = None, choices: Choices | None = None) -> Look:
@@ -187,9 +188,9 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
         raise table_error(f"the table has 1 row; {MIN_ROWS} or more are needed")
     notes = [*(Finding(text=note, saved=_LAYOUT, kind="layout") for note in rows.notes), *hidden]
     if label is None:
-        found = feature_columns.examine(chosen, label="", choices=choices)
-        findings = (*notes, *found.findings)
-        return Look(rows=chosen, label=None, columns=tuple(found.summaries), findings=findings, all_rows=rows)
+        features = feature_columns.examine(chosen, label="", choices=choices)
+        findings = (*notes, *features.findings)
+        return Look(rows=chosen, label=None, columns=tuple(features.summaries), findings=findings, all_rows=rows)
     label = check_column(label, rows, label_column.FIELD)
     return replace(_examine(chosen, chosen.column(label), label=label, choices=choices, notes=notes), all_rows=rows)
 
@@ -207,15 +208,15 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
             f"{counted(labelled, 'row')} with a label; {MIN_ROWS} or more are needed, and a useful "
             "model needs several hundred"
         )
-    found = _features(rows, taking_part, kept, label=label, choices=choices)
-    findings = [*notes, *about_labels.findings, *found.findings]
-    if found.columns:
-        warnings = disclosure_warnings.worded_warnings(taking_part, found, label=label)
+    features = _features(rows, taking_part, kept, label=label, choices=choices)
+    findings = [*notes, *about_labels.findings, *features.findings]
+    if features.columns:
+        warnings = disclosure_warnings.worded_warnings(taking_part, features, label=label)
         findings += [Finding(text=text, kind="disclosure") for text in warnings]
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )
-    columns = {column.name: column for column in (*found.summaries, summary)}
+    columns = {column.name: column for column in (*features.summaries, summary)}
     result = Look(
         rows=rows,
         label=label,
@@ -225,12 +226,12 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
     if result.questions or space is None:
         return result
     table = UserTable(
-        features=found.matrix(),
+        features=features.matrix(),
         labels=about_labels.indices[kept].astype(np.uint8),
         label_space=space,
-        names=tuple(found.names),
+        names=tuple(features.names),
         notes=saved_notes(findings),
-        reading=TableReading(label=label, classes=space.classes, columns=tuple(found.readings)),
+        reading=TableReading(label=label, classes=space.classes, columns=tuple(features.readings)),
         columns=result.columns,
         findings=result.findings,
     )
@@ -248,9 +249,9 @@ def _features(
     if len(kept) == len(rows):
         return feature_columns.examine(rows, label=label, choices=choices)
     if len(rows) - len(kept) <= label_column.MAX_MISSING * len(rows) and UNLABELLED_ROWS not in choices.leave_out:
-        found = feature_columns.examine(rows, label=label, choices=choices)
-        if not any(finding.kind == "mostly empty" for finding in found.findings):
-            return replace(found, columns=[column[kept] for column in found.columns])
+        features = feature_columns.examine(rows, label=label, choices=choices)
+        if not any(finding.kind == "mostly empty" for finding in features.findings):
+            return replace(features, columns=[column[kept] for column in features.columns])
     return feature_columns.examine(labelled, label=label, choices=choices, part=True)
 
 
@@ -281,7 +282,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         if rows is not None:
             label = unique([*rows.names, "y"])[0][-1]  # a feature can be called y
             choices = Choices(classes=classes, decimal=".", read=category_options(features))
-            return _settled(_examine(rows, Cells.of(cells), label=label, choices=choices))
+            return _require_settled_table(_examine(rows, Cells.of(cells), label=label, choices=choices))
         indices, label_space, findings = label_column.settled(cells, name="y", classes=classes)
     if not (np.abs(table) < MAX_NUMBER).all():
         raise ConfigurationError("a value is missing or infinite; fill it in, or give a data frame", field="X")

@@ -16,13 +16,16 @@ def read(path: str | Path, *, choices: Choices | None = None, label: Known = Non
     find the header and the sheet.
     """
     options = choices or Choices()
-    found, classes = content(path, member=options.sheet), options.classes or ()
-    if found.kind == "text":
-        return parse(found.data, encoding=options.encoding, separator=options.separator, label=label, classes=classes)
-    if found.kind == "workbook":
+    file_content = content(path, member=options.sheet)
+    classes = options.classes or ()
+    if file_content.kind == "text":
+        return parse(
+            file_content.data, encoding=options.encoding, separator=options.separator, label=label, classes=classes
+        )
+    if file_content.kind == "workbook":
         from p2p_labeldp.data.user_tables.workbooks import read_workbook
 
-        return read_workbook(found, sheet=options.sheet, label=label, classes=classes)
+        return read_workbook(file_content, sheet=options.sheet, label=label, classes=classes)
     from p2p_labeldp.data.user_tables.statistics_files import read_statistics_file
 
-    return read_statistics_file(found)
+    return read_statistics_file(file_content)

@@ -82,7 +82,8 @@ def header_of(
             f"the header is in line {records[place][0]}; line {records[0][0]} ({first[:40]!r}) is taken for a"
             " title above it"
         )
-    width, below = len(names), [record for _, record in records[place + 1 :]]
+    width = len(names)
+    below = [record for _, record in records[place + 1 :]]
     longer = width > 1 and names[-1] != "" and multimode(map(len, below))[:1] == [width + 1]
     if longer and any(_text(cell) for record in below for cell in record[width:]):
         names = [ROW_NAMES, *names]  # otherwise a separator ends each row
@@ -126,21 +127,23 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "", clas
     messages. The user's ``classes`` are neither missing values nor marks of a row of totals.
     """
     notes = list(header.notes)
-    found = collected(_below(parts, header.line), len(header.names))
-    if found.ragged:
-        notes += _footers(found, len(header.names), separator)
-    if not len(found.lines):
+    body = collected(_below(parts, header.line), len(header.names))
+    if body.ragged:
+        notes += _footers(body, len(header.names), separator)
+    if not len(body.lines):
         raise _no_rows_error()
     if header.longer_rows:
-        notes.append(_further_field(found, header.names))
-    used = [place for place, name in enumerate(header.names) if name or any(found.columns[place].texts)]
+        notes.append(_further_field(body, header.names))
+    used = [place for place, name in enumerate(header.names) if name or any(body.columns[place].texts)]
     names, more = unique([header.names[place] or f"column {place + 1}" for place in used])
-    columns, lines = [found.columns[place] for place in used], found.lines
+    columns = [body.columns[place] for place in used]
+    lines = body.lines
     kept, removed = real_rows(columns, [header.names[place] for place in used], lines, classes=classes)
     if not kept.any():
         raise _no_rows_error()
     if not kept.all():
-        columns, lines = [column.rows(kept) for column in columns], lines[kept]
+        columns = [column.rows(kept) for column in columns]
+        lines = lines[kept]
     return Table(names=names, columns=columns, lines=lines, notes=[*notes, *more, *removed], places=used)
 
 
@@ -206,20 +209,22 @@ def _footers(found: Records, width: int, separator: str) -> list[str]:
 
 def unique(names: list[str]) -> tuple[list[str], list[str]]:
     """Makes repeated column names unique by appending a number. Returns the names, and a note for each change."""
-    taken, found, notes = Counter(names), [], []
-    seen: Counter[str] = Counter()
+    taken = Counter(names)
+    unique_names = []
+    notes = []
+    occurrences: Counter[str] = Counter()
     for name in names:
-        seen[name] += 1
-        if seen[name] == 1:
-            found.append(name)
+        occurrences[name] += 1
+        if occurrences[name] == 1:
+            unique_names.append(name)
             continue
-        number = seen[name]
+        number = occurrences[name]
         while f"{name} {number}" in taken:
             number += 1
         taken[f"{name} {number}"] = 1
-        found.append(f"{name} {number}")
-        notes.append(f"{name!r} is the name of {taken[name]} columns; one of them is called {found[-1]!r} here")
-    return found, notes
+        unique_names.append(f"{name} {number}")
+        notes.append(f"{name!r} is the name of {taken[name]} columns; one of them is called {unique_names[-1]!r} here")
+    return unique_names, notes
 
 
 def _no_rows_error() -> ConfigurationError:

@@ -67,24 +67,27 @@ class Pair:
         Raises:
             ConfigurationError: A column of ``reading`` is missing, or the decimal sign cannot be told.
         """
-        own, public, given = self.protected.rows, self.public.rows, self.protected.choices.decimal
+        own = self.protected.rows
+        public = self.public.rows
+        chosen_sign = self.protected.choices.decimal
         for column in reading.columns:
             option = Wording(f"give {quoted(['--leave-out', column.name])}", python="name it in data.leave_out")
             with named(self.protected.name, remedy="; add it, or " + option):
                 check_column(column.name, own, FIELD)
         evident = evident_signs(public.columns)
-        if given is not None:  # if it is the public table's sign, it may have been meant for that table alone
-            return NumberForm(sign=given, doubtful=".," * (given in evident and own.separator != public.separator))
-        if own.separator == public.separator and "," in (*evident, *(one.decimal for one in _numbers(reading))):
+        if chosen_sign is not None:  # if it is the public table's sign, it may have been meant for that table alone
+            is_doubtful = chosen_sign in evident and own.separator != public.separator
+            return NumberForm(sign=chosen_sign, doubtful=".," if is_doubtful else "")
+        if own.separator == public.separator and "," in (*evident, *(rules.decimal for rules in _numbers(reading))):
             return NumberForm(sign=",", doubtful=".,")
         if own.separator in (",", ""):  # such files rarely have points between thousands
             return NumberForm(sign=".", doubtful=",")
-        wide = next((one.name for one in _numbers(reading) if _fits_both_ways(one)), None)
-        if wide is not None and own.separator != public.separator:
+        ambiguous_column = next((rules.name for rules in _numbers(reading) if _fits_both_ways(rules)), None)
+        if ambiguous_column is not None and own.separator != public.separator:
             raise ConfigurationError(
                 f"missing; {self.protected.name} has another form than the public one, and its cells are not examined."
-                f" In {wide!r}, a number such as 1,250 or 1.250 could mean 1250 or 1.25, so give that table's decimal"
-                " sign with " + as_key("decimal"),
+                f" In {ambiguous_column!r}, a number such as 1,250 or 1.250 could mean 1250 or 1.25, so give that"
+                " table's decimal sign with " + as_key("decimal"),
                 field="data.decimal",
             )
         return NumberForm(sign="," if own.separator == ";" != public.separator else ".", doubtful=".,")
@@ -105,25 +108,25 @@ def read(protected: str, public: str, *, label: str, choices: Choices, words: di
         known, choices=replace(known.choices, decimal=_public_decimal(choices.decimal, own.rows, known.rows))
     )
     own, known = _with_column_options(own, known)
-    recoded = _recoded(known)
+    recoded = _recoded_columns(known)
     return Pair(protected=own, public=known, recoded=recoded, notes=tuple(_notes(own, known, choices, recoded)))
 
 
-def _read_protected(path: str, given: Choices, *, label: str, words: divided_rows.Words) -> Table:
+def _read_protected(path: str, options: Choices, *, label: str, words: divided_rows.Words) -> Table:
     with named(name := f"the protected table {path!r}", path=path):
-        found = content(path, member=given.sheet)
-        if found.kind == "text":  # each line is UTF-8 if it can be, because the encoding may be the public table's
-            found = replace(found, data=text_of(found.data, None, otherwise=given.encoding).encode())
-        fitting = _fitting(found, given, label, encoding=None)
-        rows = divided_rows.of_content(found, label=label, choices=fitting, share=0.0, words=words).protected
+        file = content(path, member=options.sheet)
+        if file.kind == "text":  # each line is UTF-8 if it can be, because the encoding may be the public table's
+            file = replace(file, data=text_of(file.data, None, otherwise=options.encoding).encode())
+        fitting = _fitting(file, options, label, encoding=None)
+        rows = divided_rows.of_content(file, label=label, choices=fitting, share=0.0, words=words).protected
         check_column(label, rows, LABEL)
-    return Table(name=name, rows=rows, choices=replace(fitting, encoding=given.encoding))
+    return Table(name=name, rows=rows, choices=replace(fitting, encoding=options.encoding))
 
 
-def _read_public(path: str, given: Choices, *, label: str) -> Table:
+def _read_public(path: str, options: Choices, *, label: str) -> Table:
     with named(name := f"the public table {path!r}", path=path, field=PUBLIC_TABLE):
-        found = content(path, member=given.sheet)
-        fitting = _fitting(found, given, label, encoding=None if _is_unicode(found) else given.encoding)
+        file = content(path, member=options.sheet)
+        fitting = _fitting(file, options, label, encoding=None if _is_unicode(file) else options.encoding)
         rows = table_files.read(path, choices=fitting, label=label)
         check_column(label, rows, LABEL)
     return Table(name=name, rows=rows, choices=fitting)
@@ -133,7 +136,9 @@ def _each_with_its_sheet(
     readers: Sequence[Callable[[Choices], Table]], paths: Sequence[str], choices: Choices
 ) -> list[Table]:
     """Reads the tables. One that lacks the given sheet is read without it, provided that another has it."""
-    tables, refusals, has_sheet = [], [], False
+    tables = []
+    refusals = []
+    has_sheet = False
     for reader, path in zip(readers, paths, strict=True):
         try:
             tables.append(reader(choices))
@@ -161,20 +166,20 @@ def named(table: str, *, path: str | None = None, field: str = FIELD, remedy: st
         raise ConfigurationError(where + exc.wording + remedy, field=key) from exc
 
 
-def _is_unicode(found: Content) -> bool:
+def _is_unicode(file: Content) -> bool:
     """Whether a public file shows its encoding by its first bytes, or by being valid UTF-8."""
     try:
-        found.data.decode()
+        file.data.decode()
     except UnicodeDecodeError:
-        return shows_encoding(found.data)
+        return shows_encoding(file.data)
     return True
 
 
-def _fitting(found: Content, choices: Choices, label: str, *, encoding: str | None) -> Choices:
+def _fitting(file: Content, choices: Choices, label: str, *, encoding: str | None) -> Choices:
     """Returns the options with this encoding, and without a separator that does not divide the file's header."""
     separator = choices.separator
-    if separator is not None and found.kind == "text":
-        lines = text_of(found.data[:_HEAD_BYTES], encoding).splitlines()
+    if separator is not None and file.kind == "text":
+        lines = text_of(file.data[:_HEAD_BYTES], encoding).splitlines()
         header = next((line for line in lines if folded(label) in folded(line)), "")
         with suppress(csv.Error):
             if not names_found(next(csv.reader([header], delimiter=separator, skipinitialspace=True), ()), label):
@@ -198,7 +203,8 @@ def _with_column_options(own: Table, public: Table) -> tuple[Table, Table]:
     }
 
     def fitting(table: Table) -> Table:
-        header, kept = table.rows.taken(np.arange(0)), {}
+        header = table.rows.taken(np.arange(0))
+        kept = {}
         for option, check in checks.items():
             entries = []
             for entry in getattr(table.choices, option):
@@ -217,30 +223,32 @@ def _with_column_options(own: Table, public: Table) -> tuple[Table, Table]:
     return tables
 
 
-def _recoded(public: Table) -> tuple[str, ...]:
+def _recoded_columns(public: Table) -> tuple[str, ...]:
     """Returns the columns that the public table already has in the codes to which ``--read`` translates.
 
     With 1=0 and 2=1, for example, a public table with the codes 0 and 1 would otherwise have only zeros.
     """
-    found = []
+    names = []
     for name, choice in column_choices(public.choices.read, public.rows, absent=True).items():
         present = set(map(normalised, public.rows.column(name).texts))
         texts, meant = (set(map(normalised, side)) for side in (choice.texts, choice.texts.values()))
         if texts & meant and meant - {""} <= present and not texts <= present:
-            found.append(name)
-    return tuple(found)
+            names.append(name)
+    return tuple(names)
 
 
-def _notes(own: Table, public: Table, given: Choices, recoded: tuple[str, ...]) -> Iterator[str]:
+def _notes(own: Table, public: Table, options: Choices, recoded: tuple[str, ...]) -> Iterator[str]:
     for table in (own, public):
-        if unused := [as_key(name) for name in _FORM if getattr(table.choices, name) != getattr(given, name)]:
+        if unused := [as_key(name) for name in _FORM if getattr(table.choices, name) != getattr(options, name)]:
             yield f"{table.name} has another form, so it is read without " + joined(" and ", unused)
     for name in recoded:
         why = "because the public one has the new codes already"
         yield as_key("read") + f" recodes {name!r} in the protected table only, {why}"
     left_out = columns_named(own.choices.leave_out, own.rows, "data.leave_out")
     if only_own := [name for name in own.rows.names if public.rows.find(name) is None and name not in left_out]:
-        listed = ", ".join(map(repr, only_own[:10])) + ", ..." * (len(only_own) > 10)
+        listed = ", ".join(map(repr, only_own[:10]))
+        if len(only_own) > 10:
+            listed += ", ..."
         yield f"left out {listed}: a column must be in the public table too"
 
 

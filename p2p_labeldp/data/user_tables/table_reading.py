@@ -91,7 +91,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
             ConfigurationError: Columns are missing, or the table is ambiguous (``UnsettledTable``).
         """
         names = {column.name: rows.find(column.name) or "" for column in self.columns}
-        if absent := [name for name, found in names.items() if name and not found]:
+        if absent := [name for name, match in names.items() if name and not match]:
             raise table_error(
                 f"the table has no column {', '.join(map(repr, absent[:10]))}{', ...' if len(absent) > 10 else ''}; the"
                 f" model needs {'it' if len(absent) == 1 else 'them'}"

@@ -39,22 +39,22 @@ def read_workbook(content: Content, *, sheet: str | None, label: Known, classes:
 
     ``sheet`` can be None if only one sheet has a table, or if one has the most columns of ``label``.
     """
-    with _opened(content, sheet, label) as (found, survey, notes):
-        rows = _table(content, found, label, classes, survey)
+    with _open_sheet(content, sheet, label) as (worksheet, survey, notes):
+        rows = _table(content, worksheet, label, classes, survey)
         return replace(rows, notes=[*notes, *rows.notes])
 
 
 def body_of(content: Content, *, sheet: str | None, label: str) -> Body:
     """Reads a sheet without examining its rows. The header is the first row that names the column ``label``."""
-    with _opened(content, sheet, label) as (found, survey, _):
-        if found.start is None or found.end is None:
-            raise ConfigurationError(f"sheet {found.name!r} is empty; choose the one with the table", field=SHEET)
-        height, width = (last + 1 for last in found.end)
-        first = width - found.width
-        records = [row for part, _ in _parts(found, (survey or Survey()).percent, first, []) for row in part]
-    top = found.start[0]
+    with _open_sheet(content, sheet, label) as (worksheet, survey, _):
+        if worksheet.start is None or worksheet.end is None:
+            raise ConfigurationError(f"sheet {worksheet.name!r} is empty; choose the one with the table", field=SHEET)
+        height, width = (last + 1 for last in worksheet.end)
+        first = width - worksheet.width
+        records = [row for part, _ in _parts(worksheet, (survey or Survey()).percent, first, []) for row in part]
+    top = worksheet.start[0]
     place = next((i for i, row in enumerate(records[: top + SAMPLE]) if names_found(row, label)), top)
-    hidden = hidden_in(content.data, found.name, height=height, width=width)
+    hidden = hidden_in(content.data, worksheet.name, height=height, width=width)
     return Body(
         header=records[place],
         line=place + 1,
@@ -65,7 +65,7 @@ def body_of(content: Content, *, sheet: str | None, label: str) -> Body:
 
 
 @contextmanager
-def _opened(
+def _open_sheet(
     content: Content, sheet: str | None, label: Known
 ) -> Iterator[tuple[CalamineSheet, Survey | None, list[str]]]:
     """Yields the chosen sheet, its survey and notes, and turns the library's errors into ``ConfigurationError``."""
@@ -78,8 +78,8 @@ def _opened(
         _check_size(name, survey)
     try:
         book = CalamineWorkbook.from_filelike(io.BytesIO(content.data))
-        found, notes = _sheet(book, sheet, label)
-        yield found, surveyed.get(found.name), notes
+        worksheet, notes = _sheet(book, sheet, label)
+        yield worksheet, surveyed.get(worksheet.name), notes
     except PasswordError as exc:
         raise table_error(f"{content.name!r} is protected by a password; save a copy without one") from exc
     except CalamineError as exc:
@@ -123,17 +123,19 @@ def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequen
     height, width = (last + 1 for last in sheet.end or (0, 0))
     first = width - len(header.names)  # records begin with the first column that is used
     notes: list[str] = []
-    found = table_of(_parts(sheet, (survey or Survey()).percent, first, notes), header, separator="", classes=classes)
+    table = table_of(_parts(sheet, (survey or Survey()).percent, first, notes), header, separator="", classes=classes)
     hidden = hidden_in(content.data, sheet.name, height=height, width=width)
-    notes += [*found.notes, *[_UNCHECKED] * (hidden is None or survey is None)]
-    rows = Rows(names=found.names, columns=found.columns, lines=found.lines.tolist(), separator="", notes=notes)
-    rows = replace(rows, unnamed_columns=found.unnamed_columns(header))
+    notes += table.notes
+    if hidden is None or survey is None:
+        notes.append(_UNCHECKED)
+    rows = Rows(names=table.names, columns=table.columns, lines=table.lines.tolist(), separator="", notes=notes)
+    rows = replace(rows, unnamed_columns=table.unnamed_columns(header))
     if hidden is None:
         return rows
     return replace(
         rows,
-        hidden_rows=np.flatnonzero(hidden.rows[found.lines - 1]).tolist(),
-        hidden_columns=tuple(compress(found.names, hidden.columns[first:][list(found.places)])),
+        hidden_rows=np.flatnonzero(hidden.rows[table.lines - 1]).tolist(),
+        hidden_columns=tuple(compress(table.names, hidden.columns[first:][list(table.places)])),
     )
 
 
@@ -169,12 +171,19 @@ def _rows(sheet: CalamineSheet) -> Iterator[list[Any]]:
         ) from exc
 
 
+def _column_letters(number: int) -> str:
+    """Returns a spreadsheet's name for a column: A for 1, and AA for 27."""
+    letters = ""
+    while number:
+        number, letter = divmod(number - 1, 26)
+        letters = chr(ord("A") + letter) + letters
+    return letters
+
+
 def _check_size(name: str, survey: Survey) -> None:
     """Refuses a sheet whose used area is too large. One stray cell can make it so."""
     if survey.height * survey.width > max(_FREE_CELLS, _SPARSE * survey.cells):
-        letters, rest = "", survey.width
-        while rest:
-            letters, rest = chr(ord("A") + (rest - 1) % 26) + letters, (rest - 1) // 26
+        letters = _column_letters(survey.width)
         raise table_error(
             f"sheet {name!r} reaches to cell {letters}{survey.height}, but is almost empty; delete the rows and columns"
             " after the table"
