@@ -69,7 +69,9 @@ def parse_adversary(text: str) -> Adversary:
     Raises:
         ConfigurationError: The text has another form.
     """
-    learner, observer, members = False, False, set[Name]()
+    learner = False
+    observer = False
+    members = set[Name]()
     for part in text.split("+"):
         kind, _, names = part.partition(":")
         if part == "learner":
@@ -198,7 +200,7 @@ def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple
             "a run without a seed does not save who requested a label from whom; use --as learner", field="--as"
         )
     lines = [*_exchanges(run, party), *_rosters(events, run, party), *_requests_and_answers(run, party)]
-    lines += _observed(events, run, party, features)
+    lines += _observation_lines(events, run, party, features)
     return sorted(lines, key=lambda line: (line["at"], line["saw"]))
 
 
@@ -221,9 +223,9 @@ def _exchanges(run: _Run, party: Adversary) -> Iterator[Line]:
 
 def _rosters(recorded: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
     """Yields the rosters that the adversary saw: all if it includes the learner, otherwise those of its members."""
-    seen = {run.cluster[member] for member in party.mates if member in run.cluster}
+    own_clusters = {run.cluster[member] for member in party.mates if member in run.cluster}
     for event in {event.cluster: event for event in recorded if isinstance(event, events.Signed)}.values():
-        if party.learner or event.cluster in seen:
+        if party.learner or event.cluster in own_clusters:
             yield {
                 "saw": "roster",
                 "at": event.at,
@@ -252,12 +254,12 @@ def _requests_and_answers(run: _Run, party: Adversary) -> Iterator[Line]:
             yield {"saw": "box", "at": answer.at, "asker": answer.asker, "origin": answer.peer}
 
 
-def _observed(
+def _observation_lines(
     recorded: Iterable[Event], run: _Run, party: Adversary, features: dict[Name, tuple[float, ...]]
 ) -> Iterator[Line]:
     origins = {line["asker"]: line["origin"] for line in _requests_and_answers(run, party) if line["saw"] == "box"}
     for event in recorded:
-        mine = event.peer in party.mates
+        is_own = event.peer in party.mates
         match event:
             case events.Counted() if party.learner:
                 yield _line("sum", event, "cluster", "members", "counts")
@@ -268,7 +270,7 @@ def _observed(
                 if event.peer in origins:
                     line["origin"] = origins[event.peer]
                 yield line
-            case events.Tallied() if mine:
+            case events.Tallied() if is_own:
                 members = run.members[run.cluster[event.peer]]
                 ready, holding = (members_in(bits, members) for bits in (event.ready, event.holding))
                 yield _line("tally", event, mate=event.peer, ready=ready, holding=holding)
@@ -276,7 +278,7 @@ def _observed(
                 yield _line(
                     "pool", event, "peer", "cluster", members=members_in(event.pool, run.members[event.cluster])
                 )
-            case events.Took() if mine:
+            case events.Took() if is_own:
                 cluster = run.cluster[event.peer]
                 yield _line(
                     "pool", event, "peer", cluster=cluster, members=members_in(event.pool, run.members[cluster])
@@ -285,12 +287,12 @@ def _observed(
                 members = run.members[event.cluster]
                 present, finished = (members_in(bits, members) for bits in (event.present, event.finished))
                 yield _line("settled", event, "cluster", "agreed", present=present, finished=finished)
-            case events.Reported() if mine:
+            case events.Reported() if is_own:
                 yield _line("reported", event, "peer")
-            case events.Ended() if mine:
+            case events.Ended() if is_own:
                 reason = None if event.reason is None else event.reason.value
                 yield _line("ended", event, "peer", outcome=event.outcome.value, reason=reason)
-            case events.Rejected() if mine or (party.learner and event.peer == LEARNER):
+            case events.Rejected() if is_own or (party.learner and event.peer == LEARNER):
                 yield _line("refusal", event, "peer", "about")
 
 

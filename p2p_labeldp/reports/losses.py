@@ -36,7 +36,9 @@ _CAUSES = {
 
 def lines(result: Result, reader: Reader = str) -> list[str]:
     """Returns what the simulated conditions did, or what a real learner knows; empty for any other round."""
-    return list(map(reader, _simulated(result) if result.turnout is None else _real(result.turnout)))
+    return list(
+        map(reader, _simulated_loss_lines(result) if result.turnout is None else _real_loss_lines(result.turnout))
+    )
 
 
 def listed(ids: Sequence[int]) -> str:
@@ -47,35 +49,39 @@ def listed(ids: Sequence[int]) -> str:
 
 def as_ids(ids: Sequence[int]) -> str:
     """Lists ids so that a reader cannot take one for a count."""
-    return f"id{'s' * (len(ids) > 1)} {listed(ids)}"
+    noun = "ids" if len(ids) > 1 else "id"
+    return f"{noun} {listed(ids)}"
 
 
-def _simulated(result: Result) -> list[str]:
-    found = result.conditions
-    if found is None or (found.settings == Conditions() and not found.spent_without_report):
+def _simulated_loss_lines(result: Result) -> list[str]:
+    conditions = result.conditions
+    if conditions is None or (conditions.settings == Conditions() and not conditions.spent_without_report):
         return []
-    why = ", ".join(f"{count:,} {reason}" for reason, count in found.spent_without_report.items())
-    said = [
-        f"conditions: {_described(found.settings)}; {found.left:,} left, and the learner has {found.reports:,} reports"
-        f" of {result.peers:,}",
-        f"labels spent without a report: {sum(found.spent_without_report.values()):,}" + (why and f" ({why})"),
+    reasons = ", ".join(f"{count:,} {reason}" for reason, count in conditions.spent_without_report.items())
+    lines = [
+        f"conditions: {_describe_conditions(conditions.settings)}; {conditions.left:,} left, and the learner has"
+        f" {conditions.reports:,} reports of {result.peers:,}",
+        f"labels spent without a report: {sum(conditions.spent_without_report.values()):,}"
+        + (reasons and f" ({reasons})"),
     ]
-    if found.lost_clusters:
-        would = "would probably" if found.settings.affect_messages else "would"  # other messages would be lost
-        remedy: str = _tolerating(found.tolerated_loss_needed) + f" {would} have saved them"
-        if found.tolerated_loss_needed is None:
+    if conditions.lost_clusters:
+        would = "would probably" if conditions.settings.affect_messages else "would"  # other messages would be lost
+        remedy: str = _tolerated_loss_setting(conditions.tolerated_loss_needed) + f" {would} have saved them"
+        if conditions.tolerated_loss_needed is None:
             patience = Wording("a larger exchange.patience", plain="a longer wait")
             remedy = "no tolerated loss would have saved them all; try "
-            remedy += patience if found.settings.affect_messages else "larger clusters"
-        said.append(f"lost clusters: {len(found.lost_clusters):,} ({as_ids(found.lost_clusters)}); " + remedy)
-    return said
+            remedy += patience if conditions.settings.affect_messages else "larger clusters"
+        lines.append(
+            f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); " + remedy
+        )
+    return lines
 
 
-def _tolerating(loss: float | None) -> Wording:
+def _tolerated_loss_setting(loss: float | None) -> Wording:
     return Wording(f"mechanism.tolerated_loss={loss}", plain=f"a tolerated loss of {loss}")
 
 
-def _described(settings: Conditions) -> str:
+def _describe_conditions(settings: Conditions) -> str:
     text = f"message loss {settings.message_loss:g}, delay {settings.delay:g} s, leaving {settings.leaving:g}"
     if settings.outage_share or settings.outage_seconds != Conditions().outage_seconds:
         text += f", offline for {settings.outage_share:g} of the time in outages of {settings.outage_seconds:g} s"
@@ -86,39 +92,42 @@ def _described(settings: Conditions) -> str:
     return text
 
 
-def _real(turnout: Turnout) -> list[str]:
+def _real_loss_lines(turnout: Turnout) -> list[str]:
     if not turnout.outcomes:
         return []
     has_refused_rosters = turnout.labels_at_risk < sum(turnout.outcomes.values())
     roster = "a roster that is large enough" if has_refused_rosters else "a roster"
-    said = [f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of {roster}, reported or not"]
+    lines = [f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of {roster}, reported or not"]
     if turnout.silent:
-        said.append(
+        lines.append(
             f"members that fell silent: {len(turnout.silent):,}; they left, were cut off or refused their roster; "
             + _THEIR_IDS
         )
     if unreached := turnout.unreached:
-        first = ", ".join(str(member)[:SHORT_ID] for member in unreached[:_NAMED_MEMBERS])
-        said.append(
+        short_ids = ", ".join(str(member)[:SHORT_ID] for member in unreached[:_NAMED_MEMBERS])
+        if len(unreached) > _NAMED_MEMBERS:
+            short_ids += ", ..."
+        lines.append(
             f"members that answered no call of another member: {len(unreached):,}"
-            f" ({first}{', ...' * (len(unreached) > _NAMED_MEMBERS)}); they reached the learner, so check their"
+            f" ({short_ids}); they reached the learner, so check their"
             " firewalls and logs; " + _THEIR_IDS
         )
     if unknown := turnout.outcomes.get(UNKNOWN):
-        said.append(f"members with an unknown outcome: {unknown:,}; the learner only knows that no report arrived")
-    alike: dict[tuple[Cause, bool], list[LostCluster]] = {}
+        lines.append(f"members with an unknown outcome: {unknown:,}; the learner only knows that no report arrived")
+    clusters_by_cause: dict[tuple[Cause, bool], list[LostCluster]] = {}
     for cluster in turnout.lost_clusters:
-        alike.setdefault((cluster.cause, cluster.tolerated_loss_needed is None), []).append(cluster)
-    return [*said, *map(_lost, alike.values())]
+        clusters_by_cause.setdefault((cluster.cause, cluster.tolerated_loss_needed is None), []).append(cluster)
+    return [*lines, *map(_lost_clusters_line, clusters_by_cause.values())]
 
 
-def _lost(clusters: list[LostCluster]) -> str:
+def _lost_clusters_line(clusters: list[LostCluster]) -> str:
     """Returns the line about clusters that were lost for the same cause."""
-    cause, needed = clusters[0].cause, tolerated_loss_for_all(clusters)
+    cause = clusters[0].cause
+    needed = tolerated_loss_for_all(clusters)
     happened, advice = _CAUSES[cause]
     remedy = ""
     if needed is not None:
-        remedy = _tolerating(needed) + f" would have saved {'them' if clusters[1:] else 'it'}"
+        remedy = _tolerated_loss_setting(needed) + f" would have saved {'them' if clusters[1:] else 'it'}"
     elif cause in (Cause.TOO_FEW_PRESENT, Cause.NOT_REACHED):
         remedy = "no tolerated loss would have been enough"
     lost = f"{len(clusters):,} clusters are lost" if clusters[1:] else "1 cluster is lost"

@@ -51,7 +51,8 @@ def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
 
 def contradiction(record: Mapping[str, Any]) -> str | None:
     """Returns a sentence if the whole interval, or the lower bound, is above the stated epsilon."""
-    lower, stated = max(record["epsilon_measured_low"] or 0.0, record["epsilon_lower"]), record["epsilon"]
+    lower = max(record["epsilon_measured_low"] or 0.0, record["epsilon_lower"])
+    stated = record["epsilon"]
     if stated is None or lower <= stated:
         return None
     attack = f". Attack: {record['attack']}" if record["attack"] else ""

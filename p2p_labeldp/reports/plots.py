@@ -27,7 +27,10 @@ _STYLE: Any = {
     "svg.hashsalt": "p2p_labeldp",
 }
 _WITHOUT_DATE: dict[str, dict[str, Any]] = {"png": {}, "svg": {"Date": None}, "pdf": {"CreationDate": None}}
-BAND, SHUFFLE, LOCAL, MODEL = "tab:blue", "tab:orange", "0.35", "tab:green"
+BAND = "tab:blue"
+SHUFFLE = "tab:orange"
+LOCAL = "0.35"
+MODEL = "tab:green"
 _PAPER = "tab:red"
 _NOTE: Any = {"loc": "right", "color": LOCAL, "fontsize": 8, "pad": 3}
 _RING: Any = {"marker": "o", "linestyle": "none", "color": "black", "markersize": 10, "markerfacecolor": "none"}

@@ -99,20 +99,21 @@ class Statement:
 
 def decided(result: Result) -> Claims:
     """Decides what may be claimed for a result."""
-    mechanism, views = str(with_codes(result).mechanism), {view.view: view for view in ordered(result.views)}
+    mechanism = str(with_codes(result).mechanism)
+    views = {view.view: view for view in ordered(result.views)}
     clusters = result.groups or result.clusters
-    held = peer_guarantee.of_clusters(clusters, open_to_all=result.open_to_all, exchange=mechanism == "resampling")
+    guarantee = peer_guarantee.of_clusters(clusters, open_to_all=result.open_to_all, exchange=mechanism == "resampling")
     outside_proof = result.conditions is not None and result.conditions.outside_proof
     return Claims(
         mechanism=mechanism,
         learner=views.get(LEARNER),
         local=None if "curator" in views else views.get("learner+all"),
         curator="curator" in views,
-        whom=NAMES[LEARNER] if held is None else held.learner,
+        whom=NAMES[LEARNER] if guarantee is None else guarantee.learner,
         outside_proof=outside_proof,
-        rule=None if held is None else held.rule,
-        caveats=[_OUTSIDE_PROOF] if outside_proof else _older_rule(result, held),
-        admission=[held.admission] if held is not None and held.admission else [],
+        rule=None if guarantee is None else guarantee.rule,
+        caveats=[_OUTSIDE_PROOF] if outside_proof else _older_rule(result, guarantee),
+        admission=[guarantee.admission] if guarantee is not None and guarantee.admission else [],
         about_masks=_about_masks(result, mechanism),
     )
 
@@ -124,11 +125,13 @@ def _about_masks(result: Result, mechanism: str) -> list[str]:
     return [_MASKS_NOT_PROVED] if mechanism == "masked_feature_sums" else []
 
 
-def _older_rule(result: Result, held: PeerGuarantee | None) -> list[str]:
-    weakest = [cluster.id for cluster in result.clusters if held and cluster.adversary == held.adversary]
+def _older_rule(result: Result, guarantee: PeerGuarantee | None) -> list[str]:
+    weakest = [cluster.id for cluster in result.clusters if guarantee and cluster.adversary == guarantee.adversary]
     if len(weakest) in (0, len(result.clusters)):
         return []
-    others, which = len(result.clusters) - len(weakest), f"cluster{'s' * (len(weakest) != 1)} {losses.listed(weakest)}"
+    others = len(result.clusters) - len(weakest)
+    noun = "cluster" if len(weakest) == 1 else "clusters"
+    which = f"{noun} {losses.listed(weakest)}"
     return [
         f"This is the weakest rule of the round. It is that of {which}, where older peers took part."
         f" The other {'cluster has' if others == 1 else f'{others:,} clusters have'} the agreed pool."
@@ -137,14 +140,15 @@ def _older_rule(result: Result, held: PeerGuarantee | None) -> list[str]:
 
 def protections(result: Result) -> list[Protection]:
     """Returns the guarantee of the worst cluster against each adversary."""
-    found, claims = [], decided(result)
+    claims = decided(result)
+    entries = []
     for stored, shown in zip(with_codes(result).views, ordered(result.views), strict=True):
         name, sees = explanations.adversary(stored.view, claims.mechanism)
         name = claims.whom if stored.view == LEARNER else name
         loosened = stored.method_code == "exact" and (shown.epsilon, shown.delta) != (stored.epsilon, stored.delta)
         method = result.claim or METHODS["bound" if loosened else stored.method_code or "bound"]
-        found.append(Protection(adversary=name, sees=sees, guarantee=shown, method=method))
-    return found
+        entries.append(Protection(adversary=name, sees=sees, guarantee=shown, method=method))
+    return entries
 
 
 def privacy(result: Result) -> list[str]:
@@ -158,44 +162,65 @@ def privacy(result: Result) -> list[str]:
     if math.isinf(claims.learner.epsilon):
         return ["The labels have no privacy: the learner can learn them."]
     the, verb = ("The", "is") if result.seed is None else ("Without a seed, the", "would be")
-    rated, proved = result.seed is None and not result.claim, not claims.outside_proof and claims.rule != RULES[None]
-    whom = claims.whom + "," * ("," in claims.whom)
-    alone = f"{the} epsilon against the {whom} {verb} {_at_delta(claims.learner, rated=rated and proved)}."
-    alone += f" Every epsilon here is {result.claim}." * bool(result.claim)
-    alone += " This is not proved for a network on which calls can fail." * claims.outside_proof
+    rated = result.seed is None and not result.claim
+    proved = not claims.outside_proof and claims.rule != RULES[None]
+    whom = claims.whom
+    if "," in whom:
+        whom += ","
+    against_learner = f"{the} epsilon against the {whom} {verb} {_at_delta(claims.learner, rated=rated and proved)}."
+    if result.claim:
+        against_learner += f" Every epsilon here is {result.claim}."
+    if claims.outside_proof:
+        against_learner += " This is not proved for a network on which calls can fail."
     if claims.curator:
-        return [alone, "There is no local epsilon: a trusted curator sees the true labels."]
+        return [against_learner, "There is no local epsilon: a trusted curator sees the true labels."]
     if claims.local is None or math.isinf(claims.local.epsilon):
-        return [alone, "There is no local epsilon: with the help of others, the learner can learn the labels."]
+        return [
+            against_learner,
+            "There is no local epsilon: with the help of others, the learner can learn the labels.",
+        ]
     stated = _at_delta(claims.local, rated=rated)
-    return [alone, f"{the} local epsilon, which holds whatever all others do, {verb} {stated}."]
+    return [against_learner, f"{the} local epsilon, which holds whatever all others do, {verb} {stated}."]
 
 
 def statements(result: Result) -> list[Statement]:
     """Returns the answer for a round of labels, the most important statement first."""
     claims = decided(result)
-    learner, local = claims.learner, claims.local
+    learner = claims.learner
+    local = claims.local
     if learner is None:
         return [Statement("There is no guarantee", "no cluster took part, so no label was released")]
     if math.isinf(learner.epsilon):
         return [Statement("The labels are not private", "the learner can learn them")]
-    found = [] if result.seed is None else [seeded(result.seed, "labels")]
+    answer = [] if result.seed is None else [seeded(result.seed, "labels")]
     if result.claim:
-        return [*found, Statement("No privacy is proved", f"the guarantee of {_numbers(learner)} is {result.claim}")]
+        return [
+            *answer,
+            Statement("No privacy is proved", f"the guarantee of {_format_guarantee(learner)} is {result.claim}"),
+        ]
     subject, verb = ("The protection", "is") if result.seed is None else ("Without a seed, the protection", "would be")
     if local is not None and claims.outside_proof:
-        proved = Statement(f"{subject} that is proved {verb} {_rated(local)}", _test(local))
+        proved = Statement(f"{subject} that is proved {verb} {_rating(local)}", _explain_by_test(local))
         why = "calls between participants could fail in this run, and the proof does not cover that"
-        return [*found, proved, Statement(f"The smaller {_numbers(learner)} against the learner is not proved", why)]
+        return [
+            *answer,
+            proved,
+            Statement(f"The smaller {_format_guarantee(learner)} against the learner is not proved", why),
+        ]
     if local is not None and local.epsilon <= learner.epsilon and local.delta <= learner.delta:
-        return [*found, Statement(f"{subject} {verb} {_rated(local)}, whatever all others do", _test(local))]
-    whom = claims.whom + " and no member is missing or late" * (claims.rule == RULES[None])
-    found.append(Statement(f"{subject} {verb} {_rated(learner)} against the {whom}", _test(learner)))
+        return [
+            *answer,
+            Statement(f"{subject} {verb} {_rating(local)}, whatever all others do", _explain_by_test(local)),
+        ]
+    whom = claims.whom
+    if claims.rule == RULES[None]:
+        whom += " and no member is missing or late"
+    answer.append(Statement(f"{subject} {verb} {_rating(learner)} against the {whom}", _explain_by_test(learner)))
     if claims.curator:
-        found.append(Statement(f"There {verb} none against the curator", "this trusted party sees all true labels"))
+        answer.append(Statement(f"There {verb} none against the curator", "this trusted party sees all true labels"))
     elif local is not None:
-        found.append(_with_help(claims, local, verb, open_to_all=bool(result.open_to_all)))
-    return found
+        answer.append(_with_help(claims, local, verb, open_to_all=bool(result.open_to_all)))
+    return answer
 
 
 def seeded(seed: int | None, data: str) -> Statement:
@@ -217,31 +242,35 @@ def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: boo
         case = f"the learner adds members of its own, as it could in this open round, or if {case}"
     if math.isinf(local.epsilon):
         return Statement(f"There {verb} none if {case}", "the learner can then learn the labels")
-    reason = f"the same test can then say “yes” up to {_found(local)} times in 100 (local {_numbers(local)})"
-    return Statement(f"It {verb} {_rated(local)} if {case}", reason)
+    detections = _detections_in_100(local)
+    reason = f"the same test can then say “yes” up to {detections} times in 100 (local {_format_guarantee(local)})"
+    return Statement(f"It {verb} {_rating(local)} if {case}", reason)
 
 
-def _test(view: ViewResult) -> str:
+def _explain_by_test(view: ViewResult) -> str:
     """Explains a guarantee by a test of one person. It would be false for a test across people: their features differ,
     and a good model finds many cases from the features alone."""
     return (
         f"take any test of whether one person has a certain label. If it says “yes” {explanations.FALSE_ALARMS} times"
-        f" in 100 when this person does not have the label, it says “yes” at most {_found(view)} times in 100 when the"
-        f" same person has it ({_numbers(view)})"
+        f" in 100 when this person does not have the label, it says “yes” at most {_detections_in_100(view)} times in"
+        f" 100 when the same person has it ({_format_guarantee(view)})"
     )
 
 
-def _found(view: ViewResult) -> int:
+def _detections_in_100(view: ViewResult) -> int:
     return explanations.found_in_100(view.epsilon, view.delta)
 
 
-def _rated(view: ViewResult) -> str:
+def _rating(view: ViewResult) -> str:
     return epsilon_scale.rating(view.epsilon, view.delta)
 
 
-def _numbers(view: ViewResult) -> str:
+def _format_guarantee(view: ViewResult) -> str:
     return f"epsilon {places_up(view.epsilon)} at delta {digits_up(view.delta)}"
 
 
 def _at_delta(view: ViewResult, *, rated: bool) -> str:
-    return f"{places_up(view.epsilon)} at delta {digits_up(view.delta)}" + f": {_rated(view)} protection" * rated
+    text = f"{places_up(view.epsilon)} at delta {digits_up(view.delta)}"
+    if rated:
+        text += f": {_rating(view)} protection"
+    return text

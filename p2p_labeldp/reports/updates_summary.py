@@ -43,26 +43,30 @@ def figures(result: SharedResult) -> list[tuple[str, str]]:
 
 def guarantees(result: SharedResult) -> list[tuple[str, str]]:
     """Returns the central and the local guarantee, rounded up, each with its adversary."""
-    central, local = result.central, result.local
+    central = result.central
+    local = result.local
     count = counted(local.reports, "report")
-    reports = f"a peer sends at most {count} with epsilon {local.epsilon_report:g}{' each' * (local.reports != 1)}"
+    reports = f"a peer sends at most {count} with epsilon {local.epsilon_report:g}"
+    if local.reports != 1:
+        reports += " each"
     stated = f"epsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)}, against {CENTRAL_ADVERSARY}"
+    if not math.isinf(central.epsilon):
+        stated += f"; {compared_rows(central.epsilon_changed_row)}"
     return [
-        (
-            "central",
-            stated if math.isinf(central.epsilon) else f"{stated}; {compared_rows(central.epsilon_changed_row)}",
-        ),
+        ("central", stated),
         ("local", f"epsilon {places_up(local.epsilon)} at delta 0, against {LOCAL_ADVERSARY}: {reports}"),
     ]
 
 
 def statements(result: SharedResult) -> list[Statement]:
     """Answers "How private are features and labels?" in words, the most important statement first."""
-    central, local, seeded = result.central, result.local, result.seed is not None
-    subject, verb = ("Without a seed, the protection", "would be") if seeded else ("The protection", "is")
-    rated = central.epsilon_changed_row or central.epsilon  # the scale is explained by a row that is changed
+    central = result.central
+    local = result.local
+    is_seeded = result.seed is not None
+    subject, verb = ("Without a seed, the protection", "would be") if is_seeded else ("The protection", "is")
+    rated_epsilon = central.epsilon_changed_row or central.epsilon  # the scale is explained by a row that is changed
     published = Statement(
-        f"{subject} {verb} {epsilon_scale.rating(rated, central.delta)} against anyone who sees the models"
+        f"{subject} {verb} {epsilon_scale.rating(rated_epsilon, central.delta)} against anyone who sees the models"
         " without knowing which peers took part in a round",
         f"the central epsilon is {places_up(central.epsilon)} at delta {digits_up(central.delta)};"
         f" {compared_rows(central.epsilon_changed_row)}",
@@ -75,7 +79,9 @@ def statements(result: SharedResult) -> list[Statement]:
         f"{subject} {verb} {epsilon_scale.rating(local.epsilon)} against {LOCAL_ADVERSARY}",
         f"the local epsilon is {places_up(local.epsilon)} at delta 0, for all reports of one peer together",
     )
-    return [*[privacy_answer.seeded(result.seed, "features and labels")] * seeded, published, against_learner]
+    if is_seeded:
+        return [privacy_answer.seeded(result.seed, "features and labels"), published, against_learner]
+    return [published, against_learner]
 
 
 def unprotected(result: SharedResult) -> str:
@@ -88,31 +94,38 @@ def warnings(result: SharedResult, fault: str | None = None) -> dict[str, str]:
 
     ``fault`` says why the saved run does not pass ``verify``, if it does not.
     """
-    central, local = result.central, result.local
-    found = {}
+    central = result.central
+    local = result.local
+    text_of_code = {}
     if fault is not None:
-        found["unverified"] = f"do not rely on the stated epsilons, because the run does not pass `verify` ({fault})"
+        text_of_code["unverified"] = (
+            f"do not rely on the stated epsilons, because the run does not pass `verify` ({fault})"
+        )
     if result.seed is not None:
-        found["seeded"] = f"no privacy: anyone who knows seed {result.seed} can compute every update"
+        text_of_code["seeded"] = f"no privacy: anyone who knows seed {result.seed} can compute every update"
     if math.isinf(central.epsilon):
-        found["no-noise"] = (
+        text_of_code["no-noise"] = (
             "the learner added no noise, so only the local epsilon protects against readers of the model"
         )
     elif central.reduced:
-        found["reduced-noise"] = f"the noise is less than a central epsilon of {central.target_epsilon:g} requires"
+        text_of_code["reduced-noise"] = (
+            f"the noise is less than a central epsilon of {central.target_epsilon:g} requires"
+        )
     if (too_large := large_delta(central.delta, result.peers)) is not None:
-        found["large-delta"] = too_large
+        text_of_code["large-delta"] = too_large
     if epsilon_scale.is_weak(local.epsilon):
-        found["weak-local"] = f"a local epsilon of {local.epsilon:g} is weak, so the peers have to trust the learner"
+        text_of_code["weak-local"] = (
+            f"a local epsilon of {local.epsilon:g} is weak, so the peers have to trust the learner"
+        )
     if not result.complete:
-        found["incomplete"] = f"the run ended early, after {result.rounds} rounds"
-    return found
+        text_of_code["incomplete"] = f"the run ended early, after {result.rounds} rounds"
+    return text_of_code
 
 
 def lines(result: SharedResult) -> list[str]:
     """Formats the result for a terminal."""
-    advice = [] if result.verdict is None else [f"what would help: {one}" for one in result.verdict.advice]
-    heading = "the guarantee" + " without a seed" * (result.seed is not None)
+    advice = [] if result.verdict is None else [f"what would help: {step}" for step in result.verdict.advice]
+    heading = "the guarantee" if result.seed is None else "the guarantee without a seed"
     return [
         usefulness(result),
         *(f"{name:<10}{text}" for name, text in figures(result)),

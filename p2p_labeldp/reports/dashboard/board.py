@@ -240,7 +240,7 @@ class Board:
             if self._changed[name] <= version:
                 break
             cells[name] = self._cells[name]
-        elapsed = None if self._opening is None else self._elapsed(now, self._opening)
+        elapsed = None if self._opening is None else self._elapsed_seconds(now, self._opening)
         real = None if self._opening is None else max(now - self._opening, 0.0)
         return Changes(version=self.version, fresh=version == 0, now=elapsed, cells=cells, real=real)
 
@@ -300,14 +300,14 @@ class Board:
         self._last_phase = name
         self._set("phase", {"name": name, "ends": self._ends})
 
-    def _elapsed(self, now: float, opening: float) -> float:
+    def _elapsed_seconds(self, now: float, opening: float) -> float:
         return max(now - opening, 0.0) if self._simulated is None else self._simulated
 
     def _follow(self, now: float) -> None:
         """Sets the current phase from the clock. Phases can end early, so events of a later phase take precedence."""
         if self._last_phase is not None or self._opening is None:
             return
-        since = self._elapsed(now, self._opening)
+        since = self._elapsed_seconds(now, self._opening)
         by_clock = sum(since >= end for end in self._ends[: len(TIMED) - 1])
         name = TIMED[max(by_clock, self._begun)]
         if name != self._cells["phase"]["name"]:
@@ -316,7 +316,8 @@ class Board:
     # -- peers -----------------------------------------------------------------------------------------------------
 
     def _step(self, event: Event, at: float) -> None:
-        done, bit = self._done.get(event.peer, 0), _BIT[type(event)]
+        done = self._done.get(event.peer, 0)
+        bit = _BIT[type(event)]
         if done & bit:
             return
         self._done[event.peer] = done | bit
@@ -387,11 +388,12 @@ class Board:
 
     def _count_records(self, cluster: int) -> None:
         """Updates a cluster's gossip statistics: how many members each peer had discovered in time for the roster."""
-        row, found = self._cluster(cluster), self._records.get(cluster, ())
-        if found:
-            row.update(gathered=len(found), least=min(found), most=max(found))
+        row = self._cluster(cluster)
+        member_counts = self._records.get(cluster, ())
+        if member_counts:
+            row.update(gathered=len(member_counts), least=min(member_counts), most=max(member_counts))
             if "size" in row:
-                row["whole"] = sum(records >= row["size"] for records in found)
+                row["whole"] = sum(records >= row["size"] for records in member_counts)
 
     def _mark(self, at: float, what: str, amount: int) -> None:
         """Adds ``amount`` to the counter ``what`` in the timeline's interval that contains the time ``at``."""

@@ -52,7 +52,8 @@ def closing_of(result: Result) -> dict[str, Any]:
     ``privacy`` answers in words how private the labels are. ``guarantee`` is a list of (adversary, epsilon, delta), and
     ``remarks`` are notes that must be shown with it. The page highlights the remarks that are also in ``warnings``.
     """
-    remarks, claims = [], privacy_answer.decided(result)
+    remarks = []
+    claims = privacy_answer.decided(result)
     if result.seed is not None:
         remarks.append(f"{SEEDED}: anyone who knows seed {result.seed} can compute every flip")
     if not result.complete:
@@ -61,7 +62,8 @@ def closing_of(result: Result) -> dict[str, Any]:
         remarks.append(UNVERIFIED)
     if not result.views:
         remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
-    warnings = [*remarks, *claims.caveats * claims.outside_proof, *summary.unconverged(result)]
+    caveats = claims.caveats if claims.outside_proof else []
+    warnings = [*remarks, *caveats, *summary.unconverged(result)]
     if (lost := result.turnout or result.conditions) is not None and lost.lost_clusters:
         warnings += losses.lines(result)
     remarks += summary.shares(result)

@@ -32,11 +32,12 @@ def look(root: int, *, proc: Path = PROC) -> dict[str, float]:
                 parent, spent = _stat((entry / "stat").read_text(errors="replace"))
                 children[parent].append(int(entry.name))
                 seconds[int(entry.name)] = spent
-    tree, waiting = [], [root]
+    tree = []
+    waiting = [root]
     while waiting:
         tree.append(waiting.pop())
         waiting += children[tree[-1]]
-    memory = [found for process in tree if (found := _memory(proc / str(process))) is not None]
+    memory = [of_process for process in tree if (of_process := _memory(proc / str(process))) is not None]
     usage = {"processes": len(tree), "cpu_seconds": sum(seconds.get(process, 0.0) for process in tree)}
     return {**usage, "memory_bytes": sum(memory)} if memory else usage
 

@@ -52,7 +52,8 @@ HEARTBEAT_SECONDS = 10.0  # between writes without changes, which detect disconn
 SLOW_SECONDS = 30.0  # until a viewer that does not read is disconnected
 RETRY_MILLISECONDS = 1000  # until a disconnected viewer connects again
 FAREWELL_SECONDS = 0.5  # for viewers to receive the last event
-LOOK_SECONDS, LOOK_SHARE = 1.0, 0.02  # between two readings of resources, and their maximum share of a core
+LOOK_SECONDS = 1.0  # between two readings of resources
+LOOK_SHARE = 0.02  # the largest share of a core that these readings may take
 
 _HEADERS = {
     "Cache-Control": "no-store",
@@ -193,11 +194,12 @@ class Dashboard:
         """Samples CPU and memory use once. Returns the CPU time that this took, in seconds."""
         began = time.thread_time()
         usage = look(os.getpid())
-        (spent, at), now = self._spent, time.monotonic()
-        if usage and now - at >= LOOK_SECONDS / 2:
+        previous_cpu_seconds, previous_time = self._spent
+        now = time.monotonic()
+        if usage and now - previous_time >= LOOK_SECONDS / 2:
             self._spent = usage["cpu_seconds"], now
-            if at:
-                usage["busy"] = max(usage["cpu_seconds"] - spent, 0.0) / (now - at)
+            if previous_time:
+                usage["busy"] = max(usage["cpu_seconds"] - previous_cpu_seconds, 0.0) / (now - previous_time)
         with self._lock:
             self._board.take({**usage, "cores": os.cpu_count() or 1})
         return time.thread_time() - began
@@ -232,13 +234,15 @@ class Dashboard:
         """Streams changes to one viewer until it disconnects or the server stops. Nothing is queued for the viewer."""
         response = web.StreamResponse(headers={**_HEADERS, "Content-Type": "text/event-stream; charset=utf-8"})
         response.headers["X-Accel-Buffering"] = "no"  # nginx would hold events back until its buffer is full
-        seen, quiet, ended = self._version_of(request.headers.get("Last-Event-ID", "")), 0.0, False
+        sent_version = self._version_of(request.headers.get("Last-Event-ID", ""))
+        quiet = 0.0
+        ended = False
         with suppress(OSError, TimeoutError):
             await response.prepare(request)
             await response.write(f"retry: {RETRY_MILLISECONDS}\n\n".encode())
             while not ended:
                 ended = self._stop.is_set()  # read before the board, so that the last change is sent
-                seen, event = self._event(seen)
+                sent_version, event = self._event(sent_version)
                 if event or quiet >= HEARTBEAT_SECONDS:
                     quiet = 0.0
                     async with asyncio.timeout(SLOW_SECONDS):
@@ -259,9 +263,9 @@ class Dashboard:
         token, _, version = event_id.partition(".")
         return int(version) if token == self._token and re.fullmatch("[0-9]{1,18}", version) else 0
 
-    def _event(self, seen: int) -> tuple[int, bytes]:
+    def _event(self, sent_version: int) -> tuple[int, bytes]:
         with self._lock:
-            changes = self._board.since(seen, time.monotonic())
+            changes = self._board.since(sent_version, time.monotonic())
             if not changes.cells:
                 return changes.version, b""
             data = msgspec.json.encode(changes)

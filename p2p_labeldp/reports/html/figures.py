@@ -40,7 +40,8 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
 
 def sizes(ascending: Sequence[int], *, key: str) -> str:
     """Draws the sizes of the clusters."""
-    count, middle = len(ascending), ascending[len(ascending) // 2]
+    count = len(ascending)
+    middle = ascending[len(ascending) // 2]
     bars = min(count, MOST_COLUMNS)
     drawn = [ascending[number * count // bars] for number in range(bars)]
     clusters = "cluster" if count == 1 else "clusters"
@@ -111,13 +112,14 @@ def measured(bands: Sequence[Band], *, key: str) -> str:
         "Epsilon that the best attack reached, with its confidence interval, a lower bound from plain rounds, and the"
         " exact maximum. A measured value is no guarantee. A lower bound above the exact value would show an error."
     )
-    found = [(band.cluster_size, *band.estimate) for band in bands if band.estimate is not None]
-    points, bars = [(size, value) for size, _, value, _ in found], [(size, low, high) for size, low, _, high in found]
+    estimates = [(band.cluster_size, *band.estimate) for band in bands if band.estimate is not None]
+    points = [(size, value) for size, _, value, _ in estimates]
+    bars = [(size, low, high) for size, low, _, high in estimates]
     above = [band for band in bands if band.measured > band.exact]
     description += f" {len(above)} of {len(bands)} are above." if above else " None is above."
     series = [
         Series(name="exact", style="learner", points=[(band.cluster_size, band.exact) for band in bands]),
-        *([Series(name="measured", style="measured", points=points, line=False, bars=bars)] if found else []),
+        *([Series(name="measured", style="measured", points=points, line=False, bars=bars)] if estimates else []),
         Series(name="at least", style="other", points=[(b.cluster_size, b.measured) for b in bands], line=False),
         Series(name="local epsilon", style="local", points=[(b.cluster_size, b.local) for b in bands]),
     ]

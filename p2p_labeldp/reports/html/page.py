@@ -41,7 +41,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
     rows = [
         ("Model", *("-" if run.result.verdict is None else run.result.verdict.usefulness.value for run in runs)),
         *([("AUC", *aucs)] if set(aucs) != {"-"} else []),
-        ("Accuracy", *(_shown(run.result.accuracy) for run in runs)),
+        ("Accuracy", *(_format_accuracy(run.result.accuracy) for run in runs)),
         ("Training method", *("-" if run.result.learner is None else run.result.learner.method for run in runs)),
         ("Known seed (not private)", *("no" if run.result.seed is None else "yes" for run in runs)),
         *((f"ε, {adversary}", *stated) for adversary, stated in guarantees.items()),
@@ -63,5 +63,5 @@ def comparison(runs: Sequence[SavedRun]) -> str:
     return markup.filled("comparison.html", runs=runs, rows=rows, figure=figures.accuracies(dots) if dots else "")
 
 
-def _shown(accuracy: Accuracy) -> str:
+def _format_accuracy(accuracy: Accuracy) -> str:
     return "-" if accuracy.private is None else figures.dot("", accuracy.private, accuracy.held_out).text

@@ -88,16 +88,17 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
 
 def flips(clusters: Sequence[ClusterResult]) -> str:
     """Formats the flip probability as a percentage, or as a range if it differs between the clusters."""
-    found = [cluster.flip_probability for cluster in clusters if cluster.flip_probability is not None]
-    if not found:
+    probabilities = [cluster.flip_probability for cluster in clusters if cluster.flip_probability is not None]
+    if not probabilities:
         return "differs by cluster"
-    low, high = (f"{100 * flip:.3g}{NBSP}%" for flip in (min(found), max(found)))
+    low, high = (f"{100 * flip:.3g}{NBSP}%" for flip in (min(probabilities), max(probabilities)))
     return low if low == high else f"{low} to {high}, depending on the cluster"
 
 
 def _accuracies(result: Result) -> list[Row]:
     """Returns the chart entries of the model's accuracy and of its baselines."""
-    accuracy, verdict = result.accuracy, result.verdict
+    accuracy = result.accuracy
+    verdict = result.verdict
     majority = accuracy.majority
     if verdict is not None:  # the baseline that the verdict names; a run without a seed has no other
         rows = {one.label: one.rows for one in verdict.classes}

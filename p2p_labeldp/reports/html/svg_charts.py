@@ -11,8 +11,14 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from html import escape
 
-WIDTH, HEIGHT = 640, 300
-LEFT, RIGHT, TOP, BOTTOM = 64, 16, 34, 46
+WIDTH = 640
+HEIGHT = 300
+# The margins around the plot.
+LEFT = 64
+RIGHT = 16
+TOP = 34
+BOTTOM = 46
+
 ROOM = 1.06
 """End of an axis, as a multiple of the largest value, so that its mark is not cut."""
 _ROW = 30
@@ -111,7 +117,8 @@ def rows(lines: Sequence[Row], *, most: float, dots: bool = False, label: str = 
     parts.append(f'<text x="{(left + WIDTH - right) / 2:.0f}" y="{height - 8}" text-anchor="middle">{label}</text>')
     for number, row in enumerate(lines):
         y = 4 + _ROW * number + _ROW / 2
-        begin, end = axis.place(row.start), axis.place(row.value)
+        begin = axis.place(row.start)
+        end = axis.place(row.value)
         parts.append(f'<text x="{left - 8}" y="{y + 4:.1f}" text-anchor="end">{escape(row.name)}</text>')
         if dots:
             if row.interval is not None:
@@ -133,7 +140,8 @@ def columns(values: Sequence[int], *, x_label: str, y_label: str) -> Drawing:
     parts = [*_grid_lines(y_axis)]
     for number, size in enumerate(values):
         x, y = LEFT + number * step + gap / 2, y_axis.place(size)
-        width, tall = step - gap, HEIGHT - BOTTOM - y
+        width = step - gap
+        tall = HEIGHT - BOTTOM - y
         parts.append(f'<rect class="bar" x="{x:.1f}" y="{y:.1f}" width="{width:.2f}" height="{tall:.1f}"/>')
         if step >= 22:
             parts.append(f'<text x="{x + width / 2:.1f}" y="{y - 4:.1f}" text-anchor="middle">{size}</text>')
@@ -149,8 +157,10 @@ class _Axis:
         self._log = log
         if log and low >= high:
             low, high = low / 2, high * 2
-        self._low, self._high = low, high if high > low else low + 1.0
-        self._begin, self._end = begin, end
+        self._low = low
+        self._high = high if high > low else low + 1.0
+        self._begin = begin
+        self._end = end
 
     def place(self, value: float) -> float:
         low, high = self._scale(self._low), self._scale(self._high)

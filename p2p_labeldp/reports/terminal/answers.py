@@ -60,7 +60,8 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> li
         profile.add_row(f"{point['epsilon']:g}", digits_up(point["delta"]))
     views = columns("against", "epsilon", "at delta", "method", left=("against", "method"))
     for view in record["views"]:
-        name, method = name_of(view["view"], mechanism, rule), METHODS[view.get("method_code", "bound")]
+        name = name_of(view["view"], mechanism, rule)
+        method = METHODS[view.get("method_code", "bound")]
         views.add_row(name, places_up(view["epsilon"]), digits_up(view["delta"]), method)
     parts: list[RenderableType] = [paired(rows)]
     if record["profile"]:

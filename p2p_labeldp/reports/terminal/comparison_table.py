@@ -24,13 +24,16 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
 
     ``record`` is what ``comparing.plain`` returns, and ``title`` names the data set or table.
     """
-    least, most = record["cluster_sizes"]
+    smallest_size, largest_size = record["cluster_sizes"]
     about = (
         f"{title}: {record['trials']} trials, each with {record['held_out']:,} other rows held out and"
-        f" {record['trained_on']:,} to train on, {len(record['classes'])} classes, clusters of {least} to {most};"
-        f" model: {record['model'].replace('_', ' ')}"
+        f" {record['trained_on']:,} to train on, {len(record['classes'])} classes, clusters of"
+        f" {smallest_size} to {largest_size}; model: {record['model'].replace('_', ' ')}"
     )
-    rows = [{**row, "name": row["name"] + " (claimed)" * (row["key"] == OWN)} for row in record["rows"]]
+    rows = [dict(row) for row in record["rows"]]
+    for row in rows:
+        if row["key"] == OWN:
+            row["name"] += " (claimed)"
     ranked = rows[0].get("auc") is not None
     columns = {
         "mechanism": [row["name"] for row in rows],
@@ -54,19 +57,19 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         Text(record["warning"], style="bold red"),
         *([Text(record["unconverged"], style="yellow")] if record.get("unconverged") else []),
         Text(),
-        _aligned([list(columns), *zip(*columns.values(), strict=True)], left=1),
+        _align_columns([list(columns), *zip(*columns.values(), strict=True)], left=1),
         Text(f"{CENTRAL}\n{_BY_AUC}" if ranked else CENTRAL),
         Text(),
         Text(_NAMES),
         *([Text(record["against_flipping"]["summary"], style="bold")] if record.get("against_flipping") else []),
         Text(),
-        _aligned(trusts, left=5),
+        _align_columns(trusts, left=5),
         Text(_DEPLOYABLE),
         Text(),
         Text("\n".join(sentences)),
     ]
 
 
-def _aligned(rows: Sequence[Sequence[str]], *, left: int) -> Text:
+def _align_columns(rows: Sequence[Sequence[str]], *, left: int) -> Text:
     """Aligns the first ``left`` columns to the left and the others to the right."""
     return Text("\n".join(aligned(rows, ("<" * left).ljust(len(rows[0]), ">"))))

@@ -54,7 +54,8 @@ def _verdict(result: Result) -> list[Text]:
 
 def accuracy_lines(result: Result) -> list[str]:
     """Returns the correct predictions among the held-out rows, the accuracy, and any advice."""
-    accuracy, verdict = result.accuracy, result.verdict
+    accuracy = result.accuracy
+    verdict = result.verdict
     if accuracy.private is None:
         return []
     line = f"accuracy {accuracy.private:.3f}"
@@ -94,7 +95,8 @@ def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
     """Returns each cluster's guarantee. Of many clusters, only the smallest and the largest are listed."""
     if not clusters:
         return []
-    listed, notes = clusters, []
+    listed = clusters
+    notes = []
     if len(clusters) > MOST_CLUSTERS:
         by_size = sorted(clusters, key=lambda cluster: cluster.size)
         listed = [by_size[0], by_size[-1]]
@@ -119,6 +121,7 @@ def _round(result: Result, title: str) -> list[str]:
         parts.append(f"{result.seconds['total']:.1f} s")
     lines = ["; ".join(parts)]
     if result.groups:
-        groups, clusters = counted(len(result.groups), "group"), counted(len(result.sums), "cluster")
+        groups = counted(len(result.groups), "group")
+        clusters = counted(len(result.sums), "cluster")
         lines.append(f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked")
     return [*lines, *summary.gossip(result), *losses.lines(result)]

@@ -136,7 +136,7 @@ def test_every_peer_and_the_learner_name_a_member_that_fails_all_calls(cause, se
         assert abouts(cluster, party) == [f"the reply of member {NAME} to a call: {cause}"]
     found = turnout.of_events(cluster.events[None])
     assert (found.unreached, found.silent) == ([IDS[FAULTY].hex()], [])
-    assert f"members that answered no call of another member: 1 ({NAME});" in "".join(losses._real(found))
+    assert f"members that answered no call of another member: 1 ({NAME});" in "".join(losses._real_loss_lines(found))
 
 
 def test_nobody_is_named_in_a_round_without_faults():
