@@ -82,7 +82,8 @@ LARGE_CLUSTER_OF_CLASSES = 100
 """Largest product of members and rounds for which the guarantee against a coalition takes only seconds."""
 _LARGE_ROSTER = 1000  # the same limit if members may fail
 MAX_REPORTS = 10**8
-MAX_SIZE_OF_CLASSES, MAX_REPORTS_OF_CLASSES = 20_000, 200_000
+MAX_SIZE_OF_CLASSES = 20_000
+MAX_REPORTS_OF_CLASSES = 200_000
 _LOCAL = {"epsilon exact": EVERYONE}
 
 Dimension = Annotated[int, typer.Option("--dimension", metavar="D", help="Number of parameters in the update.")]
@@ -165,7 +166,8 @@ def _resampling_record(
     else:
         answers.check_colluders(colluders, size)
     guarantees = views(**options, delta=delta, colluders=(colluders,))
-    learner, everyone = guarantees[0], guarantees[-2]
+    learner = guarantees[0]
+    everyone = guarantees[-2]
     worst_ones, direction = _worst(options, stated_delta, learner)
     return {
         "delta": stated_delta,
@@ -197,7 +199,8 @@ def _check_affordable(options: dict[str, Any]) -> None:
 
 def _default_colluders(options: dict[str, Any]) -> int:
     """Returns the default number of colluding members: 1 if that case can be computed in seconds, otherwise 0."""
-    size, rounds = options["cluster_size"], options["rounds"]
+    size = options["cluster_size"]
+    rounds = options["rounds"]
     if options["reports"] not in (None, size) or (options["fresh"] and rounds > 1):
         return 0
     large = LARGE_CLUSTER if options["num_classes"] == 2 else LARGE_CLUSTER_OF_CLASSES
@@ -230,7 +233,8 @@ def _profile(options: dict[str, Any], epsilons: list[float]) -> list[dict[str, f
     from p2p_labeldp.accounting.planning import roster_profile
 
     if options["rule"].pool:
-        classes, rule = options["num_classes"], options["rule"]
+        classes = options["num_classes"]
+        rule = options["rule"]
         roster = options["cluster_size"], _holding_minimum(options), options["flip_probability"]
         deltas = [roster_profile(*roster, point, num_classes=classes, rule=rule) for point in epsilons]
         return [{"epsilon": epsilon, "delta": delta} for epsilon, delta in zip(epsilons, deltas, strict=True)]

@@ -106,7 +106,9 @@ def uniform_rr(
             refuse_given({"epsilon": epsilon}, "given together with --redraw; leave one of them out")
             mechanism = UniformRR(num_classes=classes, redraw_probability=redraw)
         else:
-            mechanism = UniformRR.calibrated(num_classes=classes, epsilon=_given("--epsilon", epsilon, "--redraw"))
+            mechanism = UniformRR.calibrated(
+                num_classes=classes, epsilon=_require_option("--epsilon", epsilon, "--redraw")
+            )
         state(mechanism.summary(), as_json, {"epsilon": EVERYONE})
 
 
@@ -130,7 +132,7 @@ def cluster_rr(
         if noise_scale is None and redraw is None:
             mechanism = ClusterRR.calibrated(
                 num_classes=classes,
-                epsilon=_given("--epsilon", epsilon, "--noise-scale with --redraw"),
+                epsilon=_require_option("--epsilon", epsilon, "--noise-scale with --redraw"),
                 floor=floor,
                 noise_share=NOISE_SHARE if noise_share is None else noise_share,
             )
@@ -139,9 +141,9 @@ def cluster_rr(
             refuse_given(targets, "given together with --noise-scale and --redraw; leave one of them out")
             mechanism = ClusterRR(
                 num_classes=classes,
-                noise_scale=scale_up(_given("--noise-scale", noise_scale, "--epsilon")),
+                noise_scale=scale_up(_require_option("--noise-scale", noise_scale, "--epsilon")),
                 floor=floor,  # type: ignore[arg-type]  # `calibrated` converts any number or text to a fraction
-                redraw_probability=_given("--redraw", redraw, "--epsilon"),
+                redraw_probability=_require_option("--redraw", redraw, "--epsilon"),
                 single_count=classes == 2,
             )
         state(mechanism.summary(), as_json, {"epsilon": _OF_CURATOR})
@@ -238,18 +240,18 @@ def dp_sgd(
         if iteration:
             if epochs != 1:
                 raise ConfigurationError(f"{epochs} given; it must be 1 with --iteration", field="epochs")
-            record = _iterated(examples, batch, noise, noise_only_steps, at)
+            record = _account_iteration(examples, batch, noise, noise_only_steps, at)
         else:
             if noise_only_steps:
                 raise ConfigurationError(
                     f"{noise_only_steps} given without --iteration; add --iteration or leave this option out",
                     field="noise_only_steps",
                 )
-            record = _subsampled(examples, batch, epochs, noise, at)
+            record = _account_subsampling(examples, batch, epochs, noise, at)
     state(record, as_json, {"epsilon": _OF_CURATOR})
 
 
-def _subsampled(examples: int, batch: int, epochs: float, noise: float, delta: float) -> dict[str, Any]:
+def _account_subsampling(examples: int, batch: int, epochs: float, noise: float, delta: float) -> dict[str, Any]:
     from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian
 
     if not 0 < epochs <= MAX_EPOCHS:  # NaN compares false
@@ -275,7 +277,7 @@ def _subsampled(examples: int, batch: int, epochs: float, noise: float, delta: f
     }
 
 
-def _iterated(examples: int, batch: int, noise: float, noise_only_steps: int, delta: float) -> dict[str, Any]:
+def _account_iteration(examples: int, batch: int, noise: float, noise_only_steps: int, delta: float) -> dict[str, Any]:
     from p2p_labeldp.accounting.dp_sgd.iteration import Iteration
 
     iteration = Iteration(steps=examples // batch, noise_multiplier=noise, noise_only_steps=noise_only_steps)
@@ -294,7 +296,7 @@ def _iterated(examples: int, batch: int, noise: float, noise_only_steps: int, de
     }
 
 
-def _given(option: str, value: float | None, instead: str) -> float:
+def _require_option(option: str, value: float | None, instead: str) -> float:
     if value is None:
         raise ConfigurationError(f"missing; give either this option or {instead}", field=option)
     return value

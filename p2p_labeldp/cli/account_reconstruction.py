@@ -96,6 +96,6 @@ def _all_given(options: dict[str, Any]) -> bool:
     """Returns whether a group of options that belong together is given. Raises an error if only some are given."""
     missing = [name for name, value in options.items() if value is None]
     if 0 < len(missing) < len(options):
-        given = next(name for name in options if name not in missing)
-        raise ConfigurationError(f"missing; {given} needs it too", field=missing[0])
+        present = next(name for name in options if name not in missing)
+        raise ConfigurationError(f"missing; {present} needs it too", field=missing[0])
     return not missing

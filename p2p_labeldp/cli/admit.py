@@ -41,22 +41,30 @@ def command(
     from p2p_labeldp.wording import counted
 
     invited = invitation.read(file)
-    study, keys = invited.study, keys_in(key, role="office", ids=[invited.office])
+    study = invited.study
+    keys = keys_in(key, role="office", ids=[invited.office])
     if remove and code not in study.sites:
         raise ConfigurationError(f"{code!r} given; the sites are {', '.join(study.sites)}", field="--remove")
 
     async def enter() -> str:
         async with ServiceClient(study.learner, invited.learner, keys) as learner:
-            name, envelope, done = code, b"", "removed"
+            name = code
+            envelope = b""
+            outcome = "removed"
             if not remove:
-                envelope, found = await office.application_with(codes.typed(code, field="CODE"), invited, learner)
-                where = "no open port" if found.place is None else format_place(found.place.host, found.place.port)
-                name, done = found.name, f"admitted ({counted(len(found.peers), 'row')}, {where})"
+                envelope, application = await office.application_with(codes.typed(code, field="CODE"), invited, learner)
+                where = (
+                    "no open port"
+                    if application.place is None
+                    else format_place(application.place.host, application.place.port)
+                )
+                name = application.name
+                outcome = f"admitted ({counted(len(application.peers), 'row')}, {where})"
             if site not in (None, name):
                 raise ConfigurationError(f"{site!r} given, but the code is for {name}; nothing changed", field="--site")
             sites = await office.enter(
                 name, envelope, sites=SiteList(invited), key_file=Path(key), keys=keys, learner=learner
             )
-            return f"{name} is {done}: {len(sites.sites)} of {len(study.sites)}"
+            return f"{name} is {outcome}: {len(sites.sites)} of {len(study.sites)}"
 
     typer.echo(asyncio.run(enter()))

@@ -105,9 +105,9 @@ def command(
     from p2p_labeldp.api.audits import audit
     from p2p_labeldp.reports.terminal import answers
 
-    given: dict[str, Any] = {} if trials is None else {"trials": trials}
+    trial_options: dict[str, Any] = {} if trials is None else {"trials": trials}
     with refusing("mechanism", "honest", "steps", "pool", **{"mechanism.target_epsilon": "--epsilon"}):
-        found = inspect.unwrap(audit)(  # its decorator would reword the errors for Python
+        outcome = inspect.unwrap(audit)(  # its decorator would reword the errors for Python
             cluster_size=cluster_size,
             flip_probability=flip,
             delta=delta,
@@ -126,15 +126,15 @@ def command(
             num_classes=classes,
             progress=measuring.progress_lines(quiet),
             on_round=measuring.round_lines(quiet),
-            **given,
+            **trial_options,
         )
-    record = {name: value for name, value in asdict(found).items() if name not in ("threshold", "failed")}
-    if found.contract is None:
+    record = {name: value for name, value in asdict(outcome).items() if name not in ("threshold", "failed")}
+    if outcome.contract is None:
         del record["contract"]
-    if found.pool is None:
+    if outcome.pool is None:
         del record["pool"]
-    answer(record, *answers.audited(record, failed=found.failed, threshold=found.threshold), as_json=as_json)
-    if exit_status and found.verdict == "fail":
+    answer(record, *answers.audited(record, failed=outcome.failed, threshold=outcome.threshold), as_json=as_json)
+    if exit_status and outcome.verdict == "fail":
         raise typer.Exit(1)
 
 

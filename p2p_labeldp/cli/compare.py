@@ -63,20 +63,21 @@ def command(
         if not quiet:
             typer.echo(f"trial {number} of {trials}", err=True)
 
-    chosen, kind = source.config, None if mechanism is None else own_mechanism.kind_of(mechanism)
+    config = source.config
+    kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     with answers.refusing(**source.options):
-        comparing.check(chosen, seed=source.seed, trials=trials)
+        comparing.check(config, seed=source.seed, trials=trials)
         if source.own:
-            chosen, found = table_notes.chosen_clusters(
-                chosen, seed=source.seed, fixed=source.fixed, say=not quiet, engine="population"
+            config, suggestion = table_notes.chosen_clusters(
+                config, seed=source.seed, fixed=source.fixed, say=not quiet, engine="population"
             )
             if not quiet and not source.fixed:
-                typer.echo(f"note: {table_notes.sentence(found, noise=True)}", err=True)
+                typer.echo(f"note: {table_notes.sentence(suggestion, noise=True)}", err=True)
         else:
-            table_notes.warn_of_revealing_columns(chosen, say=not quiet)
+            table_notes.warn_of_revealing_columns(config, say=not quiet)
         with progress.long_step("comparing the mechanisms", say=not quiet):  # DP-SGD runs after all trials
-            done = comparing.compare(
-                chosen, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say, kind=kind, dask=dask
+            comparison = comparing.compare(
+                config, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say, kind=kind, dask=dask
             )
-    record = comparing.plain(done)
+    record = comparing.plain(comparison)
     answers.answer(record, *(() if as_json else comparison_table.compared(record, title=source.title)), as_json=as_json)

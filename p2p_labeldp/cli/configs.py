@@ -19,16 +19,18 @@ def command() -> None:
     names = config.known()
     width = max(len(name) for name in names)
     for name in names:
-        typer.echo(f"{name:<{width}}  {_described(config.load(name))}")
+        typer.echo(f"{name:<{width}}  {_describe_config(config.load(name))}")
 
 
-def _described(chosen: config.Config) -> str:
-    mechanism, clusters, updates = chosen.mechanism, chosen.clusters, chosen.updates
-    peers = "a peer for each training row" if chosen.data.peers is None else f"{chosen.data.peers} peers"
+def _describe_config(configuration: config.Config) -> str:
+    mechanism = configuration.mechanism
+    clusters = configuration.clusters
+    updates = configuration.updates
+    peers = "a peer for each training row" if configuration.data.peers is None else f"{configuration.data.peers} peers"
     if updates != config.Updates():
         kind = "masked updates" if updates.masked else "updates"
         return (
-            f"{chosen.data.name}, {peers}; for `federate`: {updates.rounds} rounds of {kind}, central epsilon"
+            f"{configuration.data.name}, {peers}; for `federate`: {updates.rounds} rounds of {kind}, central epsilon"
             f" {updates.central_epsilon:g} at delta = {updates.delta:g}"
         )
     noise = (
@@ -37,4 +39,6 @@ def _described(chosen: config.Config) -> str:
         else f"epsilon {mechanism.target_epsilon:g} at delta = 1/size^2"
     )
     count = counted(clusters.count, "cluster")
-    return f"{chosen.data.name}, {peers}; {count}, merged until each has {clusters.minimum_size} members; {noise}"
+    return (
+        f"{configuration.data.name}, {peers}; {count}, merged until each has {clusters.minimum_size} members; {noise}"
+    )

@@ -76,7 +76,7 @@ def list_sets(data_dir: Directory = None, as_json: Json = False) -> None:
             "present": sum(local_files.find(dataset, file, place) is not None for file in dataset.files),
             "sources": list(dataset.sources),
         }
-        for dataset in _wanted(None)
+        for dataset in _image_sets_named(None)
     ]
     lines = [f"directory {place}"]
     for row in sets:
@@ -100,8 +100,9 @@ def fetch(
 
     if source is not None and not (source.startswith(("http://", "https://")) and source.endswith("/")):
         raise ConfigurationError(f"{source!r} given; http://.../ or https://.../ is needed", field="--source")
-    place, written = local_files.data_directory(data_dir), list[Path]()
-    for dataset in _wanted(names):
+    place = local_files.data_directory(data_dir)
+    written = list[Path]()
+    for dataset in _image_sets_named(names):
         written += download.fetch(
             dataset, place, sources=None if source is None else [source], say=lambda line: typer.echo(line, err=True)
         )
@@ -113,12 +114,14 @@ def fetch(
 def check(names: Names = None, data_dir: Directory = None, as_json: Json = False) -> None:
     from p2p_labeldp.data.datasets import local_files
 
-    place, rows, problems = local_files.data_directory(data_dir), list[dict[str, Any]](), list[str]()
-    for dataset in _wanted(names):
+    place = local_files.data_directory(data_dir)
+    rows = list[dict[str, Any]]()
+    problems = list[str]()
+    for dataset in _image_sets_named(names):
         for file in dataset.files:
-            found = local_files.look(dataset, file, place)  # one at a time, because the contents are large
-            rows.append(_row(dataset, found))
-            problems += [found.detail] if found.detail else []
+            local_file = local_files.look(dataset, file, place)  # one at a time, because the contents are large
+            rows.append(_row(dataset, local_file))
+            problems += [local_file.detail] if local_file.detail else []
     lines = [f"{row['set'] + '/' + row['file']:<40}{row['state']:<12}{row['path'] or ''}".rstrip() for row in rows]
     _print({"directory": str(place), "verified": not problems, "files": rows}, lines, as_json)
     if problems:
@@ -126,19 +129,19 @@ def check(names: Names = None, data_dir: Directory = None, as_json: Json = False
         raise ConfigurationError(f"{problems[0]}{more}", field="data check")
 
 
-def _wanted(names: list[str] | None) -> list[ImageSet]:
+def _image_sets_named(names: list[str] | None) -> list[ImageSet]:
     from p2p_labeldp.data.datasets import catalogue
 
     return [catalogue.find(name) for name in names or catalogue.IMAGE_SETS]
 
 
-def _row(dataset: ImageSet, found: Found) -> dict[str, Any]:
+def _row(dataset: ImageSet, local_file: Found) -> dict[str, Any]:
     return {
         "set": dataset.name,
-        "file": found.file.name,
-        "state": found.state.value,
-        "path": None if found.path is None else str(found.path),
-        "detail": found.detail or None,
+        "file": local_file.file.name,
+        "state": local_file.state.value,
+        "path": None if local_file.path is None else str(local_file.path),
+        "detail": local_file.detail or None,
     }
 
 

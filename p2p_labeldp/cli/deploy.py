@@ -138,7 +138,8 @@ def compose(
     what = f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
     text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
     held_out = _held_out(plan, chosen, examples)
-    public, secret = {"compose.yaml": text}, composing.secrets(plan) | held_out
+    public = {"compose.yaml": text}
+    secret = composing.secrets(plan) | held_out
     (secret if plan.updates else public)[composing.learner_path(plan)] = settings
     write(out, public=public, secret=secret)
     scored = _note_files(out, chosen, held_out)
@@ -224,7 +225,8 @@ def _plan(
     shortcuts = {"data.peers": ("--peers", peers)}
     fields = {} if peers is None else {"data.peers": "--peers"}
     if peers is not None and shards is None:
-        shards, fields["--shards"] = peers, "--shards (not given, so --peers)"
+        shards = peers
+        fields["--shards"] = "--shards (not given, so --peers)"
     with renaming_field(fields):
         source = table.subject(configuration, seed=None, overrides=overrides, deployed=True, shortcuts=shortcuts)
     if update_source.is_asked_for(source):
@@ -248,10 +250,17 @@ def _plan(
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
         shards = min(peers, needs.SHARDS) if shards is None else shards
         planning.check_sizes(peers=peers, shards=shards)
-        names, cores = hosts(peers, shards, False), machine_limits.read().cores
-        held = _read_examples(examples, peers)
+        host_names = hosts(peers, shards, False)
+        cores = machine_limits.read().cores
+        held_examples = _read_examples(examples, peers)
         plan = planning.make(
-            chosen, peers=peers, hosts=names, learner=learner, examples=held, settings=source.changes, cores=cores
+            chosen,
+            peers=peers,
+            hosts=host_names,
+            learner=learner,
+            examples=held_examples,
+            settings=source.changes,
+            cores=cores,
         )
     return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
 
@@ -328,17 +337,23 @@ def _note_losses(plan: Plan, chosen: Config) -> None:
 
     if plan.updates:  # there, peers that leave cost only their own reports
         return
-    shards, needed, mechanism = len(plan.shards), plan.shards_needed, chosen.mechanism
-    cluster = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
+    shards = len(plan.shards)
+    shards_needed = plan.shards_needed
+    mechanism = chosen.mechanism
+    cluster_options = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
     deployed = preparation.for_real_parties(chosen)
     if deployed.exchange.adversary is not None:  # against a malicious learner, a majority of the members must remain
-        cluster += ["--adversary", deployed.exchange.adversary]
-    _note(next_commands.formatted({"find the tolerated loss if peers leave": ["plan", *cluster, "--leaving", "0.1"]}))
+        cluster_options += ["--adversary", deployed.exchange.adversary]
+    _note(
+        next_commands.formatted(
+            {"find the tolerated loss if peers leave": ["plan", *cluster_options, "--leaving", "0.1"]}
+        )
+    )
     for note in config_checks.majority_notes(deployed):
         _note(note)
-    if needed is None or shards < needed:
+    if shards_needed is None or shards < shards_needed:
         share = max(math.ceil(size / shards) / size for size in plan.cluster_sizes)
-        more_shards = "" if needed is None else f"use --shards {needed} or more, or "
+        more_shards = "" if shards_needed is None else f"use --shards {shards_needed} or more, or "
         _warn(
             f"one shard holds up to {share:.0%} of a cluster, and mechanism.tolerated_loss is {plan.tolerated_loss:g},"
             f" so losing a shard can spend labels without reports; {more_shards}raise the tolerated loss"

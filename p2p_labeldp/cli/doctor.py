@@ -105,7 +105,8 @@ def _deploy_line(limits: MachineLimits, peers: int) -> str:
     from p2p_labeldp.deployment import needs
 
     shards = min(peers, needs.SHARDS)
-    mib, files = needs.total_mib(peers=peers, shards=shards), needs.most_files(peers=peers, shards=shards)
+    mib = needs.total_mib(peers=peers, shards=shards)
+    files = needs.most_files(peers=peers, shards=shards)
     resources = (("memory", mib << 20, limits.memory), ("open files", files, limits.descriptors))
     short = " and ".join(name for name, needed, left in resources if left is not None and needed > left)
     need = f"{peers:,} peers in {shards} containers need {mib:,} MiB in all, and {files:,} open files in each"

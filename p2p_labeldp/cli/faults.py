@@ -126,30 +126,32 @@ def command(
     if scenarios == 1:
         scenario = search.drawing(faults, adversary=adversary, sites=sites, **kind)(seed)
         if only is not None:
-            scenario = search.only(scenario, _indices(only))
+            scenario = search.only(scenario, _parse_indices(only))
         verdict = search.play(scenario)
         failure = search.failure(scenario, verdict) if verdict.broken else None
         record = {**msgspec.to_builtins(verdict), "preset": faults, "shrunk": msgspec.to_builtins(failure)}
         del record["shifts"]
-        lines, broken = _lines(verdict, failure), bool(verdict.broken)
+        lines = _scenario_lines(verdict, failure)
+        is_broken = bool(verdict.broken)
     else:
         with renaming_field({"dask": "--dask"}), progress.long_step(f"running {scenarios:,} scenarios"):
-            found = search.search(seed, faults, scenarios, dask=dask, adversary=adversary, sites=sites, **kind)
-        record = {**msgspec.to_builtins(found), "failed": found.failed}
-        lines, broken = _summary(found, **kind), found.failed
+            summary = search.search(seed, faults, scenarios, dask=dask, adversary=adversary, sites=sites, **kind)
+        record = {**msgspec.to_builtins(summary), "failed": summary.failed}
+        lines = _summary_lines(summary, **kind)
+        is_broken = summary.failed
     record["outcomes"] = with_all_outcomes(record["outcomes"])
     typer.echo(msgspec.json.encode(record).decode() if as_json else "\n".join(lines))
-    return BROKEN if broken else 0
+    return BROKEN if is_broken else 0
 
 
-def _indices(text: str) -> list[int]:
+def _parse_indices(text: str) -> list[int]:
     try:
         return [int(part) for part in text.split(",") if part.strip()]
     except ValueError:
         raise ConfigurationError(f"{text!r} given; numbers separated by commas are needed", field="--only") from None
 
 
-def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
+def _scenario_lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
     clusters = counted(verdict.clusters, "cluster")
     members = f"{verdict.peers} peers" if verdict.sites is None else f"{verdict.sites} sites with {verdict.peers} rows"
     lines = [
@@ -158,7 +160,7 @@ def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
         *([f"adversary   {verdict.adversary}"] if verdict.adversary else []),
         f"trace       {verdict.trace_hash}",
         f"messages    {verdict.messages:,}",
-        *(f"fault {i:<5} {_described(fault)}" for i, fault in enumerate(verdict.faults)),
+        *(f"fault {i:<5} {_describe_fault(fault)}" for i, fault in enumerate(verdict.faults)),
         *(f"outcome     {count} {outcome}" for outcome, count in verdict.outcomes.items()),
         *(f"BROKEN      {line}" for line in verdict.broken),
     ]
@@ -167,14 +169,15 @@ def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
     return [*lines, f"sufficient  faults {', '.join(map(str, failure.kept)) or 'none'} of these"]
 
 
-def _described(fault: AnyFault) -> str:
+def _describe_fault(fault: AnyFault) -> str:
     """Returns the kind of a fault and its values, such as ``malicious: the learner, attack other_votes``."""
     import msgspec
 
     from p2p_labeldp.runtime.virtual import faults
 
     values = msgspec.to_builtins(fault)
-    kind, parts = values.pop("fault"), []
+    kind = values.pop("fault")
+    parts = []
     if (party := values.pop("party", None)) is not None:
         roles = {faults.LEARNER: "the learner", faults.STRANGER: "an outsider", faults.RELAY: "the relay"}
         parts.append(roles.get(party, f"party {party}"))
@@ -182,23 +185,30 @@ def _described(fault: AnyFault) -> str:
     return f"{_PLAIN_WORDS.get(kind, kind)}: {', '.join(parts)}"
 
 
-def _summary(found: Summary, *, mechanism: str, early_endings: bool) -> list[str]:
-    options = f"--faults {found.preset}" + ("" if mechanism == "resampling" else f" --mechanism {mechanism}")
-    options += " --early-endings" * early_endings
-    options += f" --adversary {found.adversary}" if found.adversary else ""
-    options += f" --sites {found.sites}" if found.sites else ""
-    adversary = f"adversary   {found.adversary or ('malicious' if found.sites else 'chosen by each seed')}"
-    selected = f"members     {found.mates_drawn:,} selected; test of uniform selection: p = {found.mate_p_value:.3g}"
-    lines = [
-        f"scenarios   {found.scenarios:,} from seed {found.first_seed}, faults {found.preset}",
-        *([f"studies     {found.sites} sites each; {found.rounds:,} rounds in all"] if found.sites else []),
-        *([adversary] if mechanism == "resampling" else []),
-        f"messages    {found.messages:,}",
-        *([selected] if mechanism == "resampling" else []),
-        *(f"outcome     {count:,} {outcome}" for outcome, count in found.outcomes.items()),
-    ]
-    for failure in found.failures:
+def _summary_lines(summary: Summary, *, mechanism: str, early_endings: bool) -> list[str]:
+    options = f"--faults {summary.preset}"
+    if mechanism != "resampling":
+        options += f" --mechanism {mechanism}"
+    if early_endings:
+        options += " --early-endings"
+    if summary.adversary:
+        options += f" --adversary {summary.adversary}"
+    if summary.sites:
+        options += f" --sites {summary.sites}"
+
+    lines = [f"scenarios   {summary.scenarios:,} from seed {summary.first_seed}, faults {summary.preset}"]
+    if summary.sites:
+        lines.append(f"studies     {summary.sites} sites each; {summary.rounds:,} rounds in all")
+    if mechanism == "resampling":
+        default_adversary = "malicious" if summary.sites else "chosen by each seed"
+        lines.append(f"adversary   {summary.adversary or default_adversary}")
+    lines.append(f"messages    {summary.messages:,}")
+    if mechanism == "resampling":
+        uniformity = f"test of uniform selection: p = {summary.mate_p_value:.3g}"
+        lines.append(f"members     {summary.mates_drawn:,} selected; {uniformity}")
+    lines += [f"outcome     {count:,} {outcome}" for outcome, count in summary.outcomes.items()]
+    for failure in summary.failures:
         kept = ",".join(map(str, failure.kept))
         lines += [f"BROKEN      seed {failure.seed}: {line}" for line in failure.broken]
         lines.append(f"replay      p2p-labeldp faults --seed {failure.seed} {options} --only '{kept}'")
-    return lines if found.failed else [*lines, "every invariant holds"]
+    return lines if summary.failed else [*lines, "every invariant holds"]

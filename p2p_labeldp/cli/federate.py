@@ -142,7 +142,8 @@ def command(
     from p2p_labeldp.results import run_directory
     from p2p_labeldp.updates import experiment, saved_run
 
-    chosen, given = source.config, given_updates(source.changes, source=source.file)
+    chosen = source.config
+    given = given_updates(source.changes, source=source.file)
     with run_directory.claimed(out) if out is not None else nullcontext() as directory:
         with renaming_field(source.options):
             if out is not None:
@@ -154,7 +155,7 @@ def command(
             except UnsettledTable as exc:
                 raise table_notes.unsettled(exc) from exc
             prepared.check_processes()
-        trained = _played(prepared, quiet=quiet)
+        trained = _run_rounds(prepared, quiet=quiet)
         done = None
         if prepared.own is not None or directory is not None:
             with progress.long_step("testing the model", say=not quiet):
@@ -173,7 +174,7 @@ def command(
         typer.echo("nothing was saved; to keep the model and the guarantee of a run, add --out DIR")
 
 
-def _played(prepared: Prepared, *, quiet: bool) -> Trained:
+def _run_rounds(prepared: Prepared, *, quiet: bool) -> Trained:
     """Prints notes and warnings, and runs the rounds."""
     from p2p_labeldp.updates import experiment
 
@@ -185,14 +186,15 @@ def _played(prepared: Prepared, *, quiet: bool) -> Trained:
         return experiment.play(prepared)
     from p2p_labeldp.engines.processes import sharing
 
-    planned, engine, network = prepared.planned, prepared.engine, prepared.config.network
+    planned = prepared.planned
+    engine = prepared.engine
+    network = prepared.config.network
     shared = sharing.described(planned.population, sharing.processes(planned.population, network.peers_per_process))
     cohort = f"{planned.expected_cohort:.3g}" if planned.expected_cohort < 999 else f"{planned.expected_cohort:.0f}"
-    typer.echo(
-        f"{planned.population} peers, {planned.rounds} rounds of about {cohort} each, on the {engine} engine"
-        + f", with the {network.clock} clock{shared}" * engines.named(engine).has_processes,
-        err=True,
-    )
+    heading = f"{planned.population} peers, {planned.rounds} rounds of about {cohort} each, on the {engine} engine"
+    if engines.named(engine).has_processes:
+        heading += f", with the {network.clock} clock{shared}"
+    typer.echo(heading, err=True)
     with watching(sys.stderr, rounds=planned.rounds) as on_event:
         return experiment.play(prepared, on_fact=on_event)
 
@@ -244,7 +246,9 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
     from p2p_labeldp.reports.rounding import digits_up, places_up
     from p2p_labeldp.updates.guarantees import compared_rows
 
-    accuracy, central, local = done.accuracy, done.central, done.local
+    accuracy = done.accuracy
+    central = done.central
+    local = done.local
     noise = f"noise sigma {central.sigma:.4g}"
     if central.reduced:
         noise += f", reduced: epsilon {central.target_epsilon:g} takes {central.honest_sigma:.4g}"

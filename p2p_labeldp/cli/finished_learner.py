@@ -90,7 +90,8 @@ def end_if_over(
             " directory",
             field="--out",
         )
-    store, setup = setup.store, replace(setup, columns=columns)
+    store = setup.store
+    setup = replace(setup, columns=columns)
     tell = partial(_tell_returning_peers, Path(out), manifest, chosen, setup, stopping, say=say, supervised=exit_status)
     end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
     try:
@@ -104,8 +105,10 @@ def _asked_for(
 ) -> tuple[Config, Columns, list[str]]:
     """Returns the configuration that the command would save, its columns, and where its data contradict a manifest."""
     if isinstance(chosen, PublicRun):
-        run, reading = open_federation(signed, keys=keys, learner=keys.peer_id).manifest, chosen.public.reading
-        return chosen.config, reading.columns, ["classes"] * (run.classes != reading.classes)
+        run = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
+        reading = chosen.public.reading
+        differing = ["classes"] if run.classes != reading.classes else []
+        return chosen.config, reading.columns, differing
     manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
     prepared = tolerated_colluders.as_signed(public_round.prepare_deployed(chosen), manifest)
     terms = prepared.deployed_terms

@@ -44,7 +44,8 @@ Example:
 \b
     p2p-labeldp join heart.invite patients.csv --site Graz
 """
-_HIDDEN, _UNLABELLED = "'hidden rows'", "'rows without a label'"
+_HIDDEN = "'hidden rows'"
+_UNLABELLED = "'rows without a label'"
 _UNTRUSTED = (
     ", if its learner breaks the protocol, because an earlier version wrote the invitation; ask the office for a new"
     " one, or add --trust-learner"
@@ -94,8 +95,10 @@ def command(
     from p2p_labeldp.wording import counted
 
     check_delta(max_delta, field="--max-delta")
-    invited, lines = invitation.read(file), Lines(as_json=as_json)
-    study, directory = invited.study, Path(state or f"{table}.site")
+    invited = invitation.read(file)
+    lines = Lines(as_json=as_json)
+    study = invited.study
+    directory = Path(state or f"{table}.site")
     if site not in study.sites:
         raise ConfigurationError(
             f"{site!r} given; the sites of the invitation are {', '.join(study.sites)}", field="--site"
@@ -104,7 +107,8 @@ def command(
         raise ConfigurationError(
             "missing; HOST:PORT is needed with --bind, or if the study has no relay", field="--listen"
         )
-    place, bound = None if listen is None else Place(*parse_place(listen, field="--listen")), bind_of(bind)
+    place = None if listen is None else Place(*parse_place(listen, field="--listen"))
+    bound = bind_of(bind)
     if code is not None or not site_state.confirmed(directory, invited):
         _check_code(code, invited)
     choices = replace(
@@ -159,9 +163,11 @@ def command(
         with Stopping() as stopping:
             return lines.end(asyncio.run(run()))
     except PrivacyError as exc:
-        is_kept = progress.opening is not None and progress.ending is None
-        kept = ". The site's unfinished round is kept, and continues with the options with which it began" * is_kept
-        return lines.end(Ending(Exit.REFUSED, f"refused: {exc}. Nothing was sent{kept}"))
+        refusal = f"refused: {exc}. Nothing was sent"
+        has_unfinished_round = progress.opening is not None and progress.ending is None
+        if has_unfinished_round:
+            refusal += ". The site's unfinished round is kept, and continues with the options with which it began"
+        return lines.end(Ending(Exit.REFUSED, refusal))
 
 
 def _named_rows(given: str | list[str] | None, option: str, *allowed: str) -> tuple[str, ...]:

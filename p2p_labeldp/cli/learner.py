@@ -179,7 +179,8 @@ def command(
         page = shown.enter_context(
             dashboard_at(dashboard, title=configuration, kind="learner", say=say if log else say_aloud)
         )
-        what, interruptible = "run" if isinstance(chosen, PublicRun) else "round", exit_status and store is not None
+        what = "run" if isinstance(chosen, PublicRun) else "round"
+        interruptible = exit_status and store is not None
         to_end = statuses.how_to_end(end_command, interruptible=interruptible)
         notice = statuses.signal_notice(exit_status=exit_status, has_key=store is not None, what=what, to_end=to_end)
         setup = replace(setup, watcher=page, announce=lambda _address: say(notice))
@@ -242,7 +243,8 @@ def _announce(
     say(notice)
     if prepared.reading is not None and prepared.split.name == user_tables.NAME:
         parameters = prepared.deployed_terms
-        options, is_enrolled = owner_instructions.options_for_labels(parameters), parameters.enrolment_key is not None
+        options = owner_instructions.options_for_labels(parameters)
+        is_enrolled = parameters.enrolment_key is not None
         for line in owner_instructions.lines(
             prepared.reading, address, options, is_enrolled=is_enrolled, has_tls=setup.tls is not None
         ):

@@ -71,26 +71,26 @@ def command(
 
     choices = table.choices()
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"reading {file}"):
-        found = user_tables.look(file, label=table.label, choices=choices)
+        examination = user_tables.look(file, label=table.label, choices=choices)
         continued = None
-        if (label := found.label) is not None:
-            found, answered = ready_command.previewed(found, choices)
+        if (label := examination.label) is not None:
+            examination, answered = ready_command.previewed(examination, choices)
             if answered is not None:
-                ready = found.table if answered == choices else found.again(answered).table
+                ready = examination.table if answered == choices else examination.again(answered).table
                 assert ready is not None  # no question is open
                 settings, notes = _for_few_rows(ready)
-                found = dataclasses.replace(found, findings=(*found.findings, *notes))
+                examination = dataclasses.replace(examination, findings=(*examination.findings, *notes))
                 continued = ready_command.ready_command(file, label, answered, settings=settings)
     if page is not None:
-        step = next_step(file, found, continued)
-        corrected = label in column_choices(choices.read, found.rows)
-        if corrected or any(finding.reads_labels and finding.answer for finding in found.findings):
+        step = next_step(file, examination, continued)
+        corrected = label in column_choices(choices.read, examination.rows)
+        if corrected or any(finding.reads_labels and finding.answer for finding in examination.findings):
             step = "The command to continue is on the screen only, because it depends on single labels.", ""
-        new_file.write(page, page_of(file, found, *step).encode(), mode=0o666, field="--page", kind=new_file.PAGE)
+        new_file.write(page, page_of(file, examination, *step).encode(), mode=0o666, field="--page", kind=new_file.PAGE)
     if as_json:
-        typer.echo(json.dumps(plain(file, found, continued), ensure_ascii=False))
+        typer.echo(json.dumps(plain(file, examination, continued), ensure_ascii=False))
     else:
-        typer.echo("\n".join(lines(file, found, continued)))
+        typer.echo("\n".join(lines(file, examination, continued)))
 
 
 def _compare(file: str, public: str, table: data_source.TableOptions, *, as_json: bool) -> None:
@@ -103,29 +103,36 @@ def _compare(file: str, public: str, table: data_source.TableOptions, *, as_json
 
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE", "updates.public_table": "--public-table"}):
         try:
-            found = table_comparison.look(file, public, label=table.label, choices=table.choices())
+            comparison = table_comparison.look(file, public, label=table.label, choices=table.choices())
         except UnsettledTable as exc:
             raise table_notes.unsettled(exc) from exc
     continued = (
-        None if found.questions else ready_command.ready_command(file, table.label, table.choices(), public=public)
+        None if comparison.questions else ready_command.ready_command(file, table.label, table.choices(), public=public)
     )
     if as_json:
-        typer.echo(json.dumps(plain(file, found, continued), ensure_ascii=False))
+        typer.echo(json.dumps(plain(file, comparison, continued), ensure_ascii=False))
     else:
-        heading, *rest = lines(file, found, continued)
+        heading, *rest = lines(file, comparison, continued)
         typer.echo("\n".join([heading, f"Types, ranges and categories are taken from {public}.", *rest]))
+
+
+def _finding_line(finding: Finding) -> str:
+    suffix = SCREEN_ONLY if finding.reads_labels else ""
+    return f"- {finding.text}{suffix}"
 
 
 def _for_few_rows(table: UserTable) -> tuple[list[str], list[Finding]]:
     """Returns the setting that `run` needs if the table is too small for a usual cluster, and a note about it."""
     from p2p_labeldp.data.user_tables import Finding
 
-    least, peers = Clusters().minimum_size, len(table) - math.ceil(len(table) * Data(name="any").test_share)
-    if peers >= least:
+    usual_size = Clusters().minimum_size
+    peers = len(table) - math.ceil(len(table) * Data(name="any").test_share)
+    if peers >= usual_size:
         return [], []
     text = (
-        f"only {peers} rows are left for training, fewer than the {least} of a usual cluster, so the command lowers"
-        " clusters.minimum_size; so small a cluster needs much noise, and a useful model needs several hundred rows"
+        f"only {peers} rows are left for training, fewer than the {usual_size} of a usual cluster, so the command"
+        " lowers clusters.minimum_size; so small a cluster needs much noise, and a useful model needs several hundred"
+        " rows"
     )
     return [f"clusters.minimum_size={peers}"], [Finding(text=text, kind="few rows")]
 
@@ -160,7 +167,7 @@ def lines(file: str, found: Look, continued: str | None) -> list[str]:
     known = [finding for finding in found.findings if not finding.open]
     for title, findings in (("To settle before a run:", found.questions), ("To know:", known)):
         if findings:
-            output += ["", title, *(f"- {one.text}{SCREEN_ONLY * one.reads_labels}" for one in findings[:MOST])]
+            output += ["", title, *map(_finding_line, findings[:MOST])]
         if len(findings) > MOST:
             output.append(f"- and {len(findings) - MOST} more; --json shows all")
     sentence, next_command = next_step(file, found, continued)

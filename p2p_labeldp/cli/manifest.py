@@ -122,8 +122,8 @@ def create(
     # Write the secret first: without it, the manifest's round could not decrypt any report.
     new_file.write(secret_file, secret.hex().encode() + b"\n", mode=0o600, field="--out", kind=new_file.KEY)
     new_file.write(out, envelope, mode=0o644, field="--out", kind=new_file.MANIFEST)
-    found = {"round": opened.round_id.hex(), "learner": keys.peer_id.hex(), "file": out, "round_key_file": secret_file}
-    typer.echo(json.dumps(found) if as_json else f"round {found['round']} of learner {found['learner']}")
+    record = {"round": opened.round_id.hex(), "learner": keys.peer_id.hex(), "file": out, "round_key_file": secret_file}
+    typer.echo(json.dumps(record) if as_json else f"round {record['round']} of learner {record['learner']}")
 
 
 @app.command("show", help=SHOW_HELP)
@@ -132,7 +132,7 @@ def show(
     as_json: Annotated[bool, typer.Option("--json", help="Print it as one JSON object.")] = False,
 ) -> None:
     try:
-        described = _described(_open(file))
+        described = _manifest_record(_open(file))
     except errors.AuthenticationFailed as exc:  # its text is meant for the sender and leaves the cause out
         raise errors.RemoteProtocolError(f"{file!r}: {exc.detail}") from exc
     if as_json:
@@ -193,19 +193,23 @@ def _other_rules(opened: OpenedManifest, policy: Policy, sizes: list[int], *, ta
     differing = [rule for rule in rules if bool(_reasons(opened, policy, sizes, rule)) == takes_part]
     if not differing:
         return "the roster decides the rule; this answer holds for every rule"
-    names, trusting = " and ".join(rules[rule] for rule in differing), replace(policy, trust_learner=True)
+    names = " and ".join(rules[rule] for rule in differing)
+    trusting_policy = replace(policy, trust_learner=True)
     text = "the roster decides the rule; this answer is for one against a malicious learner, and the peer would"
     if not takes_part:
         return f"{text} accept {names}"
-    trust_helps = not any(_reasons(opened, trusting, sizes, rule) for rule in differing)
-    return f"{text} refuse {names}{' unless it has --trust-learner' * trust_helps}"
+    trust_helps = not any(_reasons(opened, trusting_policy, sizes, rule) for rule in differing)
+    if trust_helps:
+        return f"{text} refuse {names} unless it has --trust-learner"
+    return f"{text} refuse {names}"
 
 
 def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int], adversary: Adversary | None) -> list[str]:
     from p2p_labeldp.protocol.peer.policy import disagreement
 
     parameters = opened.manifest
-    elapsed, last = time.time() - parameters.opened, parameters.newcomers_until
+    elapsed = time.time() - parameters.opened
+    last = parameters.newcomers_until
     reasons = [] if elapsed < last else [f"too late: created {elapsed:.0f} s ago; peers must join within {last:.0f} s"]
     objection = disagreement(opened, policy=policy, dimension=opened.clustering.dimension, study=False)
     if objection is not None:
@@ -252,7 +256,8 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, advers
     if adversary == "malicious" and size > MAX_ENDORSING:  # no such roster exists
         adversary = "curious"
     plan = plan_for(size, opened.manifest, rule=Rule.of(adversary))
-    flip, target = plan.flip_probability, opened.manifest.target_epsilon
+    flip = plan.flip_probability
+    target = opened.manifest.target_epsilon
     if target is not None:  # the peer will tell the learner its limits
         limits = flip_limits.of_peer(policy, Ledger(), "", num_classes=plan.num_classes)
         flip = flip_limits.accepted_flip(plan, target, [limits])
@@ -265,11 +270,12 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int, advers
     )
 
 
-def _described(opened: OpenedManifest) -> dict[str, Any]:
+def _manifest_record(opened: OpenedManifest) -> dict[str, Any]:
     parameters = opened.manifest
-    ends, masked = parameters.deadlines, {}
+    deadlines = parameters.deadlines
+    masking_fields = {}
     if (masking := parameters.masking) is not None:
-        masked = {
+        masking_fields = {
             "mechanism": "masked_counts",
             "colluding_share": masking.colluding_share,
             "one_group": masking.one_group,
@@ -283,14 +289,19 @@ def _described(opened: OpenedManifest) -> dict[str, Any]:
         "classes": list(parameters.classes),
         "clusters": (opened.counted or opened.clustering).count,
         "features": opened.clustering.dimension,
-        **masked,
+        **masking_fields,
         "target_epsilon": parameters.target_epsilon,
         "flip_probability": parameters.flip_probability,
         "tolerated_loss": parameters.tolerated_loss,
         "minimum_size": parameters.minimum_size,
         "admission": parameters.admission.value,
         "enrolment_key": None if parameters.enrolment_key is None else parameters.enrolment_key.hex(),
-        "deadlines": {"join": ends.join, "exchange": ends.exchange, "closing": ends.closing, "report": ends.report},
+        "deadlines": {
+            "join": deadlines.join,
+            "exchange": deadlines.exchange,
+            "closing": deadlines.closing,
+            "report": deadlines.report,
+        },
         "patience": parameters.patience,
         **({"mail": parameters.mail} if parameters.mail else {}),
         "gossip_period": parameters.gossip_period,

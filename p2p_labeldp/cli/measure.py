@@ -118,9 +118,9 @@ def command(
 ) -> None:
     named = None if source.csv is not None and configuration == data_source.DEFAULT else configuration
     subject = source.subject(named, seed=seed, overrides=overrides)  # before slow imports: errors appear at once
-    chosen = subject.config
+    config = subject.config
     defaults = size_sweep.defaults_for(named)
-    wanted = _parsed(defaults.sizes if sizes is None else sizes)
+    cluster_sizes = _parse_sizes(defaults.sizes if sizes is None else sizes)
 
     from p2p_labeldp.api.measuring import MeasureSettings, check, printed_tables, result_files, saved_rows, sweep
     from p2p_labeldp.api.measuring.row import plain
@@ -132,10 +132,10 @@ def command(
         table.check_peers(engine, peers)
         if trials is None and engine == "population":  # real peers have a default of their own
             trials = defaults.trials
-        if chosen.data.csv is not None:
-            table_notes.read_aloud(chosen, say=not quiet)
+        if config.data.csv is not None:
+            table_notes.read_aloud(config, say=not quiet)
         settings = MeasureSettings(
-            config=chosen,
+            config=config,
             trials=trials,
             seed=seed,
             confidence=confidence,
@@ -147,32 +147,33 @@ def command(
         if mechanism is not None:  # the kind decides which other keys have an effect
             kind = {"mechanism.kind": ("--mechanism", settings.config.mechanism.kind)}
             shortcuts = {"mechanism.target_epsilon": ("--epsilon", source.epsilon), **kind}
-            given = Given.of(chosen, subject.file, overrides or (), shortcuts)
+            given = Given.of(config, subject.file, overrides or (), shortcuts)
             subject = replace(subject, config=settings.config, given=given)
         subject.check_keys(Use("measure", engine=engine))
-        check(settings, sizes=wanted, jobs=jobs, dask=dask)
+        check(settings, sizes=cluster_sizes, jobs=jobs, dask=dask)
     directory = Path(out)
     with saved_rows.opened(directory) as rows, answers.refusing(**subject.options):
-        known = sorted(set(wanted) & set(rows.answers(settings)))
-        count, done = len(set(wanted)), len(known)
+        saved_sizes = sorted(set(cluster_sizes) & set(rows.answers(settings)))
+        count = len(set(cluster_sizes))
+        done_count = len(saved_sizes)
 
         def say(line: str) -> None:
             if not quiet:
                 typer.echo(line, err=True)
 
         def on_row(row: Row) -> None:
-            nonlocal done
-            done += 1
-            say(f"{done} of {count} sizes done; size {row.cluster_size}: {measurements.measured(plain(row))}")
+            nonlocal done_count
+            done_count += 1
+            say(f"{done_count} of {count} sizes done; size {row.cluster_size}: {measurements.measured(plain(row))}")
 
-        again = f", {', '.join(map(str, known))} measured already" if known else ""
-        say(f"sizes: {count}, {_trials_text(settings, wanted)}{again}")
-        if chosen.mechanism.flip_probability is None and settings.kind is None and settings.code is None:
+        again = f", {', '.join(map(str, saved_sizes))} measured already" if saved_sizes else ""
+        say(f"sizes: {count}, {_trials_text(settings, cluster_sizes)}{again}")
+        if config.mechanism.flip_probability is None and settings.kind is None and settings.code is None:
             say(_fixed_epsilon_note(subject))
 
-        found = sweep(
+        measured_rows = sweep(
             settings,
-            sizes=wanted,
+            sizes=cluster_sizes,
             kept=rows,
             jobs=jobs,
             dask=dask,
@@ -180,13 +181,15 @@ def command(
             playing=measuring.round_lines(quiet),
             progress=measuring.progress_lines(quiet),
         )
-        result_files.write(found, directory)
+        result_files.write(measured_rows, directory)
     if as_json:
-        typer.echo(json.dumps({"rows": [plain(row) for row in found]}, allow_nan=False))
+        typer.echo(json.dumps({"rows": [plain(row) for row in measured_rows]}, allow_nan=False))
     else:
         runs = mechanism or (f"{engine} engine" if settings.kind is None else settings.kind.key)
-        about = f"{subject.title}, {runs}, {_trials_text(settings, wanted)}, confidence {confidence:g}, seed {seed}"
-        typer.echo(f"{about}\n\n{printed_tables.text(found, resamples=settings.resamples)}")
+        about = (
+            f"{subject.title}, {runs}, {_trials_text(settings, cluster_sizes)}, confidence {confidence:g}, seed {seed}"
+        )
+        typer.echo(f"{about}\n\n{printed_tables.text(measured_rows, resamples=settings.resamples)}")
 
 
 def _fixed_epsilon_note(subject: data_source.Subject) -> str:
@@ -207,7 +210,7 @@ def _trials_text(settings: MeasureSettings, sizes: Sequence[int]) -> str:
     return f"{trials[0]:,} trials each" if len(trials) == 1 else f"{trials[0]:,} to {trials[-1]:,} trials"
 
 
-def _parsed(sizes: str) -> list[int]:
+def _parse_sizes(sizes: str) -> list[int]:
     try:
         return [int(size) for size in sizes.split(",")]
     except ValueError as exc:

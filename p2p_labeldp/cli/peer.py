@@ -182,9 +182,9 @@ def command(
 ) -> int:
     if example is None:
         return _hold_dialogue(context, learner=learner, tls_authority=serving.tls_authority)
-    key = _required(key, "--key")
-    classes = _required(classes, "--classes")
-    learner = _required(learner, "--learner")
+    key = _require_option(key, "--key")
+    classes = _require_option(classes, "--classes")
+    learner = _require_option(learner, "--learner")
 
     from p2p_labeldp.cli.output import peer_ending
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
@@ -198,8 +198,9 @@ def command(
         check_number(label_budget, "--label-budget", above=0)
     label_space = label_space_of(classes)
     own_example, row = _example_and_row(example, label_space, label_id=label_id, keep=keep or ())
-    given = GivenRow(row, lambda text: serving.say(f"warning: {text}"))
-    policy, place = limits.policy(enrolment_key), serving.operator_place()
+    given_row = GivenRow(row, lambda text: serving.say(f"warning: {text}"))
+    policy = limits.policy(enrolment_key)
+    place = serving.operator_place()
     its_learner, is_secure = learner_of(learner, "--learner")
     tls = serving.peer_tls(has_port=listen is not None, is_secure=is_secure)
     secret, peer_id = keys_of(key)
@@ -218,7 +219,7 @@ def command(
             enrolment=enrolment,
             state=state,
             new_state=new_state,
-            given=given,
+            given=given_row,
         )
         own_limits = update_peer.policy_of(policy, **unused, another_roster=another_roster)
         with locks_are_faults(exit_status):
@@ -239,21 +240,23 @@ def command(
         new_state=new_state,
         another_roster=another_roster,
         label_budget=label_budget,
-        given=given,
+        given=given_row,
         once=once,
         leave=leave,
     )
-    on_event, as_text = None, not (serving.quiet or serving.log_json)
+
+    as_text = not (serving.quiet or serving.log_json)
+    on_event = None
     if log := serving.open_log():
         on_event = Announcer(log.say, log.hear)
     elif as_text:
         on_event = Announcer(lambda line: typer.echo(f"{'':10}{line}", err=True), _say)
-    ends: list[events.Ended] = []
+    endings: list[events.Ended] = []
     objections = _Objections(on_event)
     returns = Returns(objections)
 
     def outcome(ended: events.Ended) -> None:
-        ends.append(ended)
+        endings.append(ended)
         tell_outcome(ended, as_json=as_json, further=returns.fields(ended.peer, spent=bool(returns) and party.spent))
 
     with locks_are_faults(exit_status or once), opened as party, Stopping() as stopping:
@@ -263,7 +266,9 @@ def command(
             warn_without_limit(policy, budget=label_budget, log_json=serving.log_json)
         take_part([party], tell=returns, ended=outcome, stopping=stopping, operator=place, tls=tls)
         spent = party.spent
-    ended, has_left = ends[0] if ends else None, leave and returns.explained is not None
+
+    ended = endings[0] if endings else None
+    has_left = leave and returns.explained is not None
     status, line = peer_ending.of(
         ended,
         spent=spent,
@@ -296,7 +301,7 @@ def _hold_dialogue(context: typer.Context | None, *, learner: str | None, tls_au
         return conversation.hold(own_terminal, address=learner, tls_authority=tls_authority)
 
 
-def _required(value: str | None, option: str) -> str:
+def _require_option(value: str | None, option: str) -> str:
     """Returns an option that a peer with a file needs. The error has the words of typer for a required option."""
     if value is None:
         raise ConfigurationError(f"Missing option '{option}'{_SEE_HELP}")
@@ -307,7 +312,8 @@ class _Objections:
     """Passes on events, and remembers the ``last`` reason for which the round did not fit the peer."""
 
     def __init__(self, tell: Callable[[events.Event], None] | None) -> None:
-        self._tell, self.last = tell, ""
+        self._tell = tell
+        self.last = ""
 
     def __call__(self, event: events.Event) -> None:
         self.last = objection_in(event) or self.last
@@ -329,27 +335,34 @@ def _send_updates(
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
     from p2p_labeldp.updates.peer import NO_TOTAL_LIMIT
 
-    log, as_text = serving.open_log(), not (serving.quiet or serving.log_json)
-    objections = _Objections(log.hear if log else _say if as_text else None)
-    tell = Returns(objections)
-    ends: list[events.Ended] = []
-    place, announce = serving.operator_place(), output.announcer(serving.say, budget=policy.budget)
+    log = serving.open_log()
+    as_text = not (serving.quiet or serving.log_json)
+    if log:
+        objections = _Objections(log.hear)
+    elif as_text:
+        objections = _Objections(_say)
+    else:
+        objections = _Objections(None)
+    returns = Returns(objections)
+    endings: list[events.Ended] = []
+    place = serving.operator_place()
+    announce = output.announcer(serving.say, budget=policy.budget)
     with open_peer(policy=policy, on_run=announce) as party, Stopping() as stopping:
         serving.say(f"this peer is {party.name}")
         if policy.budget is None:
             warn(NO_TOTAL_LIMIT.format("--max-local-epsilon"), serving.log_json)
-        take_part([party], tell=tell, ended=ends.append, stopping=stopping, operator=place, tls=tls)
+        take_part([party], tell=returns, ended=endings.append, stopping=stopping, operator=place, tls=tls)
         spent = party.spent if sys.stderr.isatty() else None  # anything else may be a log
         status, line = output.ending(
-            ends[0],
+            endings[0],
             spent=spent,
             answered=party.has_answered,
             budget=policy.budget,
             stopped=stopping.asked,
             objection=objections.last,
-            explained=tell.explained,
+            explained=returns.explained,
         )
-    tell_outcome(ends[0], as_json=as_json)
+    tell_outcome(endings[0], as_json=as_json)
     if as_text:
         typer.echo(line, err=True)
     return status

@@ -63,9 +63,9 @@ def command(
     choices = table.choices()
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):
         rows = user_tables.read(file, choices=choices, label=[column.name for column in model.reading.columns])
-        found = model.reading.apply(rows, decimal=table.decimal, others=model.knows_others)
-        text = scored(rows, found, model, separator="\t" if (out or "").lower().endswith(".tsv") else None)
-    for note in (*rows.notes, *(finding.text for finding in found.findings)):
+        new_rows = model.reading.apply(rows, decimal=table.decimal, others=model.knows_others)
+        text = scored(rows, new_rows, model, separator="\t" if (out or "").lower().endswith(".tsv") else None)
+    for note in (*rows.notes, *(finding.text for finding in new_rows.findings)):
         typer.echo(f"note: {note}", err=True)
     if rows.hidden_rows or rows.hidden_columns:
         typer.echo("note: the workbook has hidden rows or columns, and the output shows them", err=True)
@@ -76,10 +76,10 @@ def command(
         content = text.encode("utf-8" if text.isascii() else "utf-8-sig")
         new_file.write(out, content, mode=0o666, field="--out", kind=new_file.TABLE)
     typer.echo(model.rule, err=True)
-    for problem in found.problems:
+    for problem in new_rows.problems:
         typer.echo(f"not scored: {problem}", err=True)
-    typer.echo(f"{len(found.kept)} of {len(rows)} rows scored{'' if out is None else f': {out}'}", err=True)
-    if compared := _compared(rows, found, model):
+    typer.echo(f"{len(new_rows.kept)} of {len(rows)} rows scored{'' if out is None else f': {out}'}", err=True)
+    if compared := _describe_accuracy(rows, new_rows, model):
         typer.echo(compared, err=True)
     for warning in worth(directory):
         typer.echo(f"warning: {warning}", err=True)
@@ -106,43 +106,48 @@ def scored(rows: Rows, found: NewRows, model: SavedModel, *, separator: str | No
     from p2p_labeldp.data.user_tables.number_formats import signs
     from p2p_labeldp.results.spreadsheet_text import as_texts
 
-    classes, label = model.reading.classes, model.reading.label
+    classes = model.reading.classes
+    label = model.reading.label
     # A spreadsheet that expects decimal commas does not read 0.7955 as that number.
-    commas = rows.separator == ";" and any(signs(cells.texts).comma for cells in rows.columns)
-    shown = as_texts(classes)
-    more: list[list[str]] = [[""] * (1 + len(classes))] * len(rows)
+    has_decimal_commas = rows.separator == ";" and any(signs(cells.texts).comma for cells in rows.columns)
+    class_texts = as_texts(classes)
+    added_cells: list[list[str]] = [[""] * (1 + len(classes))] * len(rows)
     scores = model.scores(found.features)
     predicted = model.predicted(scores)
     for row, best, values in zip(found.kept.tolist(), predicted.tolist(), scores.tolist(), strict=True):
-        more[row] = [shown[best], *(f"{value:.4f}".replace(".", "," if commas else ".") for value in values)]
+        added_cells[row] = [
+            class_texts[best],
+            *(f"{value:.4f}".replace(".", "," if has_decimal_commas else ".") for value in values),
+        ]
     file = io.StringIO(newline="")
     writer = csv.writer(file, delimiter=separator or rows.separator.strip(" ") or ",", lineterminator="\n")
-    writer.writerow(as_texts([*rows.names, f"predicted {label}", *(f"score {one}" for one in classes)]))
+    writer.writerow(as_texts([*rows.names, f"predicted {label}", *(f"score {name}" for name in classes)]))
     columns = [list(map(as_texts(cells.texts).__getitem__, cells.codes.tolist())) for cells in rows.columns]
-    writer.writerows([*cells, *added] for *cells, added in zip(*columns, more, strict=True))
+    writer.writerows([*cells, *added] for *cells, added in zip(*columns, added_cells, strict=True))
     return file.getvalue()
 
 
-def _compared(rows: Rows, found: NewRows, model: SavedModel) -> str:
+def _describe_accuracy(rows: Rows, new_rows: NewRows, model: SavedModel) -> str:
     """Says how many predictions are right, in all and for each class, or why that is unknown."""
     from p2p_labeldp.results.spreadsheet_text import as_text
 
-    label, classes = rows.find(model.reading.label), model.reading.classes
-    if not len(found.kept):
+    label = rows.find(model.reading.label)
+    classes = model.reading.classes
+    if not len(new_rows.kept):
         return ""
     if label is None:
         return f"the table has no label column {model.reading.label!r}, so the predictions are not tested"
-    index = {text: i for i, name in enumerate(classes) for text in (name, as_text(name))}
-    true = [index.get(text) for text in rows.column(label).rows(found.kept)]
-    predicted = model.predicted(model.scores(found.features)).tolist()
-    known = Counter(one for one in true if one is not None)
-    right = Counter(one for one, best in zip(true, predicted, strict=True) if one == best)
+    place_of_class = {text: i for i, name in enumerate(classes) for text in (name, as_text(name))}
+    true_classes = [place_of_class.get(text) for text in rows.column(label).rows(new_rows.kept)]
+    predicted = model.predicted(model.scores(new_rows.features)).tolist()
+    known = Counter(true_class for true_class in true_classes if true_class is not None)
+    right = Counter(true_class for true_class, best in zip(true_classes, predicted, strict=True) if true_class == best)
     if not known:
         return f"the column {label!r} has none of the model's classes, so the predictions are not tested"
-    each = ", ".join(f"{classes[i]} {right[i]} of {known[i]}" for i in sorted(known))
+    by_class = ", ".join(f"{classes[i]} {right[i]} of {known[i]}" for i in sorted(known))
     return (
         f"compared with the column {label!r}, {right.total()} of {known.total()} predictions are right"
-        f" ({right.total() / known.total():.3f}): {each}"
+        f" ({right.total() / known.total():.3f}): {by_class}"
     )
 
 

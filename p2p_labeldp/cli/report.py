@@ -80,7 +80,8 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution
 
     runs = [saved_run.read(directory) for directory in directories]
     measured = [
-        _measured(Path(directory), run.result.config_hash) for directory, run in zip(directories, runs, strict=True)
+        _read_measurements(Path(directory), run.result.config_hash)
+        for directory, run in zip(directories, runs, strict=True)
     ]
     warnings = [(run.name, one) for run in runs for one in result_warnings.due(run.result)]
     return page.render(runs, measured), warnings
@@ -104,7 +105,7 @@ def _of_updates(directories: Sequence[str]) -> tuple[str, list[tuple[str, Cautio
     return markup.filled("updates.html", title=title, runs=runs, faults=faults, summary=updates_summary), warnings
 
 
-def _measured(directory: Path, config_hash: str) -> Sequence[Band]:
+def _read_measurements(directory: Path, config_hash: str) -> Sequence[Band]:
     """Returns the epsilons that ``measure`` saved in a run's directory for the run's configuration."""
     from p2p_labeldp.api.measuring import result_files, saved_rows
     from p2p_labeldp.api.measuring.row import from_line

@@ -104,7 +104,8 @@ def command(
     source = table.subject(configuration, seed=seed, overrides=overrides, shortcuts=shortcuts)
     if suggest and not source.own:
         raise ConfigurationError("given without --csv; add --csv FILE", field="--suggest")
-    chosen, seed = source.config, source.seed
+    chosen = source.config
+    seed = source.seed
     with renaming_field(source.options):
         engines.named(engine)
     check_conditions_watchable(dashboard, chosen.conditions)
@@ -174,7 +175,8 @@ def _show(
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result
 
-    seed, real_clock = source.seed, done.result.clock == "real"
+    seed = source.seed
+    has_real_clock = done.result.clock == "real"
     if as_json:
         if done.result.study:  # the table says so itself
             typer.echo(f"{result_table.SEEDED} (anyone who knows seed {seed} can compute every flip)", err=True)
@@ -185,7 +187,8 @@ def _show(
         result_table.show(done.result, title=f"{source.title} on the {engine} engine", file=sys.stdout)
     if done.missed:
         return
-    if not quiet and real_clock and 0 < 2 * done.result.outcomes.get("reported", 0) < done.result.peers:
+    has_few_reports = 0 < 2 * done.result.outcomes.get("reported", 0) < done.result.peers
+    if not quiet and has_real_clock and has_few_reports:
         typer.echo(FEW_REPORTS, err=True)
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)

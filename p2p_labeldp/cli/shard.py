@@ -76,15 +76,22 @@ def command(
 
     shard = read(file)
     limits = asdict(replace(shard.limits, trust_learner=True) if trust_learner else shard.limits)
-    policy, place, has_port = policy_of(**limits), serving.operator_place(), any(one.port for one in shard.peers)
+    policy = policy_of(**limits)
+    place = serving.operator_place()
+    has_port = any(one.port for one in shard.peers)
     tls = serving.peer_tls(has_port=has_port, is_secure=learner_of(shard.learner, "FILE")[1])
     if once and has_port:
         raise ConfigurationError("it needs peers without a port; give each the port 0 in FILE", field="--once")
     bind = bind_of(serving.bind)
     raise_descriptor_limit()
     log = serving.open_log()
-    on_event = None if serving.quiet and log is None else Announcer(serving.say, None if log is None else log.hear)
-    returns, spent = Returns(on_event), set()
+    on_event = None
+    if log is not None:
+        on_event = Announcer(serving.say, log.hear)
+    elif not serving.quiet:
+        on_event = Announcer(serving.say, None)
+    returns = Returns(on_event)
+    spent = set()
     with statuses.locks_are_faults(exit_status or once), Stopping() as stopping, ExitStack() as stack:
         open_peer = (
             _for_updates(shard, policy, serving, once) if shard.updates else _for_labels(shard, policy, bind, once)

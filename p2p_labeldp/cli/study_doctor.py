@@ -20,13 +20,13 @@ def passes(file: str, state: str | None, *, as_json: bool) -> bool:
     """Runs and prints all checks for an invitation file, and returns whether they passed."""
     invited = read(file)
     listed = [] if state is None else admitted(site_state.site_list(Path(state), invited))
-    found = asyncio.run(checks(invited)) + listed
+    results = asyncio.run(checks(invited)) + listed
     if as_json:
-        print(json.dumps({"checks": [{"check": name, "ok": ok, "text": text} for name, ok, text in found]}))
+        print(json.dumps({"checks": [{"check": name, "ok": ok, "text": text} for name, ok, text in results]}))
     else:
-        for name, ok, text in found:
+        for name, ok, text in results:
             print(printable(f"{name:<9} {'ok' if ok else 'FAILED':<7} {text}"))
-    return all(ok for _, ok, _ in found)
+    return all(ok for _, ok, _ in results)
 
 
 async def checks(invited: Invitation) -> list[tuple[str, bool, str]]:
@@ -34,9 +34,12 @@ async def checks(invited: Invitation) -> list[tuple[str, bool, str]]:
 
     Returns (name, passed, explanation) for each check.
     """
-    study, keys, found = invited.study, Keys(os.urandom(32)), []
+    study = invited.study
+    keys = Keys(os.urandom(32))
+    results = []
     for service, peer_id in zip((study.learner, *study.relays), (invited.learner, *invited.relays), strict=True):
-        role, began = "learner" if peer_id == invited.learner else "relay", time.monotonic()
+        role = "learner" if peer_id == invited.learner else "relay"
+        began = time.monotonic()
         async with ServiceClient(service, peer_id, keys) as client:
             try:
                 if role == "learner":
@@ -44,13 +47,13 @@ async def checks(invited: Invitation) -> list[tuple[str, bool, str]]:
                 else:
                     await client.ask(Listed(), Listed)
             except FAILURES as exc:
-                found.append((role, False, str(exc)))
+                results.append((role, False, str(exc)))
                 continue
-        found.append((role, True, f"{client.route}: reached in {1000 * (time.monotonic() - began):.0f} ms"))
+        results.append((role, True, f"{client.route}: reached in {1000 * (time.monotonic() - began):.0f} ms"))
         if role == "learner":
             clock = wrong_clock(ahead)
-            found.append(("clock", not clock, clock or f"{abs(ahead):.1f} s from the learner's"))
-    return found
+            results.append(("clock", not clock, clock or f"{abs(ahead):.1f} s from the learner's"))
+    return results
 
 
 def admitted(sites: SiteList) -> list[tuple[str, bool, str]]:

@@ -43,7 +43,8 @@ def start(
     """Runs the study of an invitation file, and returns the exit status."""
     if key is None or out is None:
         raise ConfigurationError("missing; a study needs --key FILE and --out DIR", field="--out" if key else "--key")
-    invited, lines = read(file), Lines(as_json=as_json or serving.log_json, quiet=serving.quiet)
+    invited = read(file)
+    lines = Lines(as_json=as_json or serving.log_json, quiet=serving.quiet)
     keys = keys_in(key, role="learner", ids=[invited.learner])
     host, port, tls = listener(invited.study.learner, listen, serving.tls_certificate, serving.tls_key)
     with closing(open_store(key)) as store:
@@ -56,7 +57,8 @@ def run(
 ) -> Ending:
     """Runs the study and saves its result in ``out``. ``at`` has host, port and TLS settings."""
     progress = progress_of(invited, store)
-    evidence, last_round = evidence_checks.read(Path(out)) if progress.now.decision else None, progress.now.opening
+    evidence = evidence_checks.read(Path(out)) if progress.now.decision else None
+    last_round = progress.now.opening
     if evidence is not None and last_round is not None and evidence.manifest == last_round.manifest:
         if stored_round(store) == hashlib.sha256(evidence.manifest).hexdigest():
             store.forget()  # the learner was stopped before it erased the round

@@ -38,7 +38,8 @@ def lead(
         say("warning: without --out, the model is not saved")
 
     def invite(address: Address, parameters: FederationTerms) -> None:
-        options, is_enrolled = deployed_learner.peer_options(parameters), parameters.enrolment_key is not None
+        options = deployed_learner.peer_options(parameters)
+        is_enrolled = parameters.enrolment_key is not None
         for line in owner_instructions.lines(
             run.public.reading, address, options, is_enrolled=is_enrolled, has_tls=setup.tls is not None
         ):

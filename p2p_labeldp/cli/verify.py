@@ -78,8 +78,8 @@ def command(
         verdict = statement.verify(directory, learner=learner, receipt=peer_receipt)
     if as_json:
         checks = [{"check": check.name, "status": check.status.value, "text": check.text} for check in verdict.checks]
-        found = {"holds": verdict.holds, "learner": verdict.statement.learner, "checks": checks}
-        typer.echo(json.dumps(found | {"private": verdict.private}))
+        record = {"holds": verdict.holds, "learner": verdict.statement.learner, "checks": checks}
+        typer.echo(json.dumps(record | {"private": verdict.private}))
     else:
         names = [_PRINTED_NAMES.get(check.name, check.name) for check in verdict.checks]
         width = max(map(len, names))

@@ -49,7 +49,7 @@ def _ask_one(terminal: Terminal, column: ColumnReading) -> PublicAnswer:
     doubted_text = None
     while True:
         text = _in_full(terminal.ask(prompt), column, terminal.columns)
-        converted = _converted(text, column, may_be_unusual=True)
+        converted = _convert_answer(text, column, may_be_unusual=True)
         if converted is None and isinstance(column, CategoryColumn):
             terminal.say("Type one of the choices, or only press Enter if none fits.")
         elif converted is None:
@@ -101,11 +101,11 @@ def _in_full(text: str, column: ColumnReading, columns: int) -> str:
 
 def _is_doubtful(text: str, column: ColumnReading) -> bool:
     """Returns whether a number is far from the usual ones, or has two meanings, as 45.000 has."""
-    converted = _converted(text, column, may_be_unusual=False)
+    converted = _convert_answer(text, column, may_be_unusual=False)
     return converted is None or bool(converted.doubts or converted.guesses)
 
 
-def _converted(text: str, column: ColumnReading, *, may_be_unusual: bool) -> own_row.Converted | None:
+def _convert_answer(text: str, column: ColumnReading, *, may_be_unusual: bool) -> own_row.Converted | None:
     """Converts a text as the value of a file is converted. Returns None if it does not fit."""
     try:
         row = own_row.OwnRow.of([text], [column.name], is_raw=True, keep=[column.name] if may_be_unusual else [])

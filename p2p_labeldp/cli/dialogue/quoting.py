@@ -25,7 +25,7 @@ def quoted(text: str, columns: int) -> str:
     pieces = []
     for place, character in enumerate(text[: columns + 1]):
         is_further_space = character == " " and text[place - 1 : place] == " "
-        pieces.append(r"\x20" if is_further_space else _escaped(character))
+        pieces.append(r"\x20" if is_further_space else _escape_character(character))
     if width_of("".join(pieces)) + _QUOTES <= columns:
         return f"'{''.join(pieces)}'"
     while pieces and width_of("".join(pieces)) + _QUOTES + len(_ELLIPSIS) > columns:
@@ -38,7 +38,7 @@ def _is_narrow(character: str) -> bool:
     return character.isascii() or (character.isalpha() and not is_wide)
 
 
-def _escaped(character: str) -> str:
+def _escape_character(character: str) -> str:
     if character in "'\\":
         return f"\\{character}"
     if character.isprintable() and character not in _BLANK_LETTERS and not _is_invisible_mark(character):

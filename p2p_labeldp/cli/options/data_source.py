@@ -158,9 +158,9 @@ class TableOptions:
         """Returns the options for the reader of tables."""
         from p2p_labeldp.data.user_tables import Choices
 
-        given = self._given()
-        lists: dict[str, Any] = {name: tuple(one) for name, one in given.items() if isinstance(one, list)}
-        return Choices(**given | lists)
+        options = self._reading_options()
+        lists: dict[str, Any] = {name: tuple(one) for name, one in options.items() if isinstance(one, list)}
+        return Choices(**options | lists)
 
     def subject(
         self,
@@ -175,9 +175,11 @@ class TableOptions:
 
         ``shortcuts`` has the name and value of the command's further options that set a key, by this key.
         """
-        csv, data = self.csv, {"label": self.label, **self._given()}
+        csv = self.csv
+        data = {"label": self.label, **self._reading_options()}
         if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
-            csv, configuration = configuration, None
+            csv = configuration
+            configuration = None
         changes = list(overrides or [])
         both = zip(OF_BOTH.items(), (self.clusters, self.epsilon), strict=True)
         shortcuts = {**(shortcuts or {}), **{key: (option, value) for (key, option), value in both}}
@@ -192,24 +194,26 @@ class TableOptions:
             raise ConfigurationError(
                 f"missing; name the column whose values are to be protected{_columns_of(csv)}", field="--label"
             )
-        own, title = csv is not None, csv or configuration or DEFAULT
+        own = csv is not None
+        title = csv or configuration or DEFAULT
         with renaming_field(options):
             of_table = {"data": {"csv": csv, **data}, "clusters": {"count": 1}}
             if own:
                 chosen = from_mapping(of_table, changes, deployed=deployed)
             else:
                 chosen = load(title, changes, deployed=deployed)
-        seed = 0 if seed is None and not own and chosen.data.csv is None else seed
+        if seed is None and not own and chosen.data.csv is None:
+            seed = 0
         fixed = not own or any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
         # The label of a deployed learner's table can be a placeholder, which the user has not typed.
-        reading = {"csv": csv, **(self._given() if deployed else data)}
+        reading = {"csv": csv, **(self._reading_options() if deployed else data)}
         earlier = {f"data.{name}": (OF_A_TABLE[f"data.{name}"], value) for name, value in reading.items()}
         given = Given.of(chosen, None if own else title, overrides or (), typed, earlier=earlier)
         return Subject(
             title=title, config=chosen, own=own, fixed=fixed, seed=seed, options=options, changes=changes, given=given
         )
 
-    def _given(self) -> dict[str, Any]:
+    def _reading_options(self) -> dict[str, Any]:
         """Returns the given options that say how the table is read, as the section ``data`` has them."""
         values = asdict(self) | {"separator": separator_of(self.separator)}
         if self.classes is not None:

@@ -89,7 +89,12 @@ def signal_notice(*, exit_status: bool, has_key: bool, what: str, to_end: str) -
     if exit_status and has_key:
         return f"SIGTERM and Ctrl-C only interrupt the {what}; to end it early, {to_end}"
     cost = "labels that are spent by then get no report" if what == "round" else "its remaining rounds are lost"
-    needed = " and ".join(["--key"] * (not has_key) + ["--exit-status"] * (not exit_status))
+    missing_options = []
+    if not has_key:
+        missing_options.append("--key")
+    if not exit_status:
+        missing_options.append("--exit-status")
+    needed = " and ".join(missing_options)
     return f"note: SIGTERM, as at a reboot, ends this {what} for good, and {cost}; add {needed} to prevent that"
 
 

@@ -23,7 +23,8 @@ def grouped(name: str, group: type, *, after: str | Mapping[str, str]) -> Callab
     ``after`` names the parameter that all options follow, in the signature and in ``--help``. Or it maps parameters to
     the options that follow them, separated by spaces. The command then lacks the group's other options.
     """
-    hints, defaults = typing.get_type_hints(group, include_extras=True), asdict(group())
+    hints = typing.get_type_hints(group, include_extras=True)
+    defaults = asdict(group())
     places = {after: list(defaults)} if isinstance(after, str) else {own: after[own].split() for own in after}
     options = [option for place in places.values() for option in place]
 
@@ -38,9 +39,9 @@ def grouped(name: str, group: type, *, after: str | Mapping[str, str]) -> Callab
 
         @functools.wraps(command)
         def with_group(*args: Any, **kwargs: Any) -> Any:
-            given = signature.bind(*args, **kwargs).arguments
-            values = {option: given.pop(option) for option in options if option in given}
-            return command(**given, **{name: group(**values)})
+            arguments = signature.bind(*args, **kwargs).arguments
+            values = {option: arguments.pop(option) for option in options if option in arguments}
+            return command(**arguments, **{name: group(**values)})
 
         with_group.__signature__ = signature  # type: ignore[attr-defined]  # inspect reads it
         with_group.__annotations__ = {parameter.name: parameter.annotation for parameter in parameters}

@@ -26,17 +26,17 @@ def read(folder: Path, *, signer: bytes) -> tuple[dict[str, bytes], list[str]]:
     first: dict[bytes | str, Path] = {}  # the file of each id, and of each name
     skipped: list[str] = []
     for file in files:
-        if not file.is_file() or file.name.lower().endswith(_OTHER_FILES) or (found := _id_in(file)) == signer:
+        if not file.is_file() or file.name.lower().endswith(_OTHER_FILES) or (peer_id := _id_in(file)) == signer:
             skipped.append(file.name)
             continue
         name = file.name.removesuffix(".txt").removesuffix(".id")
-        if (other := first.setdefault(found, file)) != file:
-            problem = f"the id {found.hex()} occurs twice, in {other.name!r} and {file.name!r}"
+        if (other := first.setdefault(peer_id, file)) != file:
+            problem = f"the id {peer_id.hex()} occurs twice, in {other.name!r} and {file.name!r}"
             raise ConfigurationError(f"{problem}; each owner needs their own key, so remove one file", field=_FIELD)
         if (other := first.setdefault(name.casefold(), file)) != file:
             problem = f"{other.name!r} and {file.name!r} would get enrolments of the same name; rename one"
             raise ConfigurationError(problem, field=_FIELD)
-        ids[name] = found
+        ids[name] = peer_id
     if not ids:
         raise ConfigurationError(f"{str(folder)!r} has no id file; save each id there as NAME.id", field=_FIELD)
     return ids, skipped
@@ -45,8 +45,8 @@ def read(folder: Path, *, signer: bytes) -> tuple[dict[str, bytes], list[str]]:
 def _id_in(file: Path) -> bytes:
     with refusing_path(file, "read", field=_FIELD), file.open("rb") as opened:
         text = as_typed(opened.read(_LONGEST_BYTES).decode("latin-1"))
-    if (found := options.bytes_of(text.partition("@")[0])) is None:  # its content is not shown, as it may be secret
+    if (peer_id := options.bytes_of(text.partition("@")[0])) is None:  # its content is not shown, as it may be secret
         problem = f"{str(file)!r} holds no id of 64 hexadecimal digits; correct the file, or move it out of the folder"
         raise ConfigurationError(problem, field=_FIELD)
-    secret_or_id.check_id(found, field=f"{_FIELD} in {file.name!r}", beside=file)
-    return found
+    secret_or_id.check_id(peer_id, field=f"{_FIELD} in {file.name!r}", beside=file)
+    return peer_id

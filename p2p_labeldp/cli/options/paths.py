@@ -20,20 +20,21 @@ def resolve_for(command: Any) -> None:
     """Makes a command of typer, or each command of a group, get its paths as ``user_paths`` resolves them."""
     for part in getattr(command, "commands", {}).values():
         resolve_for(part)
-    paths, callback = list(filter(is_path, command.params)), command.callback
+    paths = list(filter(is_path, command.params))
+    callback = command.callback
     if not paths:
         return
 
     @functools.wraps(callback)
     def with_paths(**given: Any) -> Any:
-        return callback(**given | {one.name: _resolved(given[one.name], one) for one in paths})
+        return callback(**given | {one.name: _resolve_paths(given[one.name], one) for one in paths})
 
     command.callback = with_paths
 
 
-def _resolved(value: Any, parameter: Any) -> Any:
+def _resolve_paths(value: Any, parameter: Any) -> Any:
     if isinstance(value, list | tuple):
-        return type(value)(_resolved(one, parameter) for one in value)
+        return type(value)(_resolve_paths(item, parameter) for item in value)
     if not isinstance(value, str):
         return value
     field = parameter.opts[0] if parameter.opts[0].startswith("-") else parameter.metavar.strip("[].")

@@ -118,12 +118,18 @@ def warn_without_limit(
     """
     if policy.trusts_in_vain:
         warn("--trust-learner has no effect without --max-epsilon or --max-colluder-epsilon", log_json)
-    given = (policy.epsilon, policy.local_epsilon, policy.colluder_epsilon, budget)
-    least = min((limit for limit in given if limit is not None), default=None)
-    if least is not None and least <= NEGLIGIBLE_ABOVE:
+    limits = (policy.epsilon, policy.local_epsilon, policy.colluder_epsilon, budget)
+    strictest = min((limit for limit in limits if limit is not None), default=None)
+    if strictest is not None and strictest <= NEGLIGIBLE_ABOVE:
         return
-    found = "no limit on epsilon is set" if least is None else f"a limit of epsilon {least:g} protects hardly at all"
-    text = f"{found}, so the learner alone chooses how much is revealed, up to the true label; set {option}, such as 1"
+    problem = (
+        "no limit on epsilon is set"
+        if strictest is None
+        else f"a limit of epsilon {strictest:g} protects hardly at all"
+    )
+    text = (
+        f"{problem}, so the learner alone chooses how much is revealed, up to the true label; set {option}, such as 1"
+    )
     warn(text, log_json)
 
 

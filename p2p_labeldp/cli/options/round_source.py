@@ -90,15 +90,16 @@ def round_or_run(
 
 def _subject(source: str, overrides: list[str] | None, options: RoundOptions) -> data_source.Subject | None:
     """Checks the options, and returns the configuration or table that they select; None for a file of ``deploy``."""
-    table, public = source.lower().endswith(data_source.TABLES), source.endswith(_PUBLIC)
-    if table and options.classes is None:
+    is_table = source.lower().endswith(data_source.TABLES)
+    is_public_round = source.endswith(_PUBLIC)
+    if is_table and options.classes is None:
         raise ConfigurationError("missing; name the classes of the peers' labels, such as no,yes", field="--classes")
-    if table:  # a configuration with a table must name a label, but no column is read as such
+    if is_table:  # a configuration with a table must name a label, but no column is read as such
         options = replace(options, label="label")
     else:
-        unused = replace(options, epsilon=None, clusters=options.clusters if public else None)
+        unused = replace(options, epsilon=None, clusters=options.clusters if is_public_round else None)
         refuse_given(asdict(unused), f"given, but {source!r} is not a table; leave it out")
-    return None if public else options.subject(source, seed=None, overrides=overrides, deployed=True)
+    return None if is_public_round else options.subject(source, seed=None, overrides=overrides, deployed=True)
 
 
 def _of_labels(
@@ -118,17 +119,17 @@ def _of_labels(
     if asked is None:
         target = [] if options.epsilon is None else [f"mechanism.target_epsilon={options.epsilon}"]
         with renaming_field(data_source.OF_BOTH if target else {}):
-            found = public_round.read(source, [*(overrides or []), *target])
-        refuse_updates(found.config, overrides or ())
+            public = public_round.read(source, [*(overrides or []), *target])
+        refuse_updates(public.config, overrides or ())
         epsilon = {"mechanism.target_epsilon": ("--epsilon", options.epsilon)}
-        given = Given.of(found.config, None, overrides or (), epsilon)
-        data_source.warn_of_keys(found.config, Use("learner", source="plan"), given, say)
-        return found
+        given = Given.of(public.config, None, overrides or (), epsilon)
+        data_source.warn_of_keys(public.config, Use("learner", source="plan"), given, say)
+        return public
     _warn_of_split_name(options, say)
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
-        found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say, label=options.label)
-    say(f"each peer's features, in order: {', '.join(found.reading.features)}")
-    return found
+        public = public_round.of_table(asked.config, suggest=not asked.fixed, say=say, label=options.label)
+    say(f"each peer's features, in order: {', '.join(public.reading.features)}")
+    return public
 
 
 def _warn_of_split_name(options: RoundOptions, say: Callable[[str], None]) -> None:

@@ -52,14 +52,16 @@ def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
 
     try:
         with renaming_field(source.options):
-            found = public_run.prepared_for(source.config, given=given_updates(source.changes, source=source.file))
+            prepared_run = public_run.prepared_for(
+                source.config, given=given_updates(source.changes, source=source.file)
+            )
     except UnsettledTable as exc:
         raise table_notes.unsettled(exc) from exc
-    for note in found.notes:
+    for note in prepared_run.notes:
         say(f"note: {note}")
-    for warning in found.warnings:
+    for warning in prepared_run.warnings:
         say(f"warning: {warning}")
-    return found
+    return prepared_run
 
 
 def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None = None) -> PublicRun:
@@ -74,7 +76,8 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
     source.check_keys(Use("learner", "updates", source="features" if source.own else "data"), say)
     if not source.own:
         return public_run.of(prepared(source, say))
-    config, data = source.config, source.config.data
+    config = source.config
+    data = source.config.data
     with renaming_field({**source.options, "data.csv": "TABLE"}):
         if any(change.partition("=")[0].strip() == "data.label" for change in source.changes):
             refuse_given({"label": label}, "given together with data.label, which names the label too; leave it out")

@@ -36,7 +36,7 @@ def quick_measurement() -> str:
 
 
 def _quick_measurement_words() -> list[str]:
-    return ["measure", size_sweep.QUICK_CONFIGURATION, "--out", _unused("sizes")]
+    return ["measure", size_sweep.QUICK_CONFIGURATION, "--out", _first_free_name("sizes")]
 
 
 def for_configuration(configuration: str, settings: Sequence[str], *, peers: int, has_fixed_flip: bool = False) -> str:
@@ -61,7 +61,7 @@ def for_configuration(configuration: str, settings: Sequence[str], *, peers: int
         measure = _quick_measurement_words()
     else:
         flip = [] if has_fixed_flip else ["--set", size_sweep.FIXED_FLIP]
-        measure = ["measure", *measured, *flip, "--sizes", "8,32,128", "--out", _unused("measured")]
+        measure = ["measure", *measured, *flip, "--sizes", "8,32,128", "--out", _first_free_name("measured")]
     commands = {"measure the privacy": measure}
     if peers <= _MOST_PEERS:
         sizes = ["--peers", str(peers), "--shards", str(-(-peers // _SHARD_PEERS))]
@@ -71,7 +71,7 @@ def for_configuration(configuration: str, settings: Sequence[str], *, peers: int
             *chosen(Use("deploy"), settings),
             *sizes,
             "--out",
-            _unused("round"),
+            _first_free_name("round"),
         ]
     return formatted(commands)
 
@@ -80,7 +80,8 @@ def for_compose(directory: str, *, table: str | None) -> str:
     """Returns lines that say how to run the Compose file in a directory, use its result, and clean up."""
     from p2p_labeldp.deployment.compose import LEARNER, RESULT
 
-    compose, result = ["docker", "compose", "-f", _file(directory, "compose.yaml")], _result_of(directory)
+    compose = ["docker", "compose", "-f", _file(directory, "compose.yaml")]
+    result = _result_of(directory)
     return formatted(
         {
             "run the round": [*compose, "up"],
@@ -100,7 +101,8 @@ def for_kubernetes(directory: str, *, table: str | None, longest_seconds: float 
     from p2p_labeldp.deployment.kubernetes import LEARNER, READER
 
     peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
-    result, timeout = _result_of(directory), f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
+    result = _result_of(directory)
+    timeout = f"--timeout={_START_MINUTES + math.ceil(longest_seconds / 60)}m"
     return formatted(
         {
             "start the round": ["kubectl", "create", *peers, *learner],
@@ -129,7 +131,7 @@ def _file(directory: str, name: str) -> str:
 
 def _result_of(directory: str) -> str:
     """Returns a new name for a deployment's result. Into an existing directory, ``cp`` would copy a subdirectory."""
-    return _argument(_unused(f"{Path(directory)}-result"))
+    return _argument(_first_free_name(f"{Path(directory)}-result"))
 
 
 def _with_result(result: str, table: str | None) -> dict[str, list[str]]:
@@ -177,7 +179,7 @@ def _argument(path: str) -> str:
     return f".{os.sep}{path}" if path.startswith("-") else path
 
 
-def _unused(name: str) -> str:
+def _first_free_name(name: str) -> str:
     """Returns the first of ``name``, ``name-2``, ... that is not in the working directory."""
     names = itertools.chain([name], (f"{name}-{number}" for number in itertools.count(2)))
     return next(free for free in names if not os.path.lexists(free))

@@ -50,7 +50,9 @@ def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled:
     if is_enrolled:
         command.append("--enrolment my.enrolment")
         preparations.append("  Send the id that it prints to the enrolling party, and save the reply as my.enrolment.")
-    command.append(f"--classes {_quoted(classes)} {options} --learner {_quoted(str(learner))}")
+    command.append(
+        f"--classes {_quote_for_any_shell(classes)} {options} --learner {_quote_for_any_shell(str(learner))}"
+    )
     has_port = _LISTEN in options
     if has_port:
         preparations.append("  MY_HOST stands for the name or address at which others reach your computer.")
@@ -89,7 +91,7 @@ def _explanations(options: list[str]) -> Iterator[str]:
             )
 
 
-def _quoted(argument: str) -> str:
+def _quote_for_any_shell(argument: str) -> str:
     """Quotes an argument so that all shells read it alike, because the owners' shells are unknown.
 
     If that is impossible, it is quoted for a POSIX shell.
@@ -101,8 +103,8 @@ def _quoted(argument: str) -> str:
 
 
 def _lines_for_windows(classes: str) -> list[str]:
-    """Says how to write the list of classes on Windows, if ``_quoted`` has found no form for all shells."""
-    if not _quoted(classes).startswith("'"):
+    """Says how to write the list of classes on Windows, if ``_quote_for_any_shell`` found no common form."""
+    if not _quote_for_any_shell(classes).startswith("'"):
         return []
     for_powershell = re.sub("['‘’‚‛]", r"\g<0>\g<0>", classes)
     for_cmd = classes.replace('"', '""')
@@ -113,12 +115,17 @@ def options_for_labels(parameters: RoundParameters) -> str:
     """Returns the options with which a peer accepts a round of labels, and no round that reveals more."""
     if parameters.target_epsilon is not None:
         options = [f"--max-epsilon {parameters.target_epsilon!r}"]
-        options += ["--trust-learner"] * (parameters.adversary != "malicious" and parameters.masking is None)
+        if parameters.adversary != "malicious" and parameters.masking is None:
+            options.append("--trust-learner")
     else:
         local = local_epsilon(parameters.flip_probability or 0.0, len(parameters.classes))
         # A round without noise meets no limit, and we do not tell owners to go without one.
-        options = [f"--max-local-epsilon {math.floor(100 * local + 1) / 100 if math.isfinite(local) else 10:g}"]
+        limit = math.floor(100 * local + 1) / 100 if math.isfinite(local) else 10
+        options = [f"--max-local-epsilon {limit:g}"]
     if parameters.masking is not None:
         options += [*tolerated_colluders.peer_options(parameters), "--mechanism masked_counts"]
-    options += [f"--minimum-size {parameters.minimum_size}"] * (parameters.minimum_size < Policy().minimum_size)
-    return " ".join(options + [_LISTEN] * (not parameters.mail))
+    if parameters.minimum_size < Policy().minimum_size:
+        options.append(f"--minimum-size {parameters.minimum_size}")
+    if not parameters.mail:
+        options.append(_LISTEN)
+    return " ".join(options)

@@ -21,7 +21,8 @@ class Announcer:
     """
 
     def __init__(self, say: Callable[[str], None], forward: Callable[[Event], None] | None) -> None:
-        self._say, self._forward = say, forward
+        self._say = say
+        self._forward = forward
         self._said: set[Guaranteed] = set()
 
     def __call__(self, event: Event) -> None:
@@ -44,23 +45,25 @@ class Announcer:
 
 
 def _lines(guarantee: Guaranteed) -> Iterator[str]:
-    held, size, colluders = of_event(guarantee, epsilon_of(guarantee)), guarantee.size, guarantee.colluders
-    stated = f"epsilon {held.epsilon:.6g} at delta {rounded_up(held.delta)}"
-    local = f"local epsilon {held.local_epsilon:.6g} at delta 0"
+    protection = of_event(guarantee, epsilon_of(guarantee))
+    size = guarantee.size
+    colluders = guarantee.colluders
+    stated = f"epsilon {protection.epsilon:.6g} at delta {rounded_up(protection.delta)}"
+    local = f"local epsilon {protection.local_epsilon:.6g} at delta 0"
     if colluders:
         yield f"{stated} against the learner and up to {colluders} of the {size} members, colluding or malicious"
         yield f"{local} against the learner and more such members, or all"
     else:
-        yield f"{stated} against the {held.learner}, with 0 of the {size} members colluding"
+        yield f"{stated} against the {protection.learner}, with 0 of the {size} members colluding"
         yield f"{local} against the learner and one or more malicious members"
-    if held.exchange:
-        yield str(held.rule)
+    if protection.exchange:
+        yield str(protection.rule)
     else:
         yield f"{MASKED_SUM} --mechanism resampling refuses such a round."
         yield proof_of_sum(colluders)
-    yield held.admission
+    yield protection.admission
     yield from about_letters(guarantee)
-    if warning := delta_warning(held.delta, "--max-delta "):
+    if warning := delta_warning(protection.delta, "--max-delta "):
         yield f"warning: {warning}"
     if guarantee.releases > 1:
         yield (

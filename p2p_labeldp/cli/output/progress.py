@@ -34,8 +34,10 @@ of the agreed pool, and otherwise ``Ready``."""
 SECONDS_BETWEEN_LINES = 5.0
 """Seconds without a further peer, after which a phase counts as over if a later phase has begun."""
 SECONDS_BETWEEN_UPDATES = 0.1
-SECONDS_UNNOTICED, SECONDS_BETWEEN_REMINDERS = 2.0, 10.0
-"""Seconds until a long step prints its first progress line, and seconds between its further lines."""
+SECONDS_UNNOTICED = 2.0
+"""Seconds until a long step prints its first progress line."""
+SECONDS_BETWEEN_REMINDERS = 10.0
+"""Seconds between the further progress lines of a long step."""
 
 
 @dataclass(kw_only=True, eq=False)
@@ -137,7 +139,8 @@ def long_step(text: str, *, say: bool = True) -> Iterator[None]:
     if not say:
         yield
         return
-    began, done = time.monotonic(), threading.Event()
+    began = time.monotonic()
+    done = threading.Event()
 
     def remind() -> None:
         wait = SECONDS_UNNOTICED

@@ -86,7 +86,7 @@ def chosen_clusters(
     if fixed:
         config_checks.check_manifest(config.clusters.count, split, engine)
     with progress.long_step("finding clusters and planning their noise", say=say):
-        found = suggest(
+        suggestion = suggest(
             split.train_features,
             num_classes=len(table.label_space),
             target_epsilon=config.mechanism.target_epsilon or 1.0,
@@ -96,7 +96,7 @@ def chosen_clusters(
             kind=config.mechanism.kind,
             most=most_on(engine, split, file_bytes),
         )
-    return config if fixed else replace(config, clusters=replace(config.clusters, count=found.count)), found
+    return config if fixed else replace(config, clusters=replace(config.clusters, count=suggestion.count)), suggestion
 
 
 def _print_notes(findings: Iterable[Finding], *, local: bool) -> None:
@@ -130,8 +130,9 @@ def planned(config: Config) -> bool:
 
 def sentence(found: Suggestion, *, noise: bool) -> str:
     """Describes the suggested clusters in a sentence. Adds their flip probabilities if ``noise`` is true."""
-    least, most = found.sizes[0], found.sizes[-1]
-    members = f"{least}" if least == most else f"{least} to {most}"
+    smallest = found.sizes[0]
+    largest = found.sizes[-1]
+    members = f"{smallest}" if smallest == largest else f"{smallest} to {largest}"
     flips = " to ".join(f"{flip:.5g}" for flip in sorted(set(found.flips)))
     text = (
         f"suggestion, made without looking at labels: --clusters {found.count}; merging small ones leaves"

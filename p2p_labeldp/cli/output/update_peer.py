@@ -17,11 +17,11 @@ from p2p_labeldp.wording import printable
 
 def announcer(say: Callable[[str], None], *, budget: float | None) -> Callable[[OpenedFederation], None]:
     """Returns a function that says the guarantees of a run, once for all peers of a process."""
-    said: set[bytes] = set()
+    announced: set[bytes] = set()
 
     def announce(run: OpenedFederation) -> None:
-        if run.run_id not in said:
-            said.add(run.run_id)
+        if run.run_id not in announced:
+            announced.add(run.run_id)
             for line in _guarantees(run, budget):
                 say(line)
 
@@ -29,7 +29,8 @@ def announcer(say: Callable[[str], None], *, budget: float | None) -> Callable[[
 
 
 def _guarantees(run: OpenedFederation, budget: float | None) -> Iterator[str]:
-    manifest, report = run.manifest, run.mechanism.epsilon
+    manifest = run.manifest
+    report = run.mechanism.epsilon
     total = min(limit for limit in (manifest.rounds * report, manifest.budget, budget) if limit is not None)
     yield (
         f"accepted a run of private updates: {manifest.rounds:,} rounds among {manifest.population:,} peers, each of"

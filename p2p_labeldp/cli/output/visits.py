@@ -55,5 +55,10 @@ class Returns:
             latest = clock_time(max(self._over_by.values()) - time.time())
             what = f"this visit failed: {self._cause}. The round may be over, but can last until {latest}"
         label = "Label spent: it counts as released" if spent else "Label free so far"
-        status = Exit.STOPPED if stopped else Exit.RETURN_SPENT if spent else Exit.RETURN_FREE
+        if stopped:
+            status = Exit.STOPPED
+        elif spent:
+            status = Exit.RETURN_SPENT
+        else:
+            status = Exit.RETURN_FREE
         return status, f"{what}: run this command again {when}. {label}"
