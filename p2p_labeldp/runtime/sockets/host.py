@@ -195,7 +195,7 @@ class Host:
     @property
     def broken(self) -> str | None:
         """The error that stopped the host, for example a full disk; None if there was none."""
-        return None if self._broken is None else f"{type(self._fatal_error).__name__}: {self._fatal_error}"
+        return None if self._broken is None else f"{type(self._broken).__name__}: {self._broken}"
 
     @property
     def unready(self) -> str | None:
