@@ -21,6 +21,7 @@ from p2p_labeldp.results.statement.evidence_checks import from_file
 OF_THE_LEARNER = (Opened, Exchanged, Surveyed, Signed, Listed, Pooled, Settled, Accepted, Rejected, Traffic)
 NAMELESS = ("config.json", "guarantee.json", "noisy.csv", "report.html", "result.json")
 MODEL = ("columns.json", "model.npz")
+SHARES = {"result.json": '"label": "{}",\n      "share":', "report.html": "<p>share of &#39;{}&#39;:"}
 
 
 def told(directory, ids, classes):
@@ -36,6 +37,11 @@ def told(directory, ids, classes):
     assert set(files) - set(MODEL) == {*NAMELESS, "evidence.json", "facts.jsonl"}
     if "columns.json" in files:  # it lists all classes, which are public
         files["columns.json"] = json.dumps(json.loads(files["columns.json"]) | {"classes": []}).encode()
+    for file, entry in SHARES.items():  # the shares of a single cluster list all classes too, each of them once
+        entries = [entry.format(name).encode() for name in classes]
+        if all(files[file].count(text) == 1 for text in entries):
+            for text in entries:
+                files[file] = files[file].replace(text, b"")
     for line in files["facts.jsonl"].splitlines():
         event = events.decode(line)
         named = [one for one in ids if one[:SHORT_ID].encode() in line]
