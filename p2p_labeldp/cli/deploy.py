@@ -144,6 +144,10 @@ def compose(
     write(out, public=public, secret=secret)
     scored = _note_files(out, chosen, held_out)
     typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored)}")
+    if image == IMAGE:
+        _note(next_commands.for_building_images())
+    _note(f"{Path(out, 'secrets')} has the keys and true labels of all peers")
+    _note_guarantee(plan, chosen)
     _note(next_commands.for_ending(out, kubernetes=False))
     _note_losses(plan, chosen)
     _warn_about_machine(plan, this_one=memory is None)
@@ -196,6 +200,7 @@ def k8s(
     cores, mib = kubernetes.requested(plan)
     typer.echo(f"{out}: {what}, and a learner; together they request {cores:g} cores and {mib} MiB")
     typer.echo(next_commands.for_kubernetes(out, table=scored, longest_seconds=plan.longest_seconds))
+    _note_guarantee(plan, chosen)
     _note(next_commands.for_ending(out, kubernetes=True))
     _note_losses(plan, chosen)
     if storage_class is None:
@@ -329,6 +334,17 @@ def _warn_about_machine(plan: Plan, *, this_one: bool) -> None:
             f"the containers need {entries:,} entries in Linux's table of neighbours, and above {limit:,} connections"
             f" fail at random; use fewer shards, or run sysctl -w net.ipv4.neigh.default.gc_thresh3={2 * entries}"
         )
+
+
+def _note_guarantee(plan: Plan, chosen: Config) -> None:
+    """Says which epsilon a round of resampling is planned for, because the default is easy to overlook."""
+    epsilon = chosen.mechanism.target_epsilon
+    if plan.updates or not chosen.resamples or epsilon is None or chosen.mechanism.flip_probability is not None:
+        return
+    _note(
+        f"the round is planned for epsilon {epsilon:g} (--epsilon), at delta 1/{plan.smallest_cluster**2:,} in its"
+        f" smallest cluster, which has {plan.smallest_cluster} members; the features are public"
+    )
 
 
 def _note_losses(plan: Plan, chosen: Config) -> None:

@@ -182,6 +182,7 @@ def command(
             progress=measuring.progress_lines(quiet),
         )
         result_files.write(measured_rows, directory)
+        say(f"the figure is {directory / 'measure.png'}, also as SVG and PDF; its numbers are in measure.csv")
     if as_json:
         typer.echo(json.dumps({"rows": [plain(row) for row in measured_rows]}, allow_nan=False))
     else:

@@ -186,7 +186,7 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
     with_rate = [band for band in bands if band.paper is not None and math.isfinite(band.paper)]
     rates = [band.paper or 0.0 for band in with_rate]
     if rates:
-        label = "paper, $(fs)^{-1/2}$ without its constants"
+        label = "paper's rate $(fs)^{-1/2}$, not a bound"
         axis.plot([band.cluster_size for band in with_rate], rates, ".:", color=_PAPER, label=label)
     lower = [band.measured or math.nan for band in bands]
     axis.plot(

@@ -2,6 +2,7 @@
 
 import csv
 import json
+from pathlib import Path
 
 import pytest
 
@@ -89,7 +90,8 @@ def test_with_a_target_the_output_says_first_how_to_see_epsilon_fall(capsys, tmp
     assert lines[1].startswith("epsilon is fixed at 1, so the figure will show a flat epsilon")
     assert "add --set mechanism.flip_probability=0.1" in lines[2]
     assert lines[3].endswith(" measure cluster-sizes --out sizes")
-    assert lines[-1].startswith("1 of 1 sizes done")
+    assert lines[-2].startswith("1 of 1 sizes done")
+    assert lines[-1].startswith(f"the figure is {Path('flat', 'measure.png')}")
 
 
 class SweepBeganError(Exception):

@@ -117,3 +117,11 @@ def test_in_our_images_no_hint_names_a_path_of_the_container(monkeypatch):
     assert "P2P_LABELDP_CONTAINER=1" in (Path(__file__).parents[2] / "configs/deploy/Dockerfile").read_text()
     monkeypatch.setenv("P2P_LABELDP_CONTAINER", "1")
     assert "verify" not in next_commands.for_saved_run("/state/result")
+
+
+@pytest.mark.slow
+def test_deploy_names_the_build_script_the_secrets_and_the_guarantee(deploy):
+    notes = "\n".join(deploy("compose", "breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=1"))
+    assert "build-image" in notes
+    assert "has the keys and true labels of all peers" in notes
+    assert "planned for epsilon 1 (--epsilon), at delta 1/1,600 in its smallest cluster" in notes

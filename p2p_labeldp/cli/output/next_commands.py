@@ -92,6 +92,15 @@ def for_compose(directory: str, *, table: str | None) -> str:
     )
 
 
+def for_building_images() -> str:
+    """Returns the line that says how to build the images, with the script of this installation."""
+    from p2p_labeldp.config.reading import bundled_folder
+    from p2p_labeldp.data.user_tables.findings import quoted
+
+    script = bundled_folder() / "deploy" / "build-image"
+    return f"`up` needs the images; to build them once: {quoted(['bash', str(script)])}"
+
+
 def for_kubernetes(directory: str, *, table: str | None, longest_seconds: float = 0.0) -> str:
     """Returns lines that say how to run the Kubernetes files in a directory, use their result, and clean up.
 
