@@ -149,8 +149,8 @@ class Accountant:
         if isinstance(cluster_size, str):
             raise ConfigurationError(f"{cluster_size[:80]!r} given; a number or a list is needed", field="cluster_size")
         clusters = []
-        for given in cluster_size if isinstance(cluster_size, Iterable) else [cluster_size]:
-            size = check_count(given, "cluster_size")
+        for stated_size in cluster_size if isinstance(cluster_size, Iterable) else [cluster_size]:
+            size = check_count(stated_size, "cluster_size")
             holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
             flip = flip_probability
             if epsilon is not None:
@@ -291,8 +291,11 @@ class Accountant:
         if _claims(self.parts):
             return "claimed"
         accounts = self._history.worst_counts
-        exact = all(account.total() <= 1 and all(one.is_exact(LEARNER) for one in account) for account in accounts)
-        return "exact" if exact else "bound"
+        for account in accounts:
+            is_exact = account.total() <= 1 and all(release.is_exact(LEARNER) for release in account)
+            if not is_exact:
+                return "bound"
+        return "exact"
 
     def frame(self) -> pd.DataFrame:
         """Returns a data frame with a row for each release: what it was, and its own epsilon against the learner."""
@@ -303,7 +306,7 @@ class Accountant:
                 "epsilon": release.epsilon(LEARNER, delta),
                 "delta": delta,
                 "local_epsilon": release.epsilon(EVERYBODY, 0.0),
-                "kind": "claimed" if _claims([release]) else "exact" if release.is_exact(LEARNER) else "bound",
+                "kind": _kind_of_epsilon(release),
             }
             for release in self.parts
         )
@@ -352,14 +355,16 @@ class Accountant:
         Peer ids are not saved, so later releases are charged to all earlier labels.
         """
         saved = SavedAccount.from_json(text)
-        found = cls(budget=saved.budget)
-        found._history, found._seeded = History(releases=saved.releases, unnamed=saved.together), saved.seeded
-        return found
+        accountant = cls(budget=saved.budget)
+        accountant._history = History(releases=saved.releases, unnamed=saved.together)
+        accountant._seeded = saved.seeded
+        return accountant
 
     def __repr__(self) -> str:
         if not self.parts:
             return "Accountant: nothing was released"
-        count, most = len(self.parts), max(map(len, self._history.subsets))
+        count = len(self.parts)
+        most = max(map(len, self._history.subsets))
         text = f"Accountant: {counted(count, 'release')}"
         if most < count:
             text += f", each label in at most {most}"
@@ -420,24 +425,32 @@ def _claims(releases: Iterable[AnyRelease]) -> list[str]:
     return sorted({release.claim for release in releases if isinstance(release, PureRelease) and release.claim})
 
 
+def _kind_of_epsilon(release: AnyRelease) -> str:
+    """Returns how a release's epsilon against the learner is known: ``claimed``, ``exact`` or ``bound``."""
+    if _claims([release]):
+        return "claimed"
+    return "exact" if release.is_exact(LEARNER) else "bound"
+
+
 def _copied(text: str) -> Accountant:
+    """Restores a pickled or copied accountant. Stored pickles refer to this function, so its name must stay."""
     accountant = Accountant.from_json(text)
     accountant._process = None
     return accountant
 
 
 def _numbers(values: object, name: str) -> Floats:
-    found = np.asarray(values, dtype=object)
-    if not all(isinstance(value, Real) and not isinstance(value, bool) for value in found.flat):
+    array = np.asarray(values, dtype=object)
+    if not all(isinstance(value, Real) and not isinstance(value, bool) for value in array.flat):
         raise ConfigurationError(f"{reprlib.repr(values)} given; all values must be numbers", field=name)
-    return found.astype(np.float64)
+    return array.astype(np.float64)
 
 
 def _each(values: object, name: str, of: Callable[[float], float]) -> float | Floats:
     """Applies ``of`` to a number, or to each element of an array."""
     numbers = _numbers(values, name)
-    found = [of(float(value)) for value in numbers.flat]
-    return np.array(found).reshape(numbers.shape) if numbers.ndim else found[0]
+    results = [of(float(value)) for value in numbers.flat]
+    return np.array(results).reshape(numbers.shape) if numbers.ndim else results[0]
 
 
 class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):

@@ -43,8 +43,10 @@ ARGUMENTS = {
 """Name of the Python argument for each configuration key or internal parameter."""
 
 
-MAX_AUDITED_SIZE, MAX_TRIALS = 20_000, 10**8
-"""Largest cluster size and number of trials of an audit. Its time and memory grow with the square of the size."""
+MAX_AUDITED_SIZE = 20_000
+"""Largest cluster size of an audit. Its time and memory grow with the square of the size."""
+MAX_TRIALS = 10**8
+"""Largest number of trials of an audit."""
 
 
 class Default(int):

@@ -92,9 +92,12 @@ def about_order(labels: npt.NDArray[np.integer]) -> list[str]:
 
     Mean and variance are those of the Wald-Wolfowitz runs test, for any number of classes.
     """
-    rows, sizes = float(len(labels)), np.bincount(labels).astype(np.float64)
-    squares, cubes = float((sizes**2).sum()), float((sizes**3).sum())
-    changes, expected = np.count_nonzero(labels[1:] != labels[:-1]), rows - squares / rows
+    rows = float(len(labels))
+    sizes = np.bincount(labels).astype(np.float64)
+    squares = float((sizes**2).sum())
+    cubes = float((sizes**3).sum())
+    changes = np.count_nonzero(labels[1:] != labels[:-1])
+    expected = rows - squares / rows
     if changes >= expected / 2:
         return []
     variance = (squares * (squares + rows * (rows + 1)) - 2 * rows * cubes - rows**3) / (rows**2 * (rows - 1))

@@ -95,9 +95,9 @@ class AuditResult(Tabular):
     def __repr__(self) -> str:
         failed = f": {', '.join(self.failed)}" if self.failed else ""
         parts = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict + failed}
-        lines = (("measured", "method"), ("exact", "at most", "stated", "proved"), ("verdict", "finding"))
-        said = ["; ".join(f"{name} {parts[name]}" for name in line if name in parts) for line in (("pool",), *lines)]
-        return "\n".join(filter(None, said))
+        layout = (("pool",), ("measured", "method"), ("exact", "at most", "stated", "proved"), ("verdict", "finding"))
+        lines = ["; ".join(f"{name} {parts[name]}" for name in names if name in parts) for names in layout]
+        return "\n".join(filter(None, lines))
 
 
 def _naming_unused(function: Callable[P, AuditResult]) -> Callable[P, AuditResult]:
@@ -105,8 +105,10 @@ def _naming_unused(function: Callable[P, AuditResult]) -> Callable[P, AuditResul
 
     @functools.wraps(function)
     def warning(*args: P.args, **kwargs: P.kwargs) -> AuditResult:
-        result, name = function(*args, **kwargs), str(kwargs.get("engine", "population"))
-        engine, elsewhere = table.named(name), f"on the {name} engine; leave it out"
+        result = function(*args, **kwargs)
+        name = str(kwargs.get("engine", "population"))
+        engine = table.named(name)
+        elsewhere = f"on the {name} engine; leave it out"
         if not engine.has_processes:
             warn_of_unused(f"on the {name} engine; use engine='processes', or leave it out", clock=kwargs.get("clock"))
         if engine.has_peers:
@@ -196,7 +198,8 @@ def audit(
     resampling_itself = code is None and kind == resampling.KIND
     if pool is not None:
         _check_pool(pool, cluster_size, engine, resampling_itself=resampling_itself)
-    if check_classes(num_classes) > 2 and (has_peers or not resampling_itself or pool not in (None, cluster_size)):
+    has_many_classes = check_classes(num_classes) > 2
+    if has_many_classes and (has_peers or not resampling_itself or pool not in (None, cluster_size)):
         raise ConfigurationError(
             f"{num_classes} given, but more than two classes are audited only for built-in resampling on the population"
             " engine, without a pool; leave it out",
@@ -214,7 +217,8 @@ def audit(
         on_rounds=on_rounds,
     )
     simulated = conditions_of(conditions or {})
-    exchange, data = config.Exchange(adversary=adversary), config.Data(name="any")  # an audit reads no data
+    exchange = config.Exchange(adversary=adversary)
+    data = config.Data(name="any")  # an audit reads no data
     unused_keys.refuse(config.Config(data=data, conditions=simulated, exchange=exchange), Use("audit", engine=engine))
     if cluster.pool is not None and 0 in (flip_probability, delta):
         raise ConfigurationError(
@@ -285,7 +289,10 @@ def _of_samples(code: own_mechanism.Code, cluster: ClusterAudit, flip: float | N
         raise ConfigurationError(
             f"{flip} given, but the flip probability of {code} is {claimed}", field="flip_probability"
         )
-    size, trials, seed, confidence = cluster.size, cluster.trials, cluster.seed, cluster.confidence
+    size = cluster.size
+    trials = cluster.trials
+    seed = cluster.seed
+    confidence = cluster.confidence
     rows = max(2, min(2_000, audits.SHOWN_LABELS // size))
     checked = contract.check(own, cluster_size=size, seed=seed, trials=min(trials, 100_000), rows=rows)
     record: dict[str, Any] = {"conformance": {}, "threshold": SIGNIFICANCE, "failed": [], "verdict": "pass"}

@@ -67,18 +67,20 @@ def check_given(
     ``config`` is the result of ``with_settings``. These functions replace values of the file also by arguments that the
     caller has left out, which can be a surprise.
     """
-    given, usual = Given.of(config, data, overrides), configs.Config(data=configs.Data(name="any"))
+    user_settings = Given.of(config, data, overrides)
+    usual = configs.Config(data=configs.Data(name="any"))
     replaced = [
         f"{key} of the file has no effect, because the argument {ARGUMENTS[key]} replaces it, also by its default; pass"
-        f" {ARGUMENTS[key]}={given.in_file[key]!r}"
+        f" {ARGUMENTS[key]}={user_settings.in_file[key]!r}"
         for key in _ALWAYS_REPLACED
-        if key in given.in_file and given.in_file[key] != value_of(config, key) == value_of(usual, key)
+        if key in user_settings.in_file and user_settings.in_file[key] != value_of(config, key) == value_of(usual, key)
     ]
-    if "mechanism.flip_probability" in given.in_file:
+    if "mechanism.flip_probability" in user_settings.in_file:
         replaced.append("mechanism.flip_probability of the file has no effect, because epsilon= replaces it")
     names = {key: ARGUMENTS[key] for key in _ALWAYS_REPLACED if is_given(arguments.get(ARGUMENTS[key]))}
-    typed = {**given.typed, **{key: value_of(config, key) for key in names}}
-    check_keys(config, use, replace(given, typed=typed, contradictions=(*given.contradictions, *replaced)), names)
+    typed = {**user_settings.typed, **{key: value_of(config, key) for key in names}}
+    contradictions = (*user_settings.contradictions, *replaced)
+    check_keys(config, use, replace(user_settings, typed=typed, contradictions=contradictions), names)
 
 
 def with_settings(
@@ -99,7 +101,10 @@ def with_settings(
 
     For a user's ``table``, the number of clusters defaults to one that suits its rows and classes, and the ``engine``.
     """
-    epsilon, test_size = (float(one) if isinstance(one, DefaultShare) else one for one in (epsilon, test_size))
+    if isinstance(epsilon, DefaultShare):
+        epsilon = float(epsilon)
+    if isinstance(test_size, DefaultShare):
+        test_size = float(test_size)
     method = base.learner.method if method is None else method
     config = msgspec.structs.replace(
         base,

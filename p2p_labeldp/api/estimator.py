@@ -163,7 +163,9 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         if self.estimator is not None:
             inner_classifier.check(self.estimator)
             if self.accountant is not None:  # it can have a budget, which is worth the time of a trial
-                inner_classifier.rehearse(self._trained, X, frame, inner_classifier.classes_of(y, classes=self.classes))
+                inner_classifier.rehearse(
+                    self._fit_inner, X, frame, inner_classifier.classes_of(y, classes=self.classes)
+                )
         if self.random_state is not None:
             array_warnings.warn([_SEEDED])
         released = release_labels(
@@ -190,9 +192,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
         if self.estimator is None and np.unique(released.y).size > 1:
-            self.estimator_, self._takes_frames = self._trained_default(X), False
+            self.estimator_ = self._fit_default(X)
+            self._takes_frames = False
         else:
-            self.estimator_, self._takes_frames = self._trained(
+            self.estimator_, self._takes_frames = self._fit_inner(
                 X, None if self.estimator is None else frame, released.y
             )
         return self
@@ -200,21 +203,21 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     def predict(self, X: Any) -> npt.NDArray[Any]:
         """Returns the most probable class of each row, in the dtype of the labels that were given to ``fit``."""
         check_is_fitted(self)
-        predictions: npt.NDArray[Any] = self.estimator_.predict(self._checked(X))
+        predictions: npt.NDArray[Any] = self.estimator_.predict(self._validate_features(X))
         return predictions
 
     @available_if(_inner_has("predict_proba"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns class probabilities of the noisy label, not the true label: shape (n, K), ordered as ``classes_``."""
         check_is_fitted(self)
-        return self._by_class(self.estimator_.predict_proba(self._checked(X)), absent=0.0)
+        return self._by_class(self.estimator_.predict_proba(self._validate_features(X)), absent=0.0)
 
     @available_if(_inner_has("predict_log_proba"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
     def predict_log_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns the logarithms of ``predict_proba``; minus infinity for a class that no released label has."""
         check_is_fitted(self)
         with np.errstate(divide="ignore"):
-            return self._by_class(self.estimator_.predict_log_proba(self._checked(X)), absent=-np.inf)
+            return self._by_class(self.estimator_.predict_log_proba(self._validate_features(X)), absent=-np.inf)
 
     @available_if(_inner_has("decision_function"))  # type: ignore[untyped-decorator]  # scikit-learn has no types
     def decision_function(self, X: Any) -> npt.NDArray[np.float64]:
@@ -223,7 +226,8 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         The columns are ordered as ``classes_``. A class that no released label has gets a score below all others.
         """
         check_is_fitted(self)
-        inner, checked = self.estimator_, self._checked(X)
+        inner = self.estimator_
+        checked = self._validate_features(X)
         if not hasattr(inner, "decision_function"):  # all released labels are equal, so all rows get the same score
             scores = self._by_class(inner.predict_proba(checked), absent=0.0)
             return scores[:, 1] - scores[:, 0] if len(self.classes_) == 2 else scores
@@ -253,30 +257,34 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         tags.classifier_tags.poor_score = True  # on the few rows of scikit-learn's checks
         return tags
 
-    def _trained_default(self, array: Any) -> Any:
+    def _fit_default(self, array: Any) -> Any:
         """Returns logistic regression on the released labels, with the penalty and the method that suit their noise."""
-        classes, resampled = len(self.classes_), self.mechanism == RESAMPLING
+        classes = len(self.classes_)
+        resampled = self.mechanism == RESAMPLING
         if resampled:
             noise = penalty.RESAMPLED
+        elif self.mechanism in SUMS:
+            noise = penalty.SUMMED
         else:
-            noise = penalty.SUMMED if self.mechanism in SUMS else penalty.noise_at(self.epsilon_, classes)
+            noise = penalty.noise_at(self.epsilon_, classes)
         c = penalty.inverse_strength(classes=classes, features=array.shape[1], noise=noise)
         model = LogisticRegression(**l2_penalty(c), max_iter=1000)
         if resampled and classes > 2:
             return cluster_means.fit(model, array, self.labels_, self.clusters_)
         return make_pipeline(StandardScaler(), model).fit(array, self.labels_)
 
-    def _trained(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> tuple[Any, bool]:
+    def _fit_inner(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> tuple[Any, bool]:
         """Returns the trained inner classifier, and whether it has taken the frame.
 
         It gets the frame first, so that it can select columns by name. Some classifiers can only index an array.
         """
         try:
-            return self._untrained(labels).fit(array if frame is None else frame, labels), frame is not None
+            features = array if frame is None else frame
+            return self._make_inner(labels).fit(features, labels), frame is not None
         except Exception:  # each library of frames has its own error for an index
             if frame is None:
                 raise
-            return self._trained(array, None, labels)
+            return self._fit_inner(array, None, labels)
 
     def _by_class(self, known: Any, *, absent: float) -> npt.NDArray[np.float64]:
         """Adds a column with the value ``absent`` for each class that the inner classifier has not seen."""
@@ -284,11 +292,11 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         columns[:, np.searchsorted(self.classes_, self.estimator_.classes_)] = known
         return columns
 
-    def _checked(self, X: Any) -> Any:
+    def _validate_features(self, X: Any) -> Any:
         array = validate_data(self, X, reset=False)
         return X if getattr(self, "_takes_frames", False) else array
 
-    def _untrained(self, labels: npt.NDArray[Any]) -> Any:
+    def _make_inner(self, labels: npt.NDArray[Any]) -> Any:
         if (labels == labels[0]).all():
             return DummyClassifier(strategy="most_frequent")  # others need two classes
         return clone(self.estimator)

@@ -77,10 +77,15 @@ class FederatedModel(Tabular):
 
         ``save`` signs with the learner's ``keys``, and adds its signed ``manifest``.
         """
-        accountant, result, seeded = Accountant(), run.result, run.result.seed is not None
-        noise, epsilon, reports = result.central.noise_multiplier, result.local.epsilon_report, result.local.reports
+        accountant = Accountant()
+        result = run.result
+        seeded = result.seed is not None
+        noise = result.central.noise_multiplier
+        epsilon = result.local.epsilon_report
+        reports = result.local.reports
         if reports and noise > 0:
-            rate, rounds = run.parameters.sampling_rate, run.parameters.rounds
+            rate = run.parameters.sampling_rate
+            rounds = run.parameters.rounds
             models = NoisySteps(noise_multiplier=noise, sampling_probability=rate, steps=rounds)
             accountant.record(UpdateRounds(models=models, report_epsilon=epsilon, reports=reports), seeded=seeded)
         elif reports:  # only the noise in the reports protects against readers of the models
@@ -105,7 +110,7 @@ class FederatedModel(Tabular):
         with renaming_field({"DIR": "directory"}):
             run, files = saved_run.load(directory)
         texts = run.model.reading.classes
-        if classes is not None and [normalised(cell_text(one)) for one in classes] != list(map(normalised, texts)):
+        if classes is not None and [normalised(cell_text(value)) for value in classes] != list(map(normalised, texts)):
             raise ConfigurationError(f"the model has the classes {', '.join(texts)}, in this order", field="classes")
         notes = [updates_summary.unprotected(run.result), *run.result.notes]
         return replace(cls.of(run, classes=_values(texts) if classes is None else classes, notes=notes), _files=files)
@@ -124,10 +129,10 @@ class FederatedModel(Tabular):
         model = self.run.model
         if hasattr(X, "columns") and not given_rows.is_of_array(model.reading):
             with renaming_field({"data.csv": "X"}):
-                found = model.reading.apply(rows_of(X), decimal=".", others=True)
-            if found.problems:
-                raise ConfigurationError(f"{found.problems[0]}; correct or remove these rows", field="X")
-            return model.scores(found.features)
+                encoded = model.reading.apply(rows_of(X), decimal=".", others=True)
+            if encoded.problems:
+                raise ConfigurationError(f"{encoded.problems[0]}; correct or remove these rows", field="X")
+            return model.scores(encoded.features)
         return model.scores(given_rows.filled(given_rows.numbers(X, "X"), model.reading))
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
@@ -140,7 +145,8 @@ class FederatedModel(Tabular):
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
         """Returns the accuracy on true labels. It reads them, so the result is not private."""
-        predicted, labels = self.predict(X), np.asarray(y).ravel()
+        predicted = self.predict(X)
+        labels = np.asarray(y).ravel()
         if len(labels) != len(predicted):
             raise ConfigurationError(f"{len(labels)} labels given; X has {len(predicted)} rows", field="y")
         return float(np.average(predicted == labels, weights=sample_weight))
@@ -156,7 +162,8 @@ class FederatedModel(Tabular):
                 claimed.write_files(self._files)
 
     def _rows(self) -> list[dict[str, Any]]:
-        central, local = self.result.central, self.result.local
+        central = self.result.central
+        local = self.result.local
         return [
             {"view": "models", "epsilon": central.epsilon, "delta": central.delta, "method": central.method},
             {"view": "learner", "epsilon": local.epsilon, "delta": 0.0, "method": "limit of the reports"},

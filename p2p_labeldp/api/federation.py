@@ -41,13 +41,16 @@ class Federated(Tabular):
     warnings: tuple[str, ...]
 
     def _rows(self) -> list[dict[str, Any]]:
-        central, local = self.result.central, self.result.local
+        central = self.result.central
+        local = self.result.local
         models = {"epsilon": central.epsilon, "delta": central.delta, "method": central.method}
         learner = models if local is None else {"epsilon": local.epsilon, "delta": 0.0, "method": "sum of the reports"}
         return [{"view": "models", **models}, {"view": "learner", **learner}]
 
     def __repr__(self) -> str:
-        central, local, accuracy = self.result.central, self.result.local or self.result.central, self.result.accuracy
+        central = self.result.central
+        local = self.result.local or central
+        accuracy = self.result.accuracy
         return (
             f"accuracy {accuracy.private:.3f} after {self.result.rounds} rounds, {accuracy.non_private:.3f} without"
             f" privacy\nepsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)} against those who see"
@@ -112,7 +115,9 @@ def federate(
         >>> model.predict(X[:3]).shape
         (3,)
     """
-    overrides, own, values = overrides_of(settings), None, None
+    overrides = overrides_of(settings)
+    own = None
+    values = None
     if epsilon is not None:
         if _CENTRAL in (settings or {}):
             raise ConfigurationError(f"given together with {_CENTRAL}; leave one of them out", field="epsilon")
@@ -132,9 +137,9 @@ def federate(
     if X is not None:
         share = table_split.share_of(config, has_public=public is not None)
         own, values = given_rows.split(X, y, public=public, classes=classes, share=share, seed=seed)
-    given = given_updates(overrides, source=data if X is None else None)
+    user_settings = given_updates(overrides, source=data if X is None else None)
     with renaming_field({} if epsilon is None else {_CENTRAL: "epsilon"}):
-        prepared = experiment.prepare(config, engine=engine, seed=seed, given=given, own=own)
+        prepared = experiment.prepare(config, engine=engine, seed=seed, given=user_settings, own=own)
     if prepared.own is None and seed is not None:
         return _with_baselines(prepared)
     warn_caller(() if prepared.own is None else prepared.own.left_out, UserWarning)
@@ -180,7 +185,9 @@ def _with_baselines(prepared: experiment.Prepared) -> Federated:
         )
         accountant.record(sums, seeded=True)
     elif (local := done.local) is not None and local.participations:
-        noise, epsilon, reports = done.central.noise_multiplier, local.epsilon_report, local.participations
+        noise = done.central.noise_multiplier
+        epsilon = local.epsilon_report
+        reports = local.participations
         if noise > 0:
             models = NoisySteps(
                 noise_multiplier=noise, sampling_probability=prepared.planned.sampling_rate, steps=done.rounds

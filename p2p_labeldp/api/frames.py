@@ -59,18 +59,19 @@ def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float
     """Converts ``X`` to an array. A data frame is read like the training frame; columns are found by name."""
     if reading is not None and hasattr(X, "columns"):
         columns = {str(column): column for column in X.columns}
-        encoded = columns.keys() >= set(reading.features) and any(one.name not in columns for one in reading.columns)
-        X = X[[columns[name] for name in reading.features]] if encoded else _read(X, reading)
+        has_all_features = columns.keys() >= set(reading.features)
+        is_encoded = has_all_features and any(column.name not in columns for column in reading.columns)
+        X = X[[columns[name] for name in reading.features]] if is_encoded else _read(X, reading)
     try:
-        found = np.asarray(X, dtype=np.float64)
+        matrix = np.asarray(X, dtype=np.float64)
     except (TypeError, ValueError) as exc:
         from p2p_labeldp.data.user_tables import vector_advice
 
         problem = vector_advice.about_form(X) or f"not all features are numbers: {exc}"
         raise ConfigurationError(problem, field="X") from exc
-    if not np.isfinite(found).all():
+    if not np.isfinite(matrix).all():
         raise ConfigurationError("a value is missing or infinite; fill it in", field="X")
-    return found
+    return matrix
 
 
 def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
@@ -84,8 +85,9 @@ def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
         for column in reading.columns
     )
     with renaming_field({"data.csv": "X"}):
-        found = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")
-    if found.problems:
-        raise ConfigurationError(f"{found.problems[0]}; correct or remove these rows", field="X")
-    array_warnings.warn((one.text for one in found.findings if one.kind in ("outside", "fractions")), UserWarning)
-    return found.features
+        encoded = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")
+    if encoded.problems:
+        raise ConfigurationError(f"{encoded.problems[0]}; correct or remove these rows", field="X")
+    messages = [finding.text for finding in encoded.findings if finding.kind in ("outside", "fractions")]
+    array_warnings.warn(messages, UserWarning)
+    return encoded.features

@@ -33,7 +33,7 @@ def check(estimator: Any) -> None:
     while isinstance(last, Pipeline) and last.steps:
         last = last.steps[-1][1]
     # Some have `predict` only after `fit`, such as a stack of classifiers. Their class has it already.
-    predicts = any(hasattr(one, name) for one in (last, type(last)) for name in _PREDICTIONS)
+    predicts = any(hasattr(owner, name) for owner in (last, type(last)) for name in _PREDICTIONS)
     is_own = not isinstance(last, str | None) and not type(last).__module__.startswith("sklearn.")
     if not hasattr(estimator, "fit") or not (predicts or (is_own and not hasattr(last, "transform"))):
         hint = "; write epsilon= before a number" if isinstance(estimator, int | float) else ""
@@ -80,7 +80,8 @@ def rehearse(fit: Callable[[Any, Any, Any], object], array: Any, frame: Any, cla
     some classifiers refuse labels that nothing predicts. Others refuse labels that a feature predicts perfectly, or
     need a rare class, so such labels are tried too before the error counts.
     """
-    rows, state = len(array), np.random.get_state()
+    rows = len(array)
+    state = np.random.get_state()
     ranks = array[:, array.std(axis=0).argmax()].argsort().argsort() / rows
     labels = classes[(ranks * len(classes)).astype(np.int64)]
     blurred = (ranks + np.random.default_rng(0).random(rows)).argsort().argsort() / rows

@@ -188,13 +188,13 @@ async def open_round(
     suggest = clusters is None and "clusters.count" not in (settings or {})
 
     def public_side(table: public_table.PublicTable, count: int | None) -> PublicRound | PublicRun:
-        given: dict[str, Any] = {"clusters.count": count, "exchange.adversary": adversary}
+        values_by_key: dict[str, Any] = {"clusters.count": count, "exchange.adversary": adversary}
         updates = asks_for_updates(configs.from_mapping(_DATA), overrides_of(settings))
         if updates:
-            given |= {"updates.central_epsilon": epsilon, "data.peers": peers}
+            values_by_key |= {"updates.central_epsilon": epsilon, "data.peers": peers}
         else:
-            given |= {"mechanism.target_epsilon": epsilon, "exchange.quorum": peers}
-        values = {name: np.asarray(value).tolist() for name, value in given.items() if value is not None}
+            values_by_key |= {"mechanism.target_epsilon": epsilon, "exchange.quorum": peers}
+        values = {name: np.asarray(value).tolist() for name, value in values_by_key.items() if value is not None}
         overrides = overrides_of(values | dict(settings or {}))
         config = configs.from_mapping(_DATA, overrides, deployed=True)
         arguments = {key: (_ARGUMENTS[key], value) for key, value in values.items()}
@@ -213,7 +213,8 @@ async def open_round(
     address: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
     async with listening(on_event) as tell, AsyncExitStack() as files:
         with naming_arguments():
-            (host, port), tls = place_of(listen), options.tls_of(tls_certificate, tls_key, tls_authority)
+            host, port = place_of(listen)
+            tls = options.tls_of(tls_certificate, tls_key, tls_authority)
             table = await asyncio.to_thread(public_table.read, features, label_space_of(classes))
             array_warnings.warn(table.privacy_warnings)
             array_warnings.warn(table.warnings, UserWarning)

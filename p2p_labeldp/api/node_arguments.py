@@ -94,7 +94,7 @@ def _by_number(topology: Any, nodes: int) -> Any:
 def _neighbours(topology: Any, index: int, nodes: int) -> list[int]:
     numbering = f"number the nodes from 0 to {nodes - 1}"
     try:
-        others = [other if type(other) is int else _number(other) for other in _listed(topology[index])]
+        others = [other if type(other) is int else _number(other) for other in _refuse_text(topology[index])]
     except LookupError:
         raise ConfigurationError(f"it has no node {index}; {numbering}", field="topology") from None
     except TypeError:
@@ -112,7 +112,7 @@ def _neighbours(topology: Any, index: int, nodes: int) -> list[int]:
     return sorted(others)
 
 
-def _listed(others: Any) -> Any:
+def _refuse_text(others: Any) -> Any:
     if isinstance(others, str):  # "12" would be read as the neighbours 1 and 2
         raise TypeError
     return others
@@ -125,8 +125,8 @@ def latency_of(latency: tuple[float, float] | None) -> tuple[float, float]:
     if not isinstance(latency, list | tuple) or len(latency) != len(DEFAULT_LATENCY):
         remedy = "give the least and the most seconds, such as (0.05, 0.1)"
         raise ConfigurationError(f"{reprlib.repr(latency)} given; {remedy}", field="latency")
-    least = check_number(latency[0], "latency[0]", above=0)
-    return least, check_number(latency[1], "latency[1]", least=least)
+    shortest = check_number(latency[0], "latency[0]", above=0)
+    return shortest, check_number(latency[1], "latency[1]", least=shortest)
 
 
 def faults_in(faults: Iterable[Mapping[str, Any]], nodes: int) -> list[NodeFault]:
@@ -134,7 +134,7 @@ def faults_in(faults: Iterable[Mapping[str, Any]], nodes: int) -> list[NodeFault
     if isinstance(faults, str | Mapping) or not isinstance(faults, Iterable):
         remedy = 'use a list of dictionaries, such as [{"fault": "loss", "probability": 0.1}]'
         raise ConfigurationError(f"{reprlib.repr(faults)} given; {remedy}", field="faults")
-    return [_fault(plain(given), f"faults[{place}]", nodes) for place, given in enumerate(faults)]
+    return [_fault(plain(fault), f"faults[{place}]", nodes) for place, fault in enumerate(faults)]
 
 
 def _fault(given: Any, field: str, nodes: int) -> NodeFault:
@@ -198,11 +198,11 @@ def warning_of_shared_data(node: type) -> Iterator[None]:
 
     On the virtual network, all nodes share such an object, and it survives their crashes. As processes they do not.
     """
-    found = {name: inspect.getattr_static(node, name, None) for name in dir(node) if not name.startswith("__")}
-    shared = {name: one for name, one in found.items() if isinstance(one, list | dict | set | np.ndarray)}
-    before = {name: _contents(one, _DEPTH) for name, one in shared.items()}
+    attributes = {name: inspect.getattr_static(node, name, None) for name in dir(node) if not name.startswith("__")}
+    shared = {name: value for name, value in attributes.items() if isinstance(value, list | dict | set | np.ndarray)}
+    before = {name: _contents(value, _DEPTH) for name, value in shared.items()}
     yield
-    changed = [f"{node.__name__}.{name}" for name, one in shared.items() if _contents(one, _DEPTH) != before[name]]
+    changed = [f"{node.__name__}.{name}" for name, value in shared.items() if _contents(value, _DEPTH) != before[name]]
     problem = "has changed, and all nodes share it here but not as processes; create it in on_start"
     warn_caller((f"{name} {problem}" for name in changed), UserWarning)
 
@@ -212,5 +212,6 @@ def _contents(value: Any, depth: int) -> object:
     if isinstance(value, np.ndarray):
         return hash(value.tobytes())
     if depth and isinstance(value, list | tuple | set | dict):
-        return [_contents(one, depth - 1) for one in ([*value, *value.values()] if isinstance(value, dict) else value)]
+        items = [*value, *value.values()] if isinstance(value, dict) else value
+        return [_contents(item, depth - 1) for item in items]
     return value if type(value) in (int, float, str, bytes) else id(value)

@@ -80,25 +80,27 @@ def settings_of(node: type[Node], *, with_main: bool) -> dict[str, Setting]:
 
 def apply(node: type[Node], settings: dict[str, Setting]) -> list[str]:
     """Sets what differs from the program in a freshly imported class. Returns the names of what it has to leave."""
-    left, places = [], _places(node)
+    unapplied = []
+    places = _places(node)
     for label, setting in settings.items():
         owner_name, _, name = label.rpartition(".")
-        owner = next((one for one, _ in places.values() if _name_of(one) == owner_name), None)
+        owner = next((place for place, _ in places.values() if _name_of(place) == owner_name), None)
         if owner is None:
             continue
         own = vars(owner).get(name, _ABSENT)
         try:
             value = pickle.loads(setting.pickled or b"")  # noqa: S301  from our own parent
         except Exception:  # it has no pickle, or its class exists only below `if __name__ == "__main__":`
-            left += [label] * (own is _ABSENT or _outline(own) != setting.outline)
+            if own is _ABSENT or _outline(own) != setting.outline:
+                unapplied.append(label)
             continue
         if own is not _ABSENT and _is_same(own, value):
             continue
         if isinstance(value, _IMMUTABLE) or type(own) is not type(value):
             setattr(owner, name, value)
         else:
-            left.append(label)
-    return left
+            unapplied.append(label)
+    return unapplied
 
 
 def _places(node: type[Node]) -> dict[str, tuple[Any, str]]:

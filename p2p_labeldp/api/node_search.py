@@ -24,7 +24,8 @@ _Trial: TypeAlias = Callable[[int, Faults], object]
 
 # Removing a fault changes the timing of all that follows. A failure that needs luck can therefore seem to need dozens
 # of faults, while another seed shows the same failure with two. So a long list makes the search look at further seeds.
-_FEW_FAULTS, _FURTHER_FAILURES = 4, 8
+_FEW_FAULTS = 4
+_FURTHER_FAILURES = 8
 
 
 @plain_arguments
@@ -73,7 +74,8 @@ def search_faults(
         To repeat it, use seed=
     """
     Callback("trial", "seed", "faults").check(trial)
-    nodes, seconds = check_integer(nodes, "nodes", least=1), check_number(seconds, "seconds", above=0)
+    nodes = check_integer(nodes, "nodes", least=1)
+    seconds = check_number(seconds, "seconds", above=0)
     failures = _failures(trial, nodes, seconds, seeds)
     if (first := next(failures, None)) is None:
         return
@@ -147,7 +149,8 @@ class _Failure:
 def _failures(trial: _Trial, nodes: int, seconds: float, seeds: Iterable[int]) -> Iterator[_Failure]:
     tried = False
     for seed in seeds if isinstance(seeds, Iterable) else ():
-        seed, tried = check_integer(seed, "seeds", least=0, most=MAX_SEED), True
+        seed = check_integer(seed, "seeds", least=0, most=MAX_SEED)
+        tried = True
         faults = node_faults.draw(node_generator(seed, Stream.FAULTS, DRAWN_FAULTS), nodes, seconds)
         if (failure := _Failure.of(trial, seed, faults)) is not None:
             yield failure

@@ -113,8 +113,11 @@ def account(
         tolerated_loss=tolerated_loss,
         rule=rule,
     )
-    if colluders is not DEFAULT_COALITION and (many := [one for one in colluders if one >= cluster_size]):
-        warn_of_unused(f"for {many[0]}, because a cluster of {cluster_size} has fewer other members", colluders=many)
+    if colluders is not DEFAULT_COALITION:
+        too_many = [count for count in colluders if count >= cluster_size]
+        if too_many:
+            reason = f"for {too_many[0]}, because a cluster of {cluster_size} has fewer other members"
+            warn_of_unused(reason, colluders=too_many)
     holding = None if tolerated_loss is None else planning.holding_minimum(cluster_size, tolerated_loss)
     members = Members(
         size=cluster_size, flip_probability=flip_probability, holding_minimum=holding, adversary=rule.adversary
@@ -127,7 +130,8 @@ def account(
         reports=None if reports == cluster_size else reports,
     )
     accountant = Accountant()
-    accountant.record(*[release] * (rounds if anew else 1))
+    release_count = rounds if anew else 1
+    accountant.record(*[release] * release_count)
     return AccountResult(guarantees=tuple(guarantees), accountant=accountant, rule=rule)
 
 
@@ -216,8 +220,8 @@ def measure(
         "mechanism.target_epsilon": ("epsilon", epsilon),
         "mechanism.kind": ("mechanism", None if mechanism is None else question.config.mechanism.kind),
     }
-    given = Given.of(config, named, overrides, arguments)
-    check_keys(question.config, Use("measure", engine=engine), given)
+    user_settings = Given.of(config, named, overrides, arguments)
+    check_keys(question.config, Use("measure", engine=engine), user_settings)
     if steps not in (0, STEPS) and engine_table.named(engine).has_peers:
         warn_of_unused("with real peers, whose rounds are only counted; leave it out", steps=steps)
     if dask is not None and jobs != 1:
@@ -287,7 +291,7 @@ def compare(
         >>> comparison.rows[0].key
         'resampling'
     """
-    number = seed_of(seed)
+    run_seed = seed_of(seed)
     base, table = chosen_data(X, y, data, classes)
     config = with_settings(
         base,
@@ -299,12 +303,12 @@ def compare(
         test_size=test_size,
         model=model,
         method=method,
-        seed=number,
+        seed=run_seed,
     )
     check_given(config, Use("compare"), data, test_size=test_size)
     array_warnings.warn_of_table(table or own_table(config), names=True)
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
-    found = comparing.compare(config, seed=number, trials=trials, table=table, kind=kind, dask=dask)
-    if found.unconverged:
-        convergence.report(found.unconverged)
-    return found
+    comparison = comparing.compare(config, seed=run_seed, trials=trials, table=table, kind=kind, dask=dask)
+    if comparison.unconverged:
+        convergence.report(comparison.unconverged)
+    return comparison

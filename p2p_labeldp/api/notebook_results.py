@@ -47,7 +47,7 @@ class AccountResult(Tabular):
 
     def _rows(self) -> list[dict[str, Any]]:
         shown = ("view", "epsilon", "delta", "method")
-        return [{key: getattr(one, key) for key in shown} | {"rule": self.rule} for one in self.guarantees]
+        return [{key: getattr(guarantee, key) for key in shown} | {"rule": self.rule} for guarantee in self.guarantees]
 
     def __repr__(self) -> str:
         others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])
@@ -75,7 +75,8 @@ class MeasureResult(Tabular):
     rows: tuple[Row, ...]
 
     def _rows(self) -> list[dict[str, Any]]:
-        return [{key: one for key, one in msgspec.structs.asdict(row).items() if key != "table"} for row in self.rows]
+        records = map(msgspec.structs.asdict, self.rows)
+        return [{key: value for key, value in record.items() if key != "table"} for record in records]
 
     def figure(self) -> Any:
         """Returns the Matplotlib figure that the command ``measure`` saves."""

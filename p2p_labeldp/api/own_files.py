@@ -41,38 +41,41 @@ class ModuleSource(NamedTuple):
 @cache
 def is_own(file: str) -> bool:
     """Returns whether a file is the user's, and not part of Python, of an installed library or of this package."""
-    path, libraries = Path(file).resolve(), (_PACKAGE, Path(sysconfig.get_path("stdlib")).resolve())
-    return not ({"site-packages", "dist-packages"} & set(path.parts) or any(map(path.is_relative_to, libraries)))
+    path = Path(file).resolve()
+    libraries = (_PACKAGE, Path(sysconfig.get_path("stdlib")).resolve())
+    is_installed = "site-packages" in path.parts or "dist-packages" in path.parts
+    return not is_installed and not any(map(path.is_relative_to, libraries))
 
 
 def read(place: str) -> tuple[ModuleSource, ...]:
     """Reads a file or module, followed by the user's modules that it imports. An installed module gives nothing."""
-    found: dict[str, ModuleSource] = {}
+    sources: dict[str, ModuleSource] = {}
     folders = [*sys.path, str(Path.cwd())]  # the working directory counts, as with python -m
     importlib.invalidate_caches()
     if place.endswith(".py"):
-        given = Path(user_paths.resolved(place, field="mechanism"))
-        file = given.resolve()
-        found[_SCRIPT] = ModuleSource(_SCRIPT, str(file), given.read_bytes())
+        path = Path(user_paths.resolved(place, field="mechanism"))
+        file = path.resolve()
+        sources[_SCRIPT] = ModuleSource(_SCRIPT, str(file), path.read_bytes())
         folders.insert(0, str(file.parent))
-    waiting = list(_imports(found[_SCRIPT])) if found else [place]
+    waiting = list(_imports(sources[_SCRIPT])) if sources else [place]
     while waiting:
-        name, within = "", folders
+        name = ""
+        within = folders
         for part in waiting.pop().split("."):
             name = f"{name}.{part}" if name else part
-            if name not in found:
+            if name not in sources:
                 if (source := _source(name, within)) is None:
                     break
-                found[name] = source
+                sources[name] = source
                 waiting += _imports(source)
-            within = list(found[name].folders or ())
-    first = found.pop(_SCRIPT if place.endswith(".py") else place, None)
-    return () if first is None else (first, *sorted(found.values()))
+            within = list(sources[name].folders or ())
+    first = sources.pop(_SCRIPT if place.endswith(".py") else place, None)
+    return () if first is None else (first, *sorted(sources.values()))
 
 
 def digest(sources: Sequence[ModuleSource]) -> str:
     """Returns the SHA-256 of the texts, which for a single file is that of the file."""
-    others = (f"\0{one.name}\0".encode() + one.text for one in sources[1:])
+    others = (f"\0{source.name}\0".encode() + source.text for source in sources[1:])
     return hashlib.sha256(b"".join([sources[0].text, *others])).hexdigest()
 
 
@@ -80,7 +83,8 @@ def data_digest(sources: Sequence[ModuleSource]) -> str:
     """Returns a digest of the files whose names are in the texts, which the mechanism may read; empty if none."""
     digests = []
     for source in sources:
-        texts = {one.value for one in _nodes(source) if isinstance(one, ast.Constant) and isinstance(one.value, str)}
+        constants = (node.value for node in _nodes(source) if isinstance(node, ast.Constant))
+        texts = {value for value in constants if isinstance(value, str)}
         for path in (folder / text for text in sorted(texts) for folder in (Path(), Path(source.file).parent)):
             with suppress(OSError, ValueError):  # a long sentence is no name
                 if path.is_file():
@@ -104,7 +108,8 @@ class _Importer:
 
     def __init__(self, package: str, sources: Sequence[ModuleSource]) -> None:
         self.package = package
-        self._sources = {f"{package}.{one.name}": one for one in sources} | {package: ModuleSource("", "", b"", ())}
+        self._sources = {f"{package}.{source.name}": source for source in sources}
+        self._sources[package] = ModuleSource("", "", b"", ())
 
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
         if (source := self._sources.get(name)) is None:

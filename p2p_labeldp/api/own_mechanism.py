@@ -63,7 +63,8 @@ class Code:
         if isinstance(given, Code):
             return given
         if not isinstance(given, str):
-            maker, text = given if hasattr(given, "__name__") else type(given), ""
+            maker = given if hasattr(given, "__name__") else type(given)
+            text = ""
             with suppress(OSError, TypeError):
                 text = inspect.getsource(maker)
             return cls(given=given, name=maker.__name__, text=text.encode())
@@ -90,12 +91,12 @@ class Code:
             return self.given
         place = self.given.rpartition(":")[0]
         with _explaining(f"{place} can't be imported"):
-            found = getattr(_module(place, self.sources, self.data), self.name, None)
-        if found is None:
+            member = getattr(_module(place, self.sources, self.data), self.name, None)
+        if member is None:
             raise ConfigurationError(
                 f"{place} does not define {self.name}; check the name after the colon", field=FIELD
             )
-        return found
+        return member
 
     @property
     def releases(self) -> bool:
@@ -130,7 +131,8 @@ class _Claimed:
     """
 
     def __init__(self, code: Code, *, num_classes: int, epsilon: float) -> None:
-        self.code, self.num_classes = code, num_classes
+        self.code = code
+        self.num_classes = num_classes
         self.own = own = code.made(num_classes=num_classes, epsilon=epsilon)
         with blaming(code):
             if (classes := getattr(own, "num_classes", num_classes)) != num_classes:

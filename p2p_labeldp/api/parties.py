@@ -114,13 +114,13 @@ def label_space_of(classes: Sequence[Any]) -> LabelSpace:
 
 def numbers(features: Any, *, dimensions: int) -> npt.NDArray[np.float64]:
     """Returns one row or a table of features as an array with so many ``dimensions``."""
-    found = feature_matrix(features, None)
-    if found.ndim != dimensions or not found.size:
+    matrix = feature_matrix(features, None)
+    if matrix.ndim != dimensions or not matrix.size:
         needed = "(d,)" if dimensions == 1 else "(n, d)"
-        raise ConfigurationError(f"shape {found.shape} given; {needed} is needed", field="features")
+        raise ConfigurationError(f"shape {matrix.shape} given; {needed} is needed", field="features")
     if hasattr(features, "columns") or hasattr(features, "keys"):  # a frame, or one of its rows
-        array_warnings.warn(array_warnings.about_index(features.columns if found.ndim == 2 else features.keys()))
-    return found
+        array_warnings.warn(array_warnings.about_index(features.columns if matrix.ndim == 2 else features.keys()))
+    return matrix
 
 
 def place_of(listen: str) -> tuple[str, int]:

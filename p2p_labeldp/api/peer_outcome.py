@@ -124,16 +124,17 @@ class Course:
 
     async def of_labels(self, policy: Policy, *, spent: bool) -> PeerOutcome:
         """Returns the outcome of a round of labels, or of a visit to one."""
-        ended_at, stated = datetime.fromtimestamp(time.time(), UTC), {}
+        ended_at = datetime.fromtimestamp(time.time(), UTC)
+        stated = {}
         if (accepted := self.guarantee) is not None:
             held = peer_guarantee.of_event(accepted, await asyncio.to_thread(deployed_peers.epsilon_of, accepted))
             stated = _fields_of(held, policy) | {"by_letter": accepted.by_letter}
-        found = self.outcome(spent=spent, **stated)
+        outcome = self.outcome(spent=spent, **stated)
         if self.away is None:
-            return found
+            return outcome
         return_by = ended_at + timedelta(seconds=self.away.seconds)
         over_by = None if self.away.over_by is None else in_utc(self.away.over_by)
-        return replace(found, return_by=return_by, over_by=over_by, cause=_with_arguments(self.away.cause))
+        return replace(outcome, return_by=return_by, over_by=over_by, cause=_with_arguments(self.away.cause))
 
     def of_updates(self, runs: list[OpenedFederation], *, spent: float) -> PeerOutcome:
         """Returns the outcome of private updates. ``runs`` has the run, if the peer has accepted it."""

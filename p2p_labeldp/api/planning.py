@@ -87,7 +87,7 @@ def plan(
         0.023421
     """
     rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
-    found = targets.plan(
+    planned = targets.plan(
         cluster_size=cluster_size,
         target_epsilon=epsilon,
         delta=delta,
@@ -100,4 +100,4 @@ def plan(
     )
     if not colluders:
         warn_of_unused("without colluders; give their number", colluder_epsilon=colluder_epsilon)
-    return PlanResult(**asdict(found))
+    return PlanResult(**asdict(planned))

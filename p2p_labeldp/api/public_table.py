@@ -72,12 +72,12 @@ def _of_frame(frame: Any, label_space: LabelSpace) -> PublicTable:
         raise ConfigurationError(_NO_ROWS, field=_FIELD)
     choices = Choices(decimal=".", read=category_options(frame))
     with renaming_field({FIELD: _FIELD, READ: _FIELD}):
-        seen = look_at(rows_of(frame), label=None, choices=choices)
-        rows, reading = public_round.features_seen(seen, choices, classes=label_space.classes)
+        inspection = look_at(rows_of(frame), label=None, choices=choices)
+        rows, reading = public_round.features_seen(inspection, choices, classes=label_space.classes)
     return PublicTable(
         rows=rows,
         reading=reading,
-        warnings=left_out_warnings(seen.findings),
+        warnings=left_out_warnings(inspection.findings),
         privacy_warnings=public_round.label_warnings(reading),
     )
 

@@ -191,13 +191,13 @@ def release_labels(
     if not isinstance(accountant, Accountant | None):
         raise ConfigurationError(f"{reprlib.repr(accountant)} given; an Accountant is needed", field="accountant")
     rule = _rule_of_flips(kind.key, rule, tolerated_loss)
-    values, labels = _indexed(y, classes)
+    values, labels = _index_labels(y, classes)
     seed = seed_of(random_state, "random_state")
     if groups is None:
-        least = min(check_count(minimum_size, "minimum_size"), labels.size)
+        size_floor = min(check_count(minimum_size, "minimum_size"), labels.size)
         if clusters is None:
-            clusters = count_for(labels.size, least, len(values), kind=kind.key, target_epsilon=epsilon)
-        cluster = _clustered(_features(X, labels.size), clusters, least, seed)
+            clusters = count_for(labels.size, size_floor, len(values), kind=kind.key, target_epsilon=epsilon)
+        cluster = _assign_clusters(_features(X, labels.size), clusters, size_floor, seed)
     else:
         cluster = _one_each("groups", _distinct(groups, "groups")[1], labels.size)
         warn_of_unused(
@@ -212,7 +212,8 @@ def release_labels(
     array_warnings.warn(array_warnings.about_features(X, labels, repeats=peers is None))
     array_warnings.warn(array_warnings.about_order(labels))
     account = Accountant() if accountant is None else accountant
-    sizes, delta = np.bincount(cluster).tolist(), 0.0
+    sizes = np.bincount(cluster).tolist()
+    delta = 0.0
     release: LabelRounds | PureRelease | MaskedSums | None
     if rule is not None:
         planned = as_roster(rule, len(values))
@@ -234,7 +235,8 @@ def release_labels(
             )
         account.record(release, peers=peers, seeded=seed is not None)
         released = central_release.play(chosen, labels, cluster, seed=seed, features=features).labels
-        flips, delta = [getattr(chosen, "flip_probability", np.nan)] * len(sizes), views[0].delta
+        flips = [getattr(chosen, "flip_probability", np.nan)] * len(sizes)
+        delta = views[0].delta
     return ReleasedLabels(
         X=X,
         y=values[released],
@@ -264,19 +266,20 @@ def _rule_of_flips(mechanism: str, rule: str | None, tolerated_loss: float) -> R
 
 def _distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], Ids]:
     """Returns the different values in ascending order, and the index of each given value among them."""
-    given = np.asarray(values)
-    if given.ndim != 1 or not given.size:
-        raise ConfigurationError(f"shape {given.shape} given; a list of values, (n,), is needed", field=name)
+    array = np.asarray(values)
+    if array.ndim != 1 or not array.size:
+        raise ConfigurationError(f"shape {array.shape} given; a list of values, (n,), is needed", field=name)
     # The NA of pandas cannot be compared.
-    if (given.dtype == object and any(one is None or str(one) == "<NA>" for one in given)) or (given != given).any():
+    has_missing_object = array.dtype == object and any(value is None or str(value) == "<NA>" for value in array)
+    if has_missing_object or (array != array).any():
         raise ConfigurationError("a value is missing; leave out the rows without one", field=name)
     try:
-        return np.unique(given, return_inverse=True)
+        return np.unique(array, return_inverse=True)
     except TypeError as exc:
         raise ConfigurationError("numbers and texts are mixed; make all values numbers or texts", field=name) from exc
 
 
-def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArray[Any], Ids]:
+def _index_labels(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArray[Any], Ids]:
     """Returns the label space in the dtype of ``y``, and each row's index into it."""
     present, labels = _distinct(y, "y")
     if classes is None:
@@ -289,7 +292,7 @@ def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArr
     else:
         values = _distinct(list(classes) if isinstance(classes, Iterable) else classes, "classes")[0]
         known = values.tolist()
-        unknown = [one for one in present.tolist() if one not in known]
+        unknown = [value for value in present.tolist() if value not in known]
         if unknown:
             raise ConfigurationError(f"{unknown[0]!r} is in y but not in classes; add it", field="classes")
         with suppress(ValueError):  # a further class that the dtype of y cannot hold
@@ -317,10 +320,11 @@ def _features(X: Any, rows: int) -> Floats:
     return features
 
 
-def _clustered(features: Floats, count: int, least: int, seed: int | None) -> Ids:
-    """Clusters the features and returns each row's cluster. Clusters with fewer than ``least`` rows are merged."""
+def _assign_clusters(features: Floats, count: int, minimum_size: int, seed: int | None) -> Ids:
+    """Clusters the features and returns each row's cluster. Clusters with too few rows are merged."""
+    clustering_seed = PUBLIC_SEED if seed is None else seed
     with renaming_field({"clusters.count": "clusters", "features": "X"}):
-        fitted = clustering.fit(features, count=count, minimum_size=least, seed=PUBLIC_SEED if seed is None else seed)
+        fitted = clustering.fit(features, count=count, minimum_size=minimum_size, seed=clustering_seed)
     return fitted.assign(features)
 
 

@@ -49,9 +49,10 @@ from p2p_labeldp.wording import counted
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _TOLERATED_LOSS = DefaultShare(default_loss.IF_ALL_STAY)
-_EPSILON, TEST_SIZE = DefaultShare(1.0), DefaultShare(0.2)
+_EPSILON = DefaultShare(1.0)
+TEST_SIZE = DefaultShare(0.2)
 _TEXT = cast("Predictions", DefaultText("text"))
-_OTHER_TYPE = (
+_TEXT_WARNING = (
     "predict returns the classes as texts, such as {!r}, which never equal the values of y; call simulate with"
     " labels='as given' to get the type of y, or with labels='text' to keep texts without this warning"
 )
@@ -96,17 +97,17 @@ class Simulated(Tabular):
     @property
     def epsilon(self) -> float:
         """Epsilon against the learner alone, in the worst cluster."""
-        return self._view("learner").epsilon
+        return self._guarantee_against("learner").epsilon
 
     @property
     def delta(self) -> float:
         """Delta of the guarantee against the learner alone. For resampling, 1/s^2 for the smallest cluster size s."""
-        return self._view("learner").delta
+        return self._guarantee_against("learner").delta
 
     @property
     def local_epsilon(self) -> float:
         """Epsilon against the learner with all other members, in the worst cluster."""
-        return self._view("learner+all").epsilon
+        return self._guarantee_against("learner+all").epsilon
 
     @property
     def classes_(self) -> npt.NDArray[Any]:
@@ -130,10 +131,10 @@ class Simulated(Tabular):
         Raises:
             ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.
         """
-        found: npt.NDArray[Any] = self.classes_[self._predicted(X)]
+        predictions: npt.NDArray[Any] = self.classes_[self._predict_indices(X)]
         if getattr(self, "_warns_of_texts", False):  # a result that an earlier version pickled lacks it
-            array_warnings.warn([_OTHER_TYPE.format(self.label_space.classes[-1])], UserWarning)
-        return found
+            array_warnings.warn([_TEXT_WARNING.format(self.label_space.classes[-1])], UserWarning)
+        return predictions
 
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns a score for each class, shape (m, K), ordered as ``classes_``. ``X`` is read as by ``predict``.
@@ -145,58 +146,71 @@ class Simulated(Tabular):
         Raises:
             ConfigurationError: As for ``predict``, or the chosen model gives no probabilities.
         """
-        if not hasattr(self._fitted(), "predict_proba"):
+        model = self._require_model()
+        if not hasattr(model, "predict_proba"):
             raise ConfigurationError(
                 "it gives no probabilities; use another, such as logistic_regression", field="model"
             )
-        known = self.model.predict_proba(feature_matrix(X, self.reading))
-        scores = np.zeros((len(known), len(self.label_space)))
+        model_scores = model.predict_proba(feature_matrix(X, self.reading))
+        scores = np.zeros((len(model_scores), len(self.label_space)))
         # A model knows only the classes that were reported, but a risk model always scores both.
-        scores[:, slice(None) if known.shape == scores.shape else self.model.classes_.astype(np.int64)] = known
+        if model_scores.shape == scores.shape:
+            scores[:] = model_scores
+        else:
+            scores[:, model.classes_.astype(np.int64)] = model_scores
         return scores
 
     def score(self, X: Any, y: npt.ArrayLike) -> float:
         """Share of rows that are predicted correctly. Numbers are compared by value: 1, 1.0 and "1" are one class."""
-        index = {_spelling(name): i for i, name in enumerate(self.label_space.classes)}
-        true = [index.get(_spelling(value), -1) for value in np.asarray(y, dtype=object).ravel().tolist()]
-        predicted = self._predicted(X)
-        if len(true) != len(predicted):
-            raise ConfigurationError(f"{len(true)} labels given for {len(predicted)} rows", field="y")
-        return float(np.mean(np.array(true) == predicted))
+        index_of_class = {_normalise_label(name): index for index, name in enumerate(self.label_space.classes)}
+        labels = np.asarray(y, dtype=object).ravel().tolist()
+        true_indices = [index_of_class.get(_normalise_label(label), -1) for label in labels]
+        predicted_indices = self._predict_indices(X)
+        if len(true_indices) != len(predicted_indices):
+            raise ConfigurationError(f"{len(true_indices)} labels given for {len(predicted_indices)} rows", field="y")
+        return float(np.mean(np.array(true_indices) == predicted_indices))
 
-    def _fitted(self) -> Any:
+    def _require_model(self) -> Any:
         if self.model is None:
             raise ConfigurationError("no peer reported, so there is no model", field="model")
         return self.model
 
-    def _predicted(self, X: Any) -> npt.NDArray[np.int64]:
-        return np.asarray(self._fitted().predict(feature_matrix(X, self.reading)), dtype=np.int64)
+    def _predict_indices(self, X: Any) -> npt.NDArray[np.int64]:
+        model = self._require_model()
+        features = feature_matrix(X, self.reading)
+        return np.asarray(model.predict(features), dtype=np.int64)
 
     def _rows(self) -> list[dict[str, Any]]:
         return [msgspec.structs.asdict(cluster) for cluster in self.result.clusters]
 
     def __repr__(self) -> str:
-        reported, sizes = self.result.outcomes.get("reported", 0), [cluster.size for cluster in self.result.clusters]
-        text = f"{reported} of {self.result.peers} peers reported"
-        if self.result.views:
+        result = self.result
+        reported = result.outcomes.get("reported", 0)
+        text = f"{reported} of {result.peers} peers reported"
+        if result.views:
+            sizes = [cluster.size for cluster in result.clusters]
             text += (
                 f", in {counted(len(sizes), 'cluster')} of {min(sizes)} to {max(sizes)}\n"
-                f"epsilon {places_up(self.epsilon)} at"
-                f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
+                f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner,"
+                f" {places_up(self.local_epsilon)} with all members"
             )
-        if (learner := self.result.learner) is not None:
-            text += f"; trained with the method {learner.method}"
-        if (claims := privacy_answer.decided(self.result)).rule is not None:
-            text += " ".join([f"\n{claims.rule}", *claims.caveats])
+        if result.learner is not None:
+            text += f"; trained with the method {result.learner.method}"
+
+        lines = [text]
+        claims = privacy_answer.decided(result)
+        if claims.rule is not None:
+            lines.append(" ".join([f"{claims.rule}", *claims.caveats]))
         if claims.about_masks:
-            text += "\n" + " ".join(map(for_python, claims.about_masks))
-        if self.result.claim:
-            text += f"\nEpsilon is {self.result.claim}."
-        if self.result.seed is not None:
-            text += "\nNo privacy: the random values come from a known seed."
-        return "\n".join(
-            [text, *summary.shares(self.result), *losses.lines(self.result), *summary.unconverged(self.result)]
-        )
+            lines.append(" ".join(map(for_python, claims.about_masks)))
+        if result.claim:
+            lines.append(f"Epsilon is {result.claim}.")
+        if result.seed is not None:
+            lines.append("No privacy: the random values come from a known seed.")
+        lines += summary.shares(result)
+        lines += losses.lines(result)
+        lines += summary.unconverged(result)
+        return "\n".join(lines)
 
     def _summary(self) -> str:
         from p2p_labeldp.reports.terminal import result_table  # it imports rich
@@ -207,7 +221,7 @@ class Simulated(Tabular):
         blocks = (verdict, result_table.accuracy_lines(self.result), [repr(self)])
         return "\n\n".join("\n".join(lines) for lines in blocks if lines)
 
-    def _view(self, name: str) -> ViewResult:
+    def _guarantee_against(self, name: str) -> ViewResult:
         for view in self.result.views:
             if view.view == name:
                 return view
@@ -290,10 +304,10 @@ def simulate(
     if labels not in ("text", "as given"):
         raise ConfigurationError(f"{labels!r} given; it must be 'text' or 'as given'", field="labels")
     experiment.check_engine(engine)
-    number = seed_of(seed)
-    for key in settings or {}:
-        if key in ARGUMENTS or key.startswith("conditions.") or (key == "learner.method" and method is not None):
-            raise ConfigurationError(f"{key} given, but the other arguments decide it; leave it out", field="settings")
+    run_seed = seed_of(seed)
+    _refuse_duplicate_settings(settings or {}, method)
+
+    # Build the configuration from the data and the arguments.
     overrides = overrides_beside(X, settings)
     base, table = chosen_data(X, y, data, classes, overrides)
     if y is None and labels == "as given":
@@ -302,7 +316,8 @@ def simulate(
     if conditions is not None:
         base = msgspec.structs.replace(base, conditions=conditions_of(conditions))
     if adversary is not None:
-        base = msgspec.structs.replace(base, exchange=msgspec.structs.replace(base.exchange, adversary=adversary))
+        exchange = msgspec.structs.replace(base.exchange, adversary=adversary)
+        base = msgspec.structs.replace(base, exchange=exchange)
     base = experiment.with_kind(base, kind)
     config = with_settings(
         base,
@@ -314,49 +329,60 @@ def simulate(
         test_size=test_size,
         model=model,
         method=method,
-        seed=number,
+        seed=run_seed,
         engine=engine,
     )
-    faults = {f"conditions.{name}": getattr(config.conditions, name) for name in conditions or {}}
+
+    # Check the arguments and the table before anything runs.
+    condition_settings = {f"conditions.{name}": getattr(config.conditions, name) for name in conditions or {}}
+    all_overrides = [*overrides, *overrides_of(condition_settings)]
     arguments = {"epsilon": epsilon, "tolerated_loss": tolerated_loss, "test_size": test_size}
-    check_given(config, Use("run", engine=engine), data, [*overrides, *overrides_of(faults)], **arguments)
-    own = table or experiment.own_table(config)
-    array_warnings.warn_of_table(own, names=False)
-    done = experiment.run(config, engine=engine, seed=number, table=table, kind=kind, warn=False)
-    label_space = experiment.split_of(config, seed=number, table=table).label_space
-    in_python = {note: for_python(note) for note in (own.worded_notes if own else ())}
-    notes = [in_python.get(note, note) for note in done.result.notes]
+    check_given(config, Use("run", engine=engine), data, all_overrides, **arguments)
+    user_table = table or experiment.own_table(config)
+    array_warnings.warn_of_table(user_table, names=False)
+
+    run = experiment.run(config, engine=engine, seed=run_seed, table=table, kind=kind, warn=False)
+
+    label_space = experiment.split_of(config, seed=run_seed, table=table).label_space
+    table_notes = user_table.worded_notes if user_table else ()
+    python_wording = {note: for_python(note) for note in table_notes}
+    notes = [python_wording.get(note, note) for note in run.result.notes]
+    class_values = None
+    if labels != "text" and y is not None:
+        class_values = _class_values(label_space, y, classes)
     return Simulated(
-        result=msgspec.structs.replace(done.result, notes=notes, plain_notes=None),
-        noisy=done.noisy,
-        model=done.model,
+        result=msgspec.structs.replace(run.result, notes=notes, plain_notes=None),
+        noisy=run.noisy,
+        model=run.model,
         label_space=label_space,
-        values=None if labels == "text" or y is None else _values(label_space, y, classes),
+        values=class_values,
         reading=None if table is None else table.reading,
-        accountant=account_of(done, kind, seeded=number is not None),
+        accountant=account_of(run, kind, seeded=run_seed is not None),
         _warns_of_texts=labels is _TEXT and y is not None and not _has_texts(y),
     )
 
 
+def _refuse_duplicate_settings(settings: Mapping[str, Any], method: LearnerMethod | None) -> None:
+    """Refuses a key of ``settings`` that another argument of ``simulate`` decides."""
+    for key in settings:
+        has_argument = key in ARGUMENTS or key.startswith("conditions.")
+        repeats_method = key == "learner.method" and method is not None
+        if has_argument or repeats_method:
+            raise ConfigurationError(f"{key} given, but the other arguments decide it; leave it out", field="settings")
+
+
 def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant | None:
     """Returns the privacy cost of a run; None if it released the true labels."""
-    accountant, features = Accountant(), run.noisy.features.shape[1]
+    accountant = Accountant()
+    feature_count = run.noisy.features.shape[1]
     if run.mechanism is not None and run.result.views:
-        entry = central_mechanisms.ledger_entry(kind, run.mechanism, run.result.views, features=features)
+        entry = central_mechanisms.ledger_entry(kind, run.mechanism, run.result.views, features=feature_count)
         if entry is None:
             return None  # an empty account would state an epsilon of 0
         accountant.record(entry, seeded=seeded)
     elif run.basis.rosters:
-        permuted = run.config.exchange.kind == PERMUTE
-        clusters = {
-            Members(
-                size=roster.size,
-                flip_probability=roster.flip_probability,
-                holding_minimum=None if permuted or _all_answer(roster) else roster.holding_minimum,
-                adversary=roster.adversary,
-            )
-            for roster in run.basis.rosters
-        }
+        is_permuted = run.config.exchange.kind == PERMUTE
+        clusters = {_members_of(roster, is_permuted=is_permuted) for roster in run.basis.rosters}
         release = LabelRounds(
             clusters=distinct_clusters(clusters),
             num_classes=run.basis.num_classes,
@@ -367,7 +393,18 @@ def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant |
     return accountant
 
 
-def _all_answer(roster: CollectedRoster) -> bool:
+def _members_of(roster: CollectedRoster, *, is_permuted: bool) -> Members:
+    """Describes a roster for the accountant."""
+    ignores_losses = is_permuted or _is_full_cluster(roster)
+    return Members(
+        size=roster.size,
+        flip_probability=roster.flip_probability,
+        holding_minimum=None if ignores_losses else roster.holding_minimum,
+        adversary=roster.adversary,
+    )
+
+
+def _is_full_cluster(roster: CollectedRoster) -> bool:
     """Returns whether the exact calculation of a full cluster applies. It does not know the stand-ins of a pool."""
     return roster.holding_minimum == roster.size and roster.adversary is None
 
@@ -376,17 +413,18 @@ def _has_texts(y: npt.ArrayLike) -> bool:
     return any(isinstance(value, str) for value in np.asarray(y, dtype=object).ravel())
 
 
-def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
+def _class_values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
     """Returns the value of each class as it occurs in ``y``, or as in ``classes`` if ``y`` lacks that class."""
-    given = np.asarray(y).ravel()  # it can be a column, such as table[['ill']]
-    known = {
-        _spelling(value): value for value in [*(label_space.classes if classes is None else classes), *given.tolist()]
-    }
-    values = np.array([known[_spelling(name)] for name in label_space.classes])
-    return values.astype(given.dtype) if values.dtype.kind == given.dtype.kind else values
+    labels = np.asarray(y).ravel()  # it can be a column, such as table[['ill']]
+    declared_classes = label_space.classes if classes is None else classes
+    value_by_spelling = {_normalise_label(value): value for value in [*declared_classes, *labels.tolist()]}
+    values = np.array([value_by_spelling[_normalise_label(name)] for name in label_space.classes])
+    if values.dtype.kind == labels.dtype.kind:
+        return values.astype(labels.dtype)
+    return values
 
 
-def _spelling(value: object) -> str:
+def _normalise_label(value: object) -> str:
     """Normalises a label for comparison, so that 1 equals 1.0 and Yes equals yes."""
     text = folded(str(value))
     try:

@@ -170,7 +170,8 @@ async def take_part(
         reported True 1.0
     """
     with naming_arguments():
-        label_space, row = label_space_of(classes), _row_of(features, keep)
+        label_space = label_space_of(classes)
+        row = _row_of(features, keep)
         example = Example(features=row.numbers, label=_index_of(label, classes), label_id=label_id)
         if label_budget is not None:
             check_number(label_budget, "label_budget", above=0)
@@ -249,7 +250,8 @@ class _Call:
 
     async def run(self, peer: PeerSetup | PollingPeer) -> Course:
         """Runs the peer until it has an outcome."""
-        course, stopped = Course(), asyncio.Event()
+        course = Course()
+        stopped = asyncio.Event()
 
         def tell(event: Event) -> None:
             course(event)
@@ -312,7 +314,7 @@ async def _send_updates(call: _Call, policy: Policy, *, once: bool, leave: bool,
 
 
 def _index_of(label: object, classes: Sequence[Any]) -> int:
-    same = [str(one) == str(label) or (plain(one) == plain(label)) is True for one in classes]
+    same = [str(name) == str(label) or (plain(name) == plain(label)) is True for name in classes]
     if True not in same:  # the message never has the label
         raise ConfigurationError(f"it must be one of {', '.join(map(str, classes))}", field="label")
     return same.index(True)

@@ -17,7 +17,7 @@ import numpy as np
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.comparing.methods import DP_SGD, MAJORITY, logits
 from p2p_labeldp.api.measuring.cluster_audit import silent
-from p2p_labeldp.api.measuring.one_size import MeasureSettings, Playing, _cluster_audit, _tested
+from p2p_labeldp.api.measuring.one_size import MeasureSettings, Playing, _cluster_audit, _code_to_audit
 from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.cli.options.data_source import Subject, TableOptions
 from p2p_labeldp.config import Config, load
@@ -93,7 +93,7 @@ def audited_at(*, size: int, flip: float, question: MeasureSettings, playing: Pl
     """Measures a lower bound on epsilon at delta = 1/``size``^2, for the engine or mechanism of ``question``."""
     audit = dataclasses.replace(_cluster_audit(question, size, silent), steps=0)
     with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
-        return audit.of_resampling(_tested(question, size, flip, playing), flip)[0]
+        return audit.of_resampling(_code_to_audit(question, size, flip, playing), flip)[0]
 
 
 def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:

@@ -50,14 +50,18 @@ def paired(
     resampled: Sequence[float], flipped: Sequence[float], *, metric: str, held_out: int, trained_on: int
 ) -> PairedDifference:
     """Returns the difference of two mechanisms' scores, which are given in the same order of trials."""
-    differences = tuple(one - other for one, other in zip(resampled, flipped, strict=True))
-    mean, low, high = fmean(differences), -1.0, 1.0
-    summary = f"{'AUC' if metric == 'auc' else 'Accuracy'} of resampling minus that of flipping alone: {mean:+.3f}"
+    differences = tuple(score - baseline for score, baseline in zip(resampled, flipped, strict=True))
+    mean = fmean(differences)
+    low = -1.0
+    high = 1.0
+    metric_name = "AUC" if metric == "auc" else "Accuracy"
+    summary = f"{metric_name} of resampling minus that of flipping alone: {mean:+.3f}"
     if max(differences) - min(differences) < _EQUAL:
         summary += ".\nNo two trials gave different values, so the noise is unknown and neither is shown to be better."
     else:
         half = half_width(differences, held_out=held_out, trained_on=trained_on)
-        low, high = max(low, mean - half), min(high, mean + half)
+        low = max(low, mean - half)
+        high = min(high, mean + half)
         summary += (
             f" ({CONFIDENCE:.0%} interval {low:+.3f} to {high:+.3f}).\n{_conclusion(low, high)}\n"
             "The interval is a cautious approximation for the mean on tables like this one, not for a single run."

@@ -17,8 +17,10 @@ from p2p_labeldp.learning import dp_sgd
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms.kinds import Kind
 
-STEPS, CLIP, LEARNING_RATE = 20, 1.0, 1.0
-"""Settings of DP-SGD. Each step uses all rows: with a few hundred rows, batches cost more noise than they save."""
+# Settings of DP-SGD. Each step uses all rows: with a few hundred rows, batches cost more noise than they save.
+STEPS = 20
+CLIP = 1.0
+LEARNING_RATE = 1.0
 ONE_ROW = "differ in one row, its features included"
 
 DP_SGD = Kind(
@@ -69,7 +71,8 @@ def logits(chosen: DPSGD, split: Split, rng: np.random.Generator) -> npt.NDArray
     The features are standardised with the mean and standard deviation of the held-out rows. With those of the training
     rows, one row would change all others, and clipping would not bound its effect.
     """
-    mean, deviation = split.test_features.mean(axis=0), split.test_features.std(axis=0)
+    mean = split.test_features.mean(axis=0)
+    deviation = split.test_features.std(axis=0)
     deviation = np.where(deviation > 0, deviation, 1.0)
     weights = chosen.fit(
         (split.train_features - mean) / deviation, split.train_labels, num_classes=len(split.label_space), rng=rng

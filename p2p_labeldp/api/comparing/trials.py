@@ -34,7 +34,8 @@ from p2p_labeldp.reports import explanations
 from p2p_labeldp.results import central_mechanisms, risk_figures, round_guarantees
 from p2p_labeldp.results.result import ClusterResult
 
-TRIALS, MOST_TRIALS = 10, 1000
+TRIALS = 10
+MOST_TRIALS = 1000
 _TRAINER = 1
 """Index of DP-SGD's generator in the curator's random stream, so that it shares no values with other mechanisms."""
 
@@ -116,16 +117,16 @@ def compare(
     for trial in tasks.results(partial(_trial, data, own), range(trials), dask=dask, ordered=True):
         done.append(trial)
         on_trial(len(done))
-    delta = methods.central_delta(max(one.scores[kinds.RESAMPLING].delta for one in done), trial.trained_on)
-    train = partial(_trained, data, methods.trainer(epsilon=epsilon, delta=delta), delta)
+    delta = methods.central_delta(max(finished.scores[kinds.RESAMPLING].delta for finished in done), trial.trained_on)
+    train = partial(_score_dp_sgd, data, methods.trainer(epsilon=epsilon, delta=delta), delta)
     for number, score in enumerate(tasks.results(train, range(trials), dask=dask, ordered=True)):
         done[number].scores[methods.DP_SGD.key] = score
-    refusals = {key: reason for one in done for key, reason in one.refusals.items()}
-    sizes = [size for one in done for size in one.sizes]
-    rows = sorted([*own, *kinds.table().values(), methods.DP_SGD, methods.MAJORITY], key=lambda one: one.order)
+    refusals = {key: reason for finished in done for key, reason in finished.refusals.items()}
+    sizes = [size for finished in done for size in finished.sizes]
+    rows = sorted([*own, *kinds.table().values(), methods.DP_SGD, methods.MAJORITY], key=lambda kind: kind.order)
     return Comparison(
-        rows=tuple(_row(one, done) for one in rows if one.key not in refusals),
-        left_out=tuple(f"{one.name}: {refusals[one.key]}" for one in rows if one.key in refusals),
+        rows=tuple(_row(kind, done) for kind in rows if kind.key not in refusals),
+        left_out=tuple(f"{kind.name}: {refusals[kind.key]}" for kind in rows if kind.key in refusals),
         epsilon=epsilon,
         trained_on=trial.trained_on,
         held_out=trial.held_out,
@@ -154,7 +155,8 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
     """Runs one trial of all mechanisms except DP-SGD, whose delta depends on the clusters of all trials."""
     trial = experiment.prepare(data.config, engine="population", **data.of_trial(number))
     require_held_out(split := trial.split, by="a comparison")
-    classes, sizes = len(split.label_space), trial.sizes.tolist()
+    classes = len(split.label_space)
+    sizes = trial.sizes.tolist()
     result = run_round.play(trial, run_round.NoProgress())
     guarantees = round_guarantees.of_clusters(result.rosters, trial.config, classes)
     majority_accuracy = majority(split.train_labels, split.test_labels, label_space=split.label_space)
@@ -165,7 +167,8 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
     }
     refusals = {}
     alternatives: dict[str, list[_Score]] = {}
-    for kind in [one for one in (*own, *kinds.table().values()) if one.key not in scores]:
+    remaining_kinds = [kind for kind in (*own, *kinds.table().values()) if kind.key not in scores]
+    for kind in remaining_kinds:
         try:
             mechanism = central_mechanisms.created(kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes))
             released = dataclasses.replace(trial, kind=kind, mechanism=mechanism)
@@ -185,7 +188,8 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
         for method in _other_methods(trial, kind):
             score = _score(trial, partial(training.fit, training.with_method(released, method), noisy), guarantees)
             alternatives[kind.key].append(score._replace(converged=score.converged and in_round.converged))
-    trained_on, held_out = len(split.train_labels), len(split.test_labels)
+    trained_on = len(split.train_labels)
+    held_out = len(split.test_labels)
     return _Trial(scores, alternatives, refusals, sizes, trained_on, held_out, split.label_space.classes)
 
 
@@ -197,7 +201,7 @@ def _other_methods(trial: PreparedRun, kind: Kind) -> list[LearnerMethod]:
     return ["means", "risk"] if kind.key == uniform_rr.KIND.key else ["means"]
 
 
-def _trained(data: _Data, trainer: DPSGD, delta: float, number: int) -> _Score:
+def _score_dp_sgd(data: _Data, trainer: DPSGD, delta: float, number: int) -> _Score:
     """Runs one trial of DP-SGD. The data are read again, because those of all trials may not fit into memory."""
     options = data.of_trial(number)
     split = experiment.split_of(data.config, **options)
@@ -220,7 +224,8 @@ def _score(prepared: PreparedRun, fit: Callable[[], Any], guarantees: Sequence[C
             "smaller minimum",
             field="policy.minimum_size",
         )
-    split, auc = prepared.split, None
+    split = prepared.split
+    auc = None
     if _has_auc(split):
         auc = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
     accuracy = training.held_out_accuracy(prepared, model)
@@ -230,14 +235,14 @@ def _score(prepared: PreparedRun, fit: Callable[[], Any], guarantees: Sequence[C
 def _worst(guarantees: Sequence[ClusterResult | _Score]) -> dict[str, Any]:
     """Returns the largest ``epsilon``, ``delta`` and ``local_epsilon``; nothing if there are no guarantees."""
     names = ("epsilon", "delta", "local_epsilon") if guarantees else ()
-    return {name: max(getattr(one, name) for one in guarantees) for name in names}
+    return {name: max(getattr(guarantee, name) for guarantee in guarantees) for name in names}
 
 
 def _trainer_rng(seed: int | None) -> np.random.Generator:
     if seed is None:
         return np.random.default_rng(randomness.curator(None).getrandbits(256))
-    found: np.random.Generator = randomness.numpy_generator(seed, Stream.CURATOR, _TRAINER)
-    return found
+    rng: np.random.Generator = randomness.numpy_generator(seed, Stream.CURATOR, _TRAINER)
+    return rng
 
 
 def _best_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
@@ -248,21 +253,22 @@ def _best_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
     """
     usual = [trial.scores[kind.key] for trial in trials]
     by_method = zip(*(trial.alternatives.get(kind.key, []) for trial in trials), strict=True)
-    return max([usual, *map(list, by_method)], key=lambda scores: fmean(one.accuracy for one in scores))
+    return max([usual, *map(list, by_method)], key=lambda scores: fmean(score.accuracy for score in scores))
 
 
 def _against_flipping(trials: Sequence[_Trial]) -> PairedDifference:
     """Pairs the scores behind two rows of the table. Whether a trial has an AUC depends only on its held-out rows."""
     both = [_best_scores(kind, trials) for kind in (kinds.named(kinds.RESAMPLING), uniform_rr.KIND)]
-    aucs = [[one.auc for one in scores if one.auc is not None] for scores in both]
-    accuracies = [[one.accuracy for one in scores] for scores in both]
+    aucs = [[score.auc for score in scores if score.auc is not None] for scores in both]
+    accuracies = [[score.accuracy for score in scores] for scores in both]
     metric, (resampled, flipped) = ("auc", aucs) if aucs[0] else ("accuracy", accuracies)
     return paired(resampled, flipped, metric=metric, held_out=trials[0].held_out, trained_on=trials[0].trained_on)
 
 
 def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
     scores = _best_scores(kind, trials)
-    accuracies, aucs = tuple(one.accuracy for one in scores), [one.auc for one in scores if one.auc is not None]
+    accuracies = tuple(score.accuracy for score in scores)
+    aucs = [score.auc for score in scores if score.auc is not None]
     low, high = interval(accuracies, held_out=trials[0].held_out, trained_on=trials[0].trained_on)
     worst = _worst(scores)
     if kind.claim and math.isfinite(worst["local_epsilon"]):  # it claims to need no curator
@@ -282,7 +288,7 @@ def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
         releases=kind.releases,
         guarantee=f"{kind.claim}: {text}" if kind.claim else text,
         method=scores[0].method,
-        converged=all(one.converged for one in scores),
+        converged=all(score.converged for score in scores),
         deployable=kind.by_peers,
         **worst,
     )

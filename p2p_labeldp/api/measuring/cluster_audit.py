@@ -80,24 +80,29 @@ class ClusterAudit:
             code: Real peers, a user's mechanism, or None for the population engine.
             flip: Flip probability that the code states.
         """
-        size, steps, seed = self.size, 0 if isinstance(code, NetworkSource) else self.steps, self.seed
+        size = self.size
+        steps = 0 if isinstance(code, NetworkSource) else self.steps
+        seed = self.seed
         delta = audits.default_delta(size) if self.delta is None else self.delta
         at: dict[str, Any] = {"delta": delta, "confidence": self.confidence}
         if self.pool is not None:
             exact = one_pool.epsilon(cluster_size=size, pool=self.pool, flip_probability=flip, delta=delta)
             tested = code if isinstance(code, NetworkSource) else PoolSource(self._engine(flip), self.pool)
-            code, (audit, rounds) = tested, self._of_pool(tested, self.pool, flip, delta)
+            code = tested
+            audit, rounds = self._of_pool(tested, self.pool, flip, delta)
         elif isinstance(code, NetworkSource):
             rounds = code.draw_rounds(labels=audits.none_one_or_all(code.whole_rounds(self.trials), size))
             audit = audits.audit_of_rounds(rounds, flip_probability=flip, **at)
         else:
             if code is None:
                 code = engine = self._engine(flip, drawn=self._counting(self.trials))
-                ones, whole = engine.draw_ones, engine.draw_rounds
+                ones = engine.draw_ones
+                whole = engine.draw_rounds
             else:
                 rng = np.random.default_rng([seed, size if self.in_sweep else 6])
                 source = Source(mechanism=code, cluster_size=size, rng=rng)
-                ones, whole = source.ones, source.rounds
+                ones = source.ones
+                whole = source.rounds
             audit = audits.audit(
                 ones, cluster_size=size, flip_probability=flip, trials=self.trials, draw_rounds=whole, **at
             )
@@ -134,8 +139,8 @@ class ClusterAudit:
             assert rounds.reports is not None
             fewer, more = (pools.counts_of(rounds.reports[first::3]) for first in range(2))
         else:
-            fewer, more = self._counted(code, neighbours[:, :pool], pools.counts_of)
-            rounds = code.draw_rounds(labels=audits.nobody_or_everybody(self._shown, self.size))
+            fewer, more = self._count_reports(code, neighbours[:, :pool], pools.counts_of)
+            rounds = code.draw_rounds(labels=audits.nobody_or_everybody(self._whole_round_count, self.size))
         at: dict[str, Any] = {"flip_probability": flip, "delta": delta, "confidence": self.confidence}
         return pools.audit_pool(attack, (fewer, more), rounds, **at), rounds
 
@@ -145,8 +150,10 @@ class ClusterAudit:
         at: dict[str, Any] = {"flip_probability": flip, "delta": delta}
         stated = views(cluster_size=self.size, num_classes=classes, colluders=(), rule=Rule.ALL_ANSWER, **at)[0].epsilon
         engine = self._engine(flip, classes=classes)
-        counts = self._counted(engine, many_classes.neighbours(self.size), many_classes.counts_of)
-        rounds = engine.draw_rounds(labels=np.repeat(np.arange(self._shown)[:, None] % classes, self.size, axis=1))
+        counts = self._count_reports(engine, many_classes.neighbours(self.size), many_classes.counts_of)
+        rounds = engine.draw_rounds(
+            labels=np.repeat(np.arange(self._whole_round_count)[:, None] % classes, self.size, axis=1)
+        )
         audit = many_classes.audit_classes(counts, rounds, confidence=self.confidence, **at)
         record: dict[str, Any] = audit.record() | {"epsilon": stated, "attack": many_classes.ATTACK}
         # The attack can reach the stated epsilon, so at the user's confidence correct code would fail now and then.
@@ -154,21 +161,26 @@ class ClusterAudit:
             record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
         return audit, record | {"no_interval": "an estimate needs two classes"}
 
-    def _counted(self, code: Mechanism, neighbours: Array, counts_of: Callable[[Array], Array]) -> tuple[Array, Array]:
+    def _count_reports(
+        self, code: Mechanism, neighbours: Array, counts_of: Callable[[Array], Array]
+    ) -> tuple[Array, Array]:
         """Runs half of the trials on each of two data sets. Returns the counts of their reports, a column per round."""
-        rng, drawn = np.random.default_rng([self.seed, self.size, 3]), self._counting(self.trials)
+        rng = np.random.default_rng([self.seed, self.size, 3])
+        drawn = self._counting(self.trials)
 
         def counts(row: Array, rounds: int) -> Array:
             batches = []
-            for start in range(0, rounds, batch := max(1, CHUNK // self.size)):
-                batches.append(counts_of(code.sample(np.tile(row, (min(batch, rounds - start), 1)), rng)))
+            batch_size = max(1, CHUNK // self.size)
+            for start in range(0, rounds, batch_size):
+                labels = np.tile(row, (min(batch_size, rounds - start), 1))
+                batches.append(counts_of(code.sample(labels, rng)))
                 drawn(batches[-1].shape[1])
             return np.concatenate(batches, axis=1)
 
         return counts(neighbours[0], self.trials - self.trials // 2), counts(neighbours[1], self.trials // 2)
 
     @property
-    def _shown(self) -> int:
+    def _whole_round_count(self) -> int:
         """Number of whole rounds whose distribution is tested."""
         return max(2, min(self.trials, audits.SHOWN_LABELS // self.size))
 
@@ -183,11 +195,13 @@ class ClusterAudit:
 
         Masked counts get the noise of ``honest`` members; by default the fewest that the guarantee allows for.
         """
-        stated, seen = getattr(mechanism, "epsilon", math.inf), "the released labels of one cluster"
+        stated = getattr(mechanism, "epsilon", math.inf)
+        observed = "the released labels of one cluster"
         delta = getattr(mechanism, "delta", 0.0) if self.delta is None else self.delta
         at: dict[str, Any] = {"trials": self.trials, "delta": delta, "confidence": self.confidence}
         if isinstance(mechanism, MaskedCounts):
-            bound, seen = audit_count(self._noisy_counts(mechanism, honest), **at), "one noisy count"
+            bound = audit_count(self._noisy_counts(mechanism, honest), **at)
+            observed = "one noisy count"
         else:
             if not isinstance(mechanism, Mechanism):
                 data_sets = 2 * min(self.size, 2) * mechanism.num_classes * (mechanism.num_classes - 1)
@@ -196,18 +210,21 @@ class ClusterAudit:
             bound = measured_epsilon(mechanism, cluster_size=self.size, rng=rng, **at)
         failed = ("epsilon",) if bound.epsilon_lower > stated else ()
         verdict = {"verdict": "fail" if failed else "pass", "failed": failed, "threshold": 1 - self.confidence}
-        reason = f"an estimate needs resampling; this audit sees only {seen}"
+        reason = f"an estimate needs resampling; this audit sees only {observed}"
         return {**asdict(bound), **verdict, "epsilon": stated, "conformance": {}, "no_interval": reason}
 
     def _noisy_counts(self, mechanism: MaskedCounts, honest: int | None) -> Callable[[int, int], npt.NDArray[np.int64]]:
         """Returns a function that adds the noise of the honest members to a true count, as peers draw it."""
-        group, numbers, drawn = mechanism.group(self.size), itertools.count(), self._counting(self.trials)
+        group = mechanism.group(self.size)
+        numbers = itertools.count()
+        drawn = self._counting(self.trials)
         members = group.honest if honest is None else honest
         if not 1 <= members <= self.size:
             raise ConfigurationError(f"{members} given; it must be from 1 to {self.size}", field="honest")
 
         def draw(true: int, rounds: int) -> npt.NDArray[np.int64]:
-            number, total = next(numbers), np.full(rounds, true)
+            number = next(numbers)
+            total = np.full(rounds, true)
             for member in range(members):
                 words = ShareWords(self.seed, number, first=member)
                 total += mechanism.vector(0, row=0, length=rounds, group=group, words=words)

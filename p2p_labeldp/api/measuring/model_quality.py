@@ -50,7 +50,8 @@ def measured(
     with convergence.watched() as fits:
         for offset in range(ACCURACY_ROUNDS):
             own_seed = (seed + offset) % 2**64
-            prepared, own = prepare(own_seed), release(own_seed)
+            prepared = prepare(own_seed)
+            own = release(own_seed)
             noisy = _reports(prepared, leaving) if own is None else run_round.released(prepared, own)
             if (model := training.fit(prepared, noisy)) is None:
                 return {"no_accuracy": "in one of the runs, no peer reported"}
@@ -75,7 +76,8 @@ def _summary(name: str, pairs: Sequence[tuple[float, float]], prepared: Prepared
 
 def _scores(prepared: PreparedRun, model: Any) -> dict[str, float]:
     """Returns the accuracy, and the AUC if there are two classes and the held-out rows have both."""
-    split, scores = prepared.split, {"accuracy": training.held_out_accuracy(prepared, model)}
+    split = prepared.split
+    scores = {"accuracy": training.held_out_accuracy(prepared, model)}
     if len(split.label_space) == 2 and np.ptp(split.test_labels):
         scores["auc"] = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
     return scores
@@ -92,7 +94,8 @@ def _reports(prepared: PreparedRun, leaving: float) -> NoisyReports:
         members = np.flatnonzero(prepared.clusters == cluster)
         stays[rng.choice(members, pool_size(len(members), leaving), replace=False)] = True
     selected: dict[Any, Any] = {event.peer: event.mate for event in played.facts if isinstance(event, Asked)}
-    noisy, peers = played.noisy, np.array(played.noisy.peers)
+    noisy = played.noisy
+    peers = np.array(played.noisy.peers)
     kept = stays[peers] & stays[[selected[peer] for peer in noisy.peers]]
     columns = {name: getattr(noisy, name)[kept] for name in ("clusters", "features", "labels")}
     return replace(noisy, peers=peers[kept].tolist(), **columns)

@@ -151,7 +151,8 @@ class MeasureSettings:
             assert self.config.data.name is not None
             classes = len(datasets.label_space_of(self.config.data.name))
         else:
-            classes, digest = len(table.label_space), hashlib.sha256(repr(table.features.shape).encode())
+            classes = len(table.label_space)
+            digest = hashlib.sha256(repr(table.features.shape).encode())
             digest.update(table.features.tobytes())
             digest.update(table.labels.tobytes())
             object.__setattr__(self, "table", table)
@@ -161,7 +162,8 @@ class MeasureSettings:
 
     def _check_built_in(self, classes: int) -> None:
         """Refuses more than two classes, and peers that leave, wherever no audit exists for them."""
-        engine, other = engine_table.named(self.engine), self.code or self.kind
+        engine = engine_table.named(self.engine)
+        other = self.code or self.kind
         leaving = self.config.conditions.leaving
         if classes != 2 and (other or engine.has_peers or leaving):
             raise ConfigurationError(
@@ -208,18 +210,29 @@ class MeasureSettings:
     @property
     def measured(self) -> tuple[str, int | None, str]:
         """Identifies what is audited: the engine, its peers per round, and any mechanism in its place."""
-        named = own_mechanism.fingerprint(self.code) if self.code else self.kind.key if self.kind else ""
-        return self.engine, (self.peers if self.has_peers else None), named
+        if self.code:
+            mechanism = own_mechanism.fingerprint(self.code)
+        elif self.kind:
+            mechanism = self.kind.key
+        else:
+            mechanism = ""
+        peers = self.peers if self.has_peers else None
+        return self.engine, peers, mechanism
 
     def check_size(self, size: int) -> int:
         """Checks and returns a cluster size: 2 to 10^6 on the population engine, 2 to 10^4 on the others.
 
         With peers that leave, the limit is that of ``auditing.pools``.
         """
-        most = pools.LARGEST_SIZE if self.config.conditions.leaving else MAX_PEERS if self.has_peers else 10**6
-        if not 2 <= check_count(size, "sizes") <= most:
+        if self.config.conditions.leaving:
+            largest_size = pools.LARGEST_SIZE
+        elif self.has_peers:
+            largest_size = MAX_PEERS
+        else:
+            largest_size = 10**6
+        if not 2 <= check_count(size, "sizes") <= largest_size:
             raise ConfigurationError(
-                f"{size} given; each size must be from 2 to {most} (with one member, delta = 1/s^2 would be 1)",
+                f"{size} given; each size must be from 2 to {largest_size} (with one member, delta = 1/s^2 would be 1)",
                 field="sizes",
             )
         if self.has_peers:
@@ -234,9 +247,10 @@ def planned_flip(config: Config, size: int, classes: int = 2) -> float:
     ``tolerated_loss`` is ignored, because the measured rounds lose exactly the members of ``conditions.leaving``. The
     plan is that of a roster which tolerates this loss and no more. A run tolerates more, so it flips slightly more.
     """
-    given, target = config.mechanism.flip_probability, config.mechanism.target_epsilon
-    if given is not None:
-        return given
+    configured_flip = config.mechanism.flip_probability
+    target = config.mechanism.target_epsilon
+    if configured_flip is not None:
+        return configured_flip
     assert target is not None  # a configuration has one of the two
     if (pool := model_quality.pool_size(size, config.conditions.leaving)) < size:
         return least_roster_flip(
@@ -294,7 +308,9 @@ def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str
     )
 
 
-def _tested(settings: MeasureSettings, size: int, flip: float, playing: Playing) -> NetworkSource | OwnMechanism | None:
+def _code_to_audit(
+    settings: MeasureSettings, size: int, flip: float, playing: Playing
+) -> NetworkSource | OwnMechanism | None:
     """Returns the code that resamples: a user's, real peers, or None for the population engine."""
     if settings.code is not None:
         return own_mechanism.load_flipping(settings.code, flip_probability=flip)
@@ -305,8 +321,10 @@ def _tested(settings: MeasureSettings, size: int, flip: float, playing: Playing)
 
 def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Playing) -> dict[str, Any]:
     size = audit.size
-    flip, delta = claimed_flip(settings, size), roster_delta(size)
-    classes, pool = settings.classes, audit.pool
+    flip = claimed_flip(settings, size)
+    delta = roster_delta(size)
+    classes = settings.classes
+    pool = audit.pool
     if pool is None:
         with_colluder = views(cluster_size=size, flip_probability=flip, num_classes=classes, rule=Rule.ALL_ANSWER)[1]
     else:
@@ -314,7 +332,7 @@ def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Play
         plan = RosterPlan(size=size, delta=delta, holding_minimum=pool, flip_probability=flip)
         with_colluder = roster_views(plan=plan.under(rule))[1]
     if classes == 2:
-        audited, record = audit.of_resampling(_tested(settings, size, flip, playing), flip)
+        audited, record = audit.of_resampling(_code_to_audit(settings, size, flip, playing), flip)
         record["paper_epsilon"] = published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip)
         record["shuffle_epsilon"] = shuffle.epsilon(cluster_size=pool or size, flip_probability=flip, delta=delta)
     else:
@@ -334,7 +352,8 @@ def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Play
 def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]:
     if settings.kind is None:
         assert settings.code is not None
-        record, local = audit.of_stated(own_mechanism.load(settings.code)), math.inf
+        record = audit.of_stated(own_mechanism.load(settings.code))
+        local = math.inf
     else:
         mechanism = central_mechanisms.of_labels(settings.kind, settings.config.mechanism, 2)
         local = central_mechanisms.of_clusters(mechanism, [audit.size])[0].local_epsilon
@@ -346,7 +365,8 @@ def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[
     """Returns the fields of ``Row`` about accuracy and AUC, or the reason why there are none."""
     if not settings.accuracy:
         return {}
-    config, table = settings.config, settings.table
+    config = settings.config
+    table = settings.table
     split = experiment.split_of(config, seed=settings.seed, table=table)
     peers = len(split.train_labels)
     if size > peers:

@@ -30,7 +30,8 @@ def figure(rows: Sequence[Row]) -> Any:
         rf"$\varepsilon$ at $\delta = 1/s^2$ against the learner: exact, and measured{computed}"
         f" with {percent(rows[0].confidence)} intervals"
     )
-    ordered, first = sorted(rows, key=lambda row: row.cluster_size), rows[0]
+    ordered = sorted(rows, key=lambda row: row.cluster_size)
+    first = rows[0]
     bands = [band(row) for row in ordered]
     if first.flip_probability is None:
         title = rf"$\varepsilon$ at $\delta = {first.delta:g}$: stated, and {percent(first.confidence)} lower bounds"

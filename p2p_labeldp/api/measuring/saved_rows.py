@@ -65,13 +65,13 @@ def _foreign_files(directory: Path) -> list[str]:
     columns. A figure is ours if Matplotlib wrote it, and the table or the figures in all other formats are there too.
     """
     table, *figures = RESULTS
-    found = {name: _start_of(directory / name) for name in RESULTS if (directory / name).exists()}
-    own = {name for name in figures if b"Matplotlib" in found.get(name, b"")}
-    if found.get(table, b"").startswith(b"cluster_size,flip_probability,delta,"):
+    file_starts = {name: _start_of(directory / name) for name in RESULTS if (directory / name).exists()}
+    own = {name for name in figures if b"Matplotlib" in file_starts.get(name, b"")}
+    if file_starts.get(table, b"").startswith(b"cluster_size,flip_probability,delta,"):
         own.add(table)
     elif len(own) < len(figures):
         own.clear()
-    return [name for name in found if name not in own]
+    return [name for name in file_starts if name not in own]
 
 
 def _start_of(file: Path) -> bytes:
