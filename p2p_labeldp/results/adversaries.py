@@ -19,7 +19,9 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
-LEARNER, SITE, RELAY = "learner", "learner+site", "learner+relay"
+LEARNER = "learner"
+SITE = "learner+site"
+RELAY = "learner+relay"
 NAMES = {
     "learner": "learner alone",
     "learner+1": "learner and 1 member that follows the protocol",
@@ -139,7 +141,8 @@ def name_of(view: str, mechanism: str, rule: RuleClaims | None = None) -> str:
     """
     if view == LEARNER and rule is not None:
         return rule.learner
-    helpers, masked = view.removeprefix("learner+"), kinds.is_masked(mechanism)
+    helpers = view.removeprefix("learner+")
+    masked = kinds.is_masked(mechanism)
     if helpers == "all" and mechanism != "resampling":
         if masked:
             return "learner and any number of malicious members"
@@ -163,7 +166,8 @@ def ordered(views: Iterable[ViewResult]) -> list[ViewResult]:
     epsilon = delta = 0.0
     for view in views:
         if view.view.startswith(LEARNER):
-            epsilon, delta = max(epsilon, view.epsilon), max(delta, view.delta)
+            epsilon = max(epsilon, view.epsilon)
+            delta = max(delta, view.delta)
             stated.append(msgspec.structs.replace(view, epsilon=epsilon, delta=delta if view.delta else 0.0))
         else:
             stated.append(view)
@@ -176,11 +180,13 @@ def among_sites(views: Iterable[ViewResult], *, relay: bool) -> list[ViewResult]
     A site can have many rows and take part in several attempts, so the bound for one colluding member does not apply. A
     relay sees who exchanges messages with whom. Against the learner with either of them, the local epsilon holds.
     """
-    found = []
+    site_views = []
     for view in views:
         if view.view == "learner+all":
             bound = msgspec.structs.replace(view, method="bound", method_code="bound")
-            found += [msgspec.structs.replace(bound, view=name) for name in (SITE, RELAY)[: 1 + relay]]
+            site_views.append(msgspec.structs.replace(bound, view=SITE))
+            if relay:
+                site_views.append(msgspec.structs.replace(bound, view=RELAY))
         if view.view != "learner+1":
-            found.append(view)
-    return found
+            site_views.append(view)
+    return site_views

@@ -23,7 +23,8 @@ from p2p_labeldp.results import feature_sums, masked_rounds
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 AnyMechanism: TypeAlias = LabelMechanism | MaskedFeatureSums
-RESAMPLING, MASKED_COUNTS = kinds.RESAMPLING, masked_counts.KIND.key
+RESAMPLING = kinds.RESAMPLING
+MASKED_COUNTS = masked_counts.KIND.key
 RUN_BY_PEERS = tuple(key for key, kind in kinds.table().items() if kind.by_peers)
 
 
@@ -64,7 +65,8 @@ def of_clusters(mechanism: LabelMechanism, sizes: Sequence[int]) -> list[Cluster
         groups = mechanism.groups(sizes)
         known = {group: masked_sums.local_epsilon(mechanism, group) for group in set(groups.values())}
         local = [known[groups[cluster]] if cluster in groups else 0.0 for cluster in range(len(sizes))]
-    flip, epsilon = getattr(mechanism, "flip_probability", None), mechanism.epsilon
+    flip = getattr(mechanism, "flip_probability", None)
+    epsilon = mechanism.epsilon
     return [
         ClusterResult(id=i, size=size, flip_probability=flip, epsilon=epsilon, delta=0.0, local_epsilon=local[i])
         for i, size in enumerate(sizes)
@@ -76,7 +78,7 @@ def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = (), kind: Kind | 
 
     The default of ``kind`` is the one in the table that creates the mechanism's class.
     """
-    by_class = {getattr(one.create, "__self__", one.create): one for one in kinds.table().values()}
+    by_class = {getattr(entry.create, "__self__", entry.create): entry for entry in kinds.table().values()}
     kind = kind or by_class.get(type(mechanism))
     if kind is None or kind.claim:
         claim = kinds.CLAIMED.format(type(mechanism).__name__ if kind is None else kind.name)
@@ -87,7 +89,9 @@ def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = (), kind: Kind | 
         stated = partial(ViewResult, method=kind.method, method_code=kind.method_code)
         curator = partial(ViewResult, method="trusted: counts the true labels", method_code="trusted")
     views = [stated(view=view, epsilon=mechanism.epsilon, delta=0.0) for view in (LEARNER, EVERYBODY)]
-    return views + [curator(view="curator", epsilon=math.inf, delta=0.0)] * mechanism.needs_curator
+    if mechanism.needs_curator:
+        views.append(curator(view="curator", epsilon=math.inf, delta=0.0))
+    return views
 
 
 def ledger_entry(
@@ -95,11 +99,14 @@ def ledger_entry(
 ) -> MaskedSums | PureRelease | None:
     """Returns an accountant's entry for a release with these guarantees; None if it has no privacy."""
     if isinstance(mechanism, MaskedFeatureSums):
-        features *= 2 if mechanism.num_classes == 2 else 1  # a risk model sums up to two terms for each feature
-        norm, numbers = math.sqrt(squared_sensitivity(mechanism.num_classes)) / 2, mechanism.numbers(features)
+        if mechanism.num_classes == 2:
+            features *= 2  # a risk model sums up to two terms for each feature
+        norm = math.sqrt(squared_sensitivity(mechanism.num_classes)) / 2
+        numbers = mechanism.numbers(features)
         return MaskedSums.of(mechanism.group, share_variance=mechanism.share_variance, norm=norm, numbers=numbers)
     epsilons = {view.view: view.epsilon for view in views}
-    alone, everyone = epsilons[LEARNER], epsilons[EVERYBODY]
+    alone = epsilons[LEARNER]
+    everyone = epsilons[EVERYBODY]
     if math.isinf(alone):
         return None
     return PureRelease(

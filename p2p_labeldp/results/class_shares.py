@@ -57,16 +57,16 @@ class Survey:
 
     def estimate(self, count: int) -> float:
         """Returns the share of a class that ``count`` reports have."""
-        contrast = self._kept - self._gained
+        contrast = self._keep_probability - self._gain_probability
         if contrast <= 0:  # the flips have erased the labels
             return 1 / self.num_classes
-        return min(max((count / self.reports - self._gained) / contrast, 0.0), 1.0)
+        return min(max((count / self.reports - self._gain_probability) / contrast, 0.0), 1.0)
 
     def interval(self, count: int) -> tuple[float, float]:
         """Returns the 95 % interval for the share of a class that ``count`` reports have."""
         # A count beyond those that the shares 0 and 1 lead to would give a very short interval, or an empty one.
-        for_lower = min(count, math.ceil(self.reports * self._kept))
-        for_upper = max(count, math.floor(self.reports * self._gained))
+        for_lower = min(count, math.ceil(self.reports * self._keep_probability))
+        for_upper = max(count, math.floor(self.reports * self._gain_probability))
         holders = range(self.members + 1)
         fewest = bisect_left(holders, True, key=lambda t: self._at_least(for_lower, t) > _TAIL)
         most = bisect_left(holders, True, key=lambda t: 1 - self._at_least(for_upper + 1, t) <= _TAIL) - 1
@@ -75,21 +75,21 @@ class Survey:
 
     def margin(self) -> float:
         """Returns half the width of the interval for a share of one half, where it is about the widest."""
-        lower, upper = self.interval(round(self.reports * (self._kept + self._gained) / 2))
+        lower, upper = self.interval(round(self.reports * (self._keep_probability + self._gain_probability) / 2))
         return (upper - lower) / 2
 
     @property
-    def _kept(self) -> float:
+    def _keep_probability(self) -> float:
         return 1 - self.flip_probability
 
     @property
-    def _gained(self) -> float:
+    def _gain_probability(self) -> float:
         return self.flip_probability / (self.num_classes - 1)
 
     def _at_least(self, count: int, holders: int) -> float:
         """Returns P(Y >= count) if so many members have the class."""
-        least_kept, kept = _binomial(holders, self._kept)
-        least_gained, gained = _binomial(self.members - holders, self._gained)
+        least_kept, kept = _binomial(holders, self._keep_probability)
+        least_gained, gained = _binomial(self.members - holders, self._gain_probability)
         length = len(kept) + len(gained) - 1
         padded = 1 << length.bit_length()
         probabilities = np.fft.irfft(np.fft.rfft(kept, padded) * np.fft.rfft(gained, padded), padded)[:length]
@@ -101,9 +101,9 @@ def _binomial(trials: int, probability: float) -> tuple[int, npt.NDArray[np.floa
     """Returns the least value that is not negligible, and the probabilities of the values from there on."""
     mean = trials * probability
     reach = _WINDOW * (math.sqrt(mean * (1 - probability)) + 1)
-    least = max(math.floor(mean - reach), 0)
-    values = np.arange(least, min(math.ceil(mean + reach), trials) + 2)
-    return least, -np.diff(_upper_tail(values, trials, np.array(probability)))
+    lowest_count = max(math.floor(mean - reach), 0)
+    values = np.arange(lowest_count, min(math.ceil(mean + reach), trials) + 2)
+    return lowest_count, -np.diff(_upper_tail(values, trials, np.array(probability)))
 
 
 def _upper_tail(

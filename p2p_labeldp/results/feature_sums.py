@@ -58,7 +58,9 @@ def local_epsilon(mechanism: MaskedFeatureSums) -> float:
 
 def guarantees(mechanism: MaskedFeatureSums, sizes: Sequence[int]) -> tuple[list[ClusterResult], list[ViewResult]]:
     """Returns two lists: the guarantee of each cluster (all are equal), and the guarantee against each adversary."""
-    epsilon, delta, local = mechanism.epsilon, mechanism.delta, local_epsilon(mechanism)
+    epsilon = mechanism.epsilon
+    delta = mechanism.delta
+    local = local_epsilon(mechanism)
     bound = partial(ViewResult, epsilon=epsilon, delta=delta, method_code="bound")
     views = [bound(view="learner", method="bound: noisy sums of features; nobody sees a label")]
     if colluders := mechanism.group.colluders:

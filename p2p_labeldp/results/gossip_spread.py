@@ -36,7 +36,9 @@ def of_events(events: Iterable[Event], *, fan_out: int) -> GossipResult | None:
     sizes: dict[int, int] = {}
     gathered: dict[Name, Gathered] = {}
     met: dict[tuple[Name, int], float] = {}  # when a peer first knew so many members
-    survey, period, joined = None, 0.0, 0.0
+    survey = None
+    period = 0.0
+    joined = 0.0
     for event in events:
         if isinstance(event, Met):
             met.setdefault((event.peer, event.records), event.at)
@@ -53,11 +55,19 @@ def of_events(events: Iterable[Event], *, fan_out: int) -> GossipResult | None:
     if not sizes:
         return None
     if gathered:
-        whole = [(one.peer, one.records) for one in gathered.values() if one.records >= sizes.get(one.cluster, 2)]
+        whole = [
+            (gathering.peer, gathering.records)
+            for gathering in gathered.values()
+            if gathering.records >= sizes.get(gathering.cluster, 2)
+        ]
         last = max((met[key] for key in whole if key in met), default=None)
-        knew, periods = len(whole), None if last is None or not period else max(last - joined, 0.0) / period
+        knew = len(whole)
+        periods = None
+        if last is not None and period:
+            periods = max(last - joined, 0.0) / period
     elif survey is not None:
-        knew, periods = survey.knew_cluster, survey.periods
+        knew = survey.knew_cluster
+        periods = survey.periods
     else:
         return None
     return GossipResult(
@@ -71,9 +81,9 @@ def of_events(events: Iterable[Event], *, fan_out: int) -> GossipResult | None:
 
 def sentence(gossip: GossipResult) -> str:
     """Returns the result in words, for the terminal and the report page."""
-    said = f"{gossip.knew_cluster:,} of {gossip.members:,} peers knew their whole cluster"
+    text = f"{gossip.knew_cluster:,} of {gossip.members:,} peers knew their whole cluster"
     if gossip.periods is not None:
-        said += f" after {gossip.periods:g} gossip periods"
+        text += f" after {gossip.periods:g} gossip periods"
     if gossip.knew_cluster < gossip.members:
-        said += "; the learner supplied the missing records"
-    return said
+        text += "; the learner supplied the missing records"
+    return text

@@ -30,12 +30,17 @@ def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult
     if not groups:
         return []
     exact = partial(ViewResult, epsilon=mechanism.epsilon, delta=0.0, method_code="exact")
-    found = [exact(view="learner", method="exact: noisy counts; nobody sees a label")]
+    guarantees = [exact(view="learner", method="exact: noisy counts; nobody sees a label")]
     if colluders := min(group.colluders for group in groups):
-        found.append(exact(view=f"learner+{colluders}", method="exact: the noise allows for so many malicious members"))
+        guarantees.append(
+            exact(view=f"learner+{colluders}", method="exact: the noise allows for so many malicious members")
+        )
     local = max(masked_sums.local_epsilon(mechanism, group) for group in groups)
     method = "exact: the peer's own share of the noise"
-    return [*found, ViewResult(view="learner+all", epsilon=local, delta=0.0, method=method, method_code="own_noise")]
+    return [
+        *guarantees,
+        ViewResult(view="learner+all", epsilon=local, delta=0.0, method=method, method_code="own_noise"),
+    ]
 
 
 def what_is_proved(guarantees: Sequence[ViewResult], *, open_to_all: bool | None) -> list[str]:
@@ -85,6 +90,6 @@ def of_clusters(groups: Sequence[ClusterResult], counted: Iterable[Counted]) -> 
     """Returns each counted cluster's guarantee, that of its masking group. ``size`` counts only the summed members."""
     by_id = {group.id: group for group in groups}
     return [
-        msgspec.structs.replace(by_id[group_of(one.cluster, by_id)], id=one.cluster, size=one.members)
-        for one in counted
+        msgspec.structs.replace(by_id[group_of(event.cluster, by_id)], id=event.cluster, size=event.members)
+        for event in counted
     ]

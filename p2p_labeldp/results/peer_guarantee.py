@@ -59,7 +59,9 @@ class PeerGuarantee:
     @property
     def admission(self) -> str:
         """Sentences on who could join, and what follows from that; empty if there is no such question."""
-        return "" if self.open_to_all is None else _OPEN if self.open_to_all else _CLOSED
+        if self.open_to_all is None:
+            return ""
+        return _OPEN if self.open_to_all else _CLOSED
 
     def relied_on(self, *, trust_learner: bool) -> tuple[float, float]:
         """Returns the epsilon and delta that a peer can count on under this rule, as its ``Policy`` does."""

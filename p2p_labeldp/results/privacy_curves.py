@@ -24,8 +24,10 @@ ROSTER_LOSSES = 5
 take minutes."""
 CLASS_ROSTER_SIZE = 400
 """The same as ``ROSTER_SIZE`` for more than two classes, whose bound is faster (50 ms a point)."""
-MOST_SIZE, MOST_CLASS_SIZE = 5000, 1000
-"""Largest cluster sizes in the curve by size, for two classes and for more (half a second a point)."""
+MOST_SIZE = 5000
+"""Largest cluster size in the curve by size, for two classes."""
+MOST_CLASS_SIZE = 1000
+"""The same for more than two classes (half a second a point)."""
 CLASS_POINTS = 10
 """Number of points in the curve of epsilon by cluster size, for more than two classes."""
 
@@ -94,7 +96,7 @@ def profile(run: SavedRun) -> Profile:
         learner=[] if delta_at is None else [(at, delta_at(at)) for at in grid],
         local=local,
         losses=losses,
-        bound=classes_of(cluster) > 2 if _exchanged(run) else cluster.delta > 0,
+        bound=classes_of(cluster) > 2 if _exchanges_labels(run) else cluster.delta > 0,
     )
 
 
@@ -104,16 +106,18 @@ def by_size(run: SavedRun) -> Curve:
     The flip probability is that of the worst cluster. The curve is empty if epsilon does not depend on the size.
     """
     cluster = worst(run.result.clusters)
-    f, num_classes = cluster.flip_probability, classes_of(cluster)
-    if f is None or f == 0 or not _exchanged(run) or _among_sites(run):
+    flip = cluster.flip_probability
+    num_classes = classes_of(cluster)
+    if flip is None or flip == 0 or not _exchanges_labels(run) or _among_sites(run):
         return []
-    sizes = [one.size for one in run.result.clusters]
-    most, points = (MOST_SIZE, POINTS) if num_classes == 2 else (MOST_CLASS_SIZE, CLASS_POINTS)
-    low, high = max(2, min(sizes) // 3), min(most, 3 * max(sizes))
+    sizes = [other.size for other in run.result.clusters]
+    largest_size, points = (MOST_SIZE, POINTS) if num_classes == 2 else (MOST_CLASS_SIZE, CLASS_POINTS)
+    low = max(2, min(sizes) // 3)
+    high = min(largest_size, 3 * max(sizes))
     if low >= high:
         return []
-    wanted = sorted({round(low * (high / low) ** (step / (points - 1))) for step in range(points)})
-    return [(s, _epsilon_without_losses(run, s, f, num_classes)) for s in wanted]
+    curve_sizes = sorted({round(low * (high / low) ** (step / (points - 1))) for step in range(points)})
+    return [(size, _epsilon_without_losses(run, size, flip, num_classes)) for size in curve_sizes]
 
 
 def _epsilon_without_losses(run: SavedRun, s: int, f: float, num_classes: int) -> float:
@@ -130,22 +134,24 @@ def _among_sites(run: SavedRun) -> bool:
     return any(view.view == SITE for view in run.result.views)
 
 
-def _exchanged(run: SavedRun) -> bool:
+def _exchanges_labels(run: SavedRun) -> bool:
     """Returns whether peers exchange labels."""
     return run.mechanism in (RESAMPLING, "permute")
 
 
 def _local(run: SavedRun, cluster: ClusterResult, at: float) -> float:
     f = cluster.flip_probability
-    if f is None or not _exchanged(run):
+    if f is None or not _exchanges_labels(run):
         return _implied_delta(cluster.local_epsilon, cluster.delta, at)
     return Classes(cluster_size=cluster.size, num_classes=classes_of(cluster), flip_probability=f).local_delta(at)
 
 
 def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], float] | None, bool]:
     """Returns delta as a function of epsilon against the learner alone, and whether it allows for missing answers."""
-    f, s, num_classes = cluster.flip_probability, cluster.size, classes_of(cluster)
-    if not _exchanged(run):
+    f = cluster.flip_probability
+    s = cluster.size
+    num_classes = classes_of(cluster)
+    if not _exchanges_labels(run):
         if math.isinf(cluster.epsilon):
             return None, False
         return (lambda at: _implied_delta(cluster.epsilon, cluster.delta, at)), False

@@ -13,8 +13,11 @@ import numpy as np
 import numpy.typing as npt
 
 NORMAL = 1.96  # standard errors of a 95 % confidence interval
-_GROUPS, _GROUP_ROWS = 10, 25  # most groups of the calibration plot, and the fewest rows in one
-_LEAST_SLOPE, _CLEAR_SLOPE = 0.8, 0.9  # risks are too extreme if the slope and its upper limit are below these
+_GROUPS = 10  # most groups of the calibration plot
+_GROUP_ROWS = 25  # fewest rows in a group
+# Risks are too extreme if the slope is below the first value, and its upper limit is below the second.
+_LEAST_SLOPE = 0.8
+_CLEAR_SLOPE = 0.9
 
 Floats = npt.NDArray[np.float64]
 Cases = npt.NDArray[np.bool_]
@@ -71,19 +74,20 @@ class RiskFigures(msgspec.Struct, frozen=True, kw_only=True):
 
 def figures_of(risks: Floats, cases: Cases, *, case: str, threshold: float, calibrated: bool) -> RiskFigures:
     """Compares risks with the truth. There must be a case and another row. ``calibrated`` is false for mere scores."""
-    found = RiskFigures(case=case, threshold=float(f"{threshold:.2g}"), auc=_auc_estimate(risks, cases))
+    figures = RiskFigures(case=case, threshold=float(f"{threshold:.2g}"), auc=_auc_estimate(risks, cases))
     if not calibrated:
-        return found
+        return figures
     order = np.array_split(np.argsort(risks, kind="stable"), min(_GROUPS, max(1, len(risks) // _GROUP_ROWS)))
-    observed, rows = int(cases.sum()), len(cases)
+    observed = int(cases.sum())
+    rows = len(cases)
     shares = observed / rows, *share_interval(observed, rows)
     return msgspec.structs.replace(
-        found,
-        observed_to_expected=_rounded(*(share / max(risks.mean(), 1e-9) for share in shares)),
+        figures,
+        observed_to_expected=_round_estimate(*(share / max(risks.mean(), 1e-9) for share in shares)),
         slope=_slope(risks, cases),
         groups=[
-            RiskGroup(rows=len(one), cases=int(cases[one].sum()), risk=float(f"{risks[one].mean():.2g}"))
-            for one in order
+            RiskGroup(rows=len(group), cases=int(cases[group].sum()), risk=float(f"{risks[group].mean():.2g}"))
+            for group in order
         ],
     )
 
@@ -106,11 +110,12 @@ def auc(scores: Floats, cases: Cases) -> float:
 def _auc_estimate(risks: Floats, cases: Cases) -> Estimate:
     """The interval has all values that the AUC does not reject, with Hanley and McNeil's variance at each value and the
     mean size of the classes. Unlike an interval from the observed variance, it stays wide if a few cases rank first."""
-    value, pairs = auc(risks, cases), int(cases.sum()) * int((~cases).sum())
+    value = auc(risks, cases)
+    pairs = int(cases.sum()) * int((~cases).sum())
     true = np.append(np.linspace(0, 1, 1001), value)
     variance = true * (1 - true) * (1 + (len(cases) / 2 - 1) * ((1 - true) / (2 - true) + true / (1 + true))) / pairs
     accepted = true[(value - true) ** 2 <= NORMAL**2 * variance]
-    return _rounded(value, accepted.min(), accepted.max())
+    return _round_estimate(value, accepted.min(), accepted.max())
 
 
 def _slope(risks: Floats, cases: Cases) -> Estimate | None:
@@ -130,8 +135,8 @@ def _slope(risks: Floats, cases: Cases) -> Estimate | None:
         return None
     spread = expit(intercept + slope * odds) * expit(-intercept - slope * odds)
     margin = NORMAL / math.sqrt(spread @ (odds - np.average(odds, weights=spread)) ** 2)
-    return _rounded(slope, slope - margin, slope + margin)
+    return _round_estimate(slope, slope - margin, slope + margin)
 
 
-def _rounded(*values: Any) -> Estimate:
+def _round_estimate(*values: Any) -> Estimate:
     return Estimate(*(round(float(value), 2) for value in values))

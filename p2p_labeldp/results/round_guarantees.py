@@ -46,7 +46,9 @@ def of_clusters(
 
     ``without_pool`` is the rule for rosters that name no adversary.
     """
-    known, target, permuted = list(rosters), config.mechanism.target_epsilon, config.exchange.kind == PERMUTE
+    known = list(rosters)
+    target = config.mechanism.target_epsilon
+    permuted = config.exchange.kind == PERMUTE
     within_target: dict[RosterPlan, float] = {}
     if not permuted and target is not None and len(known) > 1:  # one batch is faster than a check of each roster
         plans = list({_plan(roster, num_classes) for roster in known})
@@ -54,12 +56,13 @@ def of_clusters(
         within_target = {plan: target for plan, holds in zip(plans, fits, strict=True) if holds}
 
     def epsilon(roster: CollectedRoster) -> float:
-        size, f = roster.size, roster.flip_probability
+        size = roster.size
+        flip = roster.flip_probability
         if permuted:
-            return shuffled_epsilon(size, f, roster.delta, num_classes)
+            return shuffled_epsilon(size, flip, roster.delta, num_classes)
         if (plan := _plan(roster, num_classes)) in within_target:
             return within_target[plan]
-        return _resampled(plan, roster.delta, target, without_pool)
+        return _resampling_epsilon(plan, roster.delta, target, without_pool)
 
     return [
         ClusterResult(
@@ -164,7 +167,7 @@ def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], without_pool
     So the epsilon computed for one roster is reused for every roster for which it is a valid bound. The largest
     epsilon is exact.
     """
-    found: dict[RosterPlan, Guarantee] = {}
+    guarantees: dict[RosterPlan, Guarantee] = {}
     epsilons = dict(rosters)
     pending = [plan for plan in epsilons if plan.size <= SEARCHED_SIZE and plan.flip_probability > 0]
     if len(pending) < MANY:
@@ -178,7 +181,7 @@ def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], without_pool
         fits[0] = True
         for plan, delta, holds in zip(pending, deltas, fits, strict=True):
             if holds:
-                found[plan] = Guarantee(
+                guarantees[plan] = Guarantee(
                     view="learner+1", epsilon=epsilon, delta=delta, method="bound: coalition in the roster"
                 )
         pending = [plan for plan, holds in zip(pending, fits, strict=True) if not holds]
@@ -189,9 +192,11 @@ def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], without_pool
             fits = planning.rosters_fit(pending, factor * alone, deltas, 1, without_pool=without_pool)
             for plan, delta, holds in zip(pending, deltas, fits, strict=True):
                 if holds and factor * alone < randomized_response.local_epsilon(plan.flip_probability):
-                    found[plan] = Guarantee(view="learner+1", epsilon=factor * alone, delta=delta, method=NOT_SEARCHED)
-            pending = [plan for plan in pending if plan not in found]
-    return found
+                    guarantees[plan] = Guarantee(
+                        view="learner+1", epsilon=factor * alone, delta=delta, method=NOT_SEARCHED
+                    )
+            pending = [plan for plan in pending if plan not in guarantees]
+    return guarantees
 
 
 def _delta_with_one(plan: RosterPlan) -> float:
@@ -212,12 +217,13 @@ def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_class
 
 
 @lru_cache(maxsize=1024)
-def _resampled(plan: RosterPlan, delta: float, target: float | None, without_pool: Rule) -> float:
+def _resampling_epsilon(plan: RosterPlan, delta: float, target: float | None, without_pool: Rule) -> float:
     """Returns ``target`` if the roster meets this epsilon, otherwise the roster's computed epsilon.
 
     If the target is met, the exact epsilon is only slightly smaller and takes twenty times as long to find.
     """
-    roster, classes = (plan.size, plan.holding_minimum, plan.flip_probability), plan.num_classes
+    roster = (plan.size, plan.holding_minimum, plan.flip_probability)
+    classes = plan.num_classes
     rule = plan.rule if plan.pool else without_pool
     if target is not None and planning.roster_fits(*roster, target, delta, num_classes=classes, rule=rule):
         return target
@@ -253,7 +259,8 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, without_pool: Rule) -
     if plan.size <= TRIED_SIZE and math.isfinite(local):
         delta = _delta_with_one(plan)
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)
-        rule, classes = plan.rule if plan.pool else without_pool, plan.num_classes
+        rule = plan.rule if plan.pool else without_pool
+        classes = plan.num_classes
         for epsilon in (factor * alone for factor in TRIED):
             if epsilon < local and planning.roster_fits(*roster, epsilon, delta, 1, num_classes=classes, rule=rule):
                 return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
@@ -262,7 +269,8 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, without_pool: Rule) -
 
 def worst_view(guarantees: list[Guarantee]) -> ViewResult:
     """Returns the weakest guarantee of all clusters, naming the method that gave the largest epsilon."""
-    worst, largest = worst_of_clusters(guarantees), max(guarantees, key=lambda guarantee: guarantee.epsilon)
+    worst = worst_of_clusters(guarantees)
+    largest = max(guarantees, key=lambda guarantee: guarantee.epsilon)
     method = largest.method if len(guarantees) == 1 else f"{largest.method}; {worst.method}"
     return ViewResult(
         view=worst.view, epsilon=worst.epsilon, delta=worst.delta, method=method, method_code=largest.method_code

@@ -31,7 +31,8 @@ from p2p_labeldp.learning.class_calibration import ClassCalibration, scores_of_s
 from p2p_labeldp.learning.terms import Terms
 from p2p_labeldp.results.result import NoisyReports
 
-COLUMNS, MODEL = "columns.json", "model.npz"
+COLUMNS = "columns.json"
+MODEL = "model.npz"
 VERSION = 2
 """Format version of both files. A change of their meaning needs a new one. Version 1 has no terms or calibration."""
 UPDATES_VERSION = 3
@@ -64,7 +65,7 @@ class SavedModel:
         """How the scores of two classes become risks, and the threshold; None for any other model."""
         if "risk_slope" not in self.arrays:
             return None
-        return Calibration(**{one.name: self.arrays[f"risk_{one.name}"].item() for one in fields(Calibration)})
+        return Calibration(**{field.name: self.arrays[f"risk_{field.name}"].item() for field in fields(Calibration)})
 
     @property
     def knows_others(self) -> bool:
@@ -76,10 +77,11 @@ class SavedModel:
         """Says how the predicted class is chosen, and what the scores are."""
         if "recalibrated" in self.arrays:
             return "the class with the highest score is predicted; scores are probabilities"
-        if (found := self.calibration) is None:
+        calibration = self.calibration
+        if calibration is None:
             return "the class with the highest score is predicted; scores are no probabilities"
-        percent = f"{100 * float(f'{found.threshold:.2g}'):g} %"
-        return f"{self.reading.classes[found.case]!r} is predicted above a risk of {percent}; scores are risks"
+        percent = f"{100 * float(f'{calibration.threshold:.2g}'):g} %"
+        return f"{self.reading.classes[calibration.case]!r} is predicted above a risk of {percent}; scores are risks"
 
     def predicted(self, scores: Floats) -> Array:
         """Returns the index of each row's predicted class: by the threshold, otherwise that with the highest score."""
@@ -93,14 +95,16 @@ class SavedModel:
         the model was fitted to noisy labels.
         """
         scores = np.zeros((len(features), len(self.reading.classes)))
-        arrays, calibration, kind = self.arrays, self.calibration, str(self.arrays["kind"])
+        arrays = self.arrays
+        calibration = self.calibration
+        kind = str(arrays["kind"])
         for start in range(0, len(features), _BLOCK):
             block = slice(start, start + _BLOCK)
             rows = (features[block] - arrays["mean"]) / arrays["scale"]
             if "longest" in arrays:
                 rows *= (arrays["longest"] / np.maximum(np.hypot.reduce(abs(rows), axis=1), arrays["longest"]))[:, None]
             if "term_knots" in arrays:
-                rows = Terms(*(arrays[f"term_{one.name}"] for one in fields(Terms)))(rows)
+                rows = Terms(*(arrays[f"term_{field.name}"] for field in fields(Terms)))(rows)
             scores[block, arrays["present"]] = _KINDS[kind](rows, arrays)
             if calibration is not None and kind == "linear" and len(arrays["present"]) == 2:
                 scores[block] = calibration.probabilities(rows @ arrays["weights"][1] + arrays["intercept"][1])
@@ -128,13 +132,13 @@ def files(model: Any, noisy: NoisyReports, reading: TableReading) -> dict[str, s
         arrays |= {f"term_{name}": value for name, value in asdict(scaler.func).items()}
     calibration = getattr(model, "calibration_", None)
     if isinstance(calibration, ClassCalibration):
-        arrays |= {"recalibrated": True, **_recalibrated(arrays, calibration)}
+        arrays |= {"recalibrated": True, **_calibration_arrays(arrays, calibration)}
     elif calibration is not None:
         arrays |= {f"risk_{name}": value for name, value in asdict(calibration).items()}
     return files_of(SavedModel(reading=reading, arrays=arrays))
 
 
-def _recalibrated(arrays: Mapping[str, Any], calibration: ClassCalibration) -> dict[str, Any]:
+def _calibration_arrays(arrays: Mapping[str, Any], calibration: ClassCalibration) -> dict[str, Any]:
     """Returns the arrays that apply a calibration. A linear model stays linear, so earlier programs can read it."""
     has_all_classes = len(arrays["present"]) == len(calibration.intercepts)
     if str(arrays["kind"]) == "linear" and has_all_classes:
@@ -148,7 +152,8 @@ def _recalibrated(arrays: Mapping[str, Any], calibration: ClassCalibration) -> d
 
 def files_of(model: SavedModel) -> dict[str, str | bytes]:
     """Returns the content of ``columns.json`` and ``model.npz`` for a model that is given as arrays, by file name."""
-    packed, reading = io.BytesIO(), model.reading
+    packed = io.BytesIO()
+    reading = model.reading
     np.savez_compressed(packed, **model.arrays)  # type: ignore[arg-type]  # no array is named like a keyword
     return {COLUMNS: msgspec.json.format(msgspec.json.encode(reading)).decode() + "\n", MODEL: packed.getvalue()}
 
@@ -199,7 +204,7 @@ def _latest_version(arrays: Mapping[str, Array]) -> int:
 def _parameters(fitted: Any, noisy: NoisyReports, scaler: Any) -> dict[str, Any]:
     """Returns the kind and the parameters of a fitted classifier, as named arrays."""
     if hasattr(fitted, "estimators_"):
-        trees = [one.tree_ for one in fitted.estimators_]
+        trees = [estimator.tree_ for estimator in fitted.estimators_]
         return {
             "kind": np.array("forest"),
             "nodes": np.array([tree.node_count for tree in trees]),
@@ -224,9 +229,11 @@ def _parameters(fitted: Any, noisy: NoisyReports, scaler: Any) -> dict[str, Any]
             "count": np.array(fitted.n_neighbors),
         }
     if hasattr(fitted, "coef_"):
-        weights, intercept = fitted.coef_, fitted.intercept_
+        weights = fitted.coef_
+        intercept = fitted.intercept_
         if len(weights) == 1:  # scikit-learn has one vector for two classes
-            weights, intercept = np.vstack([0 * weights, weights]), np.append(0.0, intercept)
+            weights = np.vstack([0 * weights, weights])
+            intercept = np.append(0.0, intercept)
         return {"kind": np.array("linear"), "weights": weights, "intercept": intercept}
     assert len(fitted.classes_) == 1  # all reports had the same label
     return {"kind": np.array("linear"), "weights": np.zeros((1, len(scaler.mean_))), "intercept": np.zeros(1)}
@@ -255,7 +262,8 @@ def _forest(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
     """Returns a random forest's scores: the class shares in the leaf that a row reaches, averaged over the trees."""
     rounded = rows.astype(np.float32)  # as scikit-learn compares them
     total = np.zeros((len(rows), arrays["shares"].shape[1]))
-    every, first = np.arange(len(rows)), 0
+    every = np.arange(len(rows))
+    first = 0
     for count in arrays["nodes"].tolist():
         feature, threshold, left, right, shares = (
             arrays[name][first : first + count] for name in ("feature", "threshold", "left", "right", "shares")

@@ -155,12 +155,15 @@ def _phases(times: Mapping[type[Event], tuple[float, float]]) -> list[Phase]:
     signed = times[Signed][1]
     phases = [Phase(name="join", begin=0.0, end=signed)]
     if Accepted not in times:  # a real learner under the rule of 0.2.0 records no end of such a round
-        return [*phases, *[Phase(name="without any report", begin=signed, end=latest)] * (latest > signed)]
+        if latest > signed:
+            phases.append(Phase(name="without any report", begin=signed, end=latest))
+        return phases
     accepted = times[Accepted]
     if Counted in times:
         return [*phases, Phase(name="masked sums", begin=signed, end=accepted[1])]
     if Ready in times and Tallied in times and Pooled not in times:
-        ready, tallied = times[Ready][0], times[Tallied][1]
+        ready = times[Ready][0]
+        tallied = times[Tallied][1]
         phases.append(Phase(name="exchange", begin=signed, end=ready))
         phases.append(Phase(name="closing", begin=ready, end=tallied))
         begin = tallied

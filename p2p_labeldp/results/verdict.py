@@ -26,7 +26,9 @@ Labels = npt.NDArray[np.integer[Any]]
 SMALL_SKILL = 0.2
 """Skill below which a model is hardly useful. Skill is balanced accuracy, scaled from 0 (guessing) to 1 (perfect)."""
 FEW_ROWS = 5  # held-out rows, below which the hits of a rare class are mostly chance
-USEFUL_AUC, _USEFUL_LOW = 0.7, 0.6  # a useful AUC and its lower limit: conventions, no measure of clinical benefit
+# A useful AUC and its lower limit. They are conventions, and no measure of clinical benefit.
+USEFUL_AUC = 0.7
+_USEFUL_LOW = 0.6
 _CHANCE = 3.72  # standard errors above 1/2 that the AUC of shuffled labels exceeds in one of 10,000 tables
 
 
@@ -107,8 +109,10 @@ def verdict_of(
     names = label_space.classes
     rows = np.bincount(labels, minlength=len(names))
     correct = np.bincount(labels[predicted == labels], minlength=len(names))
-    hits, total, baseline = int(correct.sum()), len(labels), int(rows[commonest])
-    present = _judged(rows)
+    hits = int(correct.sum())
+    total = len(labels)
+    baseline = int(rows[commonest])
+    present = _classes_to_judge(rows)
     count = int(present.sum())
     # One row of each outcome is added, so that 3 of 3 is not taken for certain.
     shares = (correct[present] + 1) / (rows[present] + 2)
@@ -122,13 +126,16 @@ def verdict_of(
         compared += f"; the model finds no row of {', '.join(missed)}"
     like_guessing = skill <= margin if risk is None else risk.auc.low <= 0.5
     if like_guessing:
-        usefulness, reason = Usefulness.NONE, f"no better than {other}, as far as {total} {source} show"
+        usefulness = Usefulness.NONE
+        reason = f"no better than {other}, as far as {total} {source} show"
     elif risk is not None:
         usefulness, reason = _by_ranking(risk, names, rows, source)
     elif skill < SMALL_SKILL or hits < baseline:
-        usefulness, reason = Usefulness.HARDLY, compared
+        usefulness = Usefulness.HARDLY
+        reason = compared
     else:
-        usefulness, reason = Usefulness.USEFUL, compared
+        usefulness = Usefulness.USEFUL
+        reason = compared
     rating = f"{usefulness.value} at this epsilon"
     if usefulness is Usefulness.USEFUL and risk is None and missed:
         rating += f", but finds no row of {len(missed)} of its {len(names)} classes"
@@ -150,7 +157,8 @@ def _by_ranking(
     risk: RiskFigures, names: Sequence[str], rows: npt.NDArray[np.int64], source: str
 ) -> tuple[Usefulness, str]:
     """Rates a model whose AUC is significantly above 1/2, and gives the reason."""
-    auc, other = risk.auc, names[1 - names.index(risk.case)]
+    auc = risk.auc
+    other = names[1 - names.index(risk.case)]
     reason = f"a row with {risk.case!r} ranks above a row with {other!r} in {100 * auc.value:.0f} of 100 pairs"
     if auc.value < USEFUL_AUC:
         return Usefulness.HARDLY, reason
@@ -163,7 +171,8 @@ def rows_to_be_sure(verdict: Verdict) -> int | None:
     """Estimates how many rows it takes to confirm a useful AUC. None unless too few rows are all that a model lacks."""
     if verdict.risk is None or verdict.risk.auc.value < USEFUL_AUC or verdict.usefulness is Usefulness.USEFUL:
         return None
-    auc, rows = verdict.risk.auc, np.array([one.rows for one in verdict.classes])
+    auc = verdict.risk.auc
+    rows = np.array([class_result.rows for class_result in verdict.classes])
     # Both margins shrink with the root of the number of rows.
     excess = max((auc.value - auc.low) / (auc.value - _USEFUL_LOW), _CHANCE * _shuffled_error(rows) / (auc.value - 0.5))
     return math.ceil(int(rows.sum()) * max(excess, 1.1) ** 2 / 10) * 10
@@ -179,7 +188,7 @@ def _rare(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
     return rows < 0.1 * int(rows.sum()) / len(rows)
 
 
-def _judged(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
+def _classes_to_judge(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
     """Marks the classes that count for the verdict.
 
     Rare classes with few rows are left out if two others remain, because their variance would dominate the test.
@@ -208,11 +217,13 @@ def mechanisms_by_trust(reader: Reader = str) -> list[str]:
 
 
 def _by_trust() -> list[str]:
-    found: list[str] = []
+    suggestions: list[str] = []
     for kind in (kind for kind in kinds.table().values() if kind.fits):
         options = f"--mechanism {kind.key}{'' if kind.by_peers else ' --engine population'}"
-        found.append(Wording(options, plain=f"the mechanism “{kind.key.replace('_', ' ')}”") + f" fits if {kind.fits}")
-    return found
+        suggestions.append(
+            Wording(options, plain=f"the mechanism “{kind.key.replace('_', ' ')}”") + f" fits if {kind.fits}"
+        )
+    return suggestions
 
 
 def commonest_class(labels: Labels, clusters: Labels, flips: Mapping[int, float], num_classes: int) -> int:

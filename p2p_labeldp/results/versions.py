@@ -12,5 +12,5 @@ _version_of = cache(metadata.version)  # each lookup searches the disk
 
 def versions() -> dict[str, str]:
     """Returns the versions of the software that a result depends on."""
-    found = {name.replace("-", "_"): _version_of(name) for name in _VERSIONED}
-    return {"p2p_labeldp": __version__, "python": platform.python_version(), **found}
+    libraries = {name.replace("-", "_"): _version_of(name) for name in _VERSIONED}
+    return {"p2p_labeldp": __version__, "python": platform.python_version(), **libraries}

@@ -258,10 +258,10 @@ def _plain(statement: Statement) -> Any:
 
 def _once_each(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Rejects repeated keys, because programs differ in which of the values they use."""
-    found = dict(pairs)
-    if len(found) != len(pairs):
+    fields = dict(pairs)
+    if len(fields) != len(pairs):
         raise ConfigurationError("has a key twice in one JSON object", field=NAME)
-    return found
+    return fields
 
 
 def _no_number(text: str) -> Any:
@@ -269,7 +269,7 @@ def _no_number(text: str) -> Any:
 
 
 def _hex(text: Any) -> bytes:
-    found = bytes.fromhex(text)
-    if found.hex() != text:
+    decoded = bytes.fromhex(text)
+    if decoded.hex() != text:
         raise ConfigurationError("hex digits must be lower case and without spaces", field=NAME)
-    return found
+    return decoded

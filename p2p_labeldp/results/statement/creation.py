@@ -56,15 +56,16 @@ def files(
     digests = {name: _digest(data.encode() if isinstance(data, str) else data) for name, data in (model or {}).items()}
     statement = state(facts, result=result, config=config, noisy=noisy, basis=basis)
     statement = msgspec.structs.replace(statement, model=digests)
-    made = {content.NAME: content.to_file(statement, basis.keys)}
+    contents = {content.NAME: content.to_file(statement, basis.keys)}
     if basis.evidence is not None:
-        made[evidence_checks.NAME] = evidence_checks.to_file(basis.evidence)
-    return made
+        contents[evidence_checks.NAME] = evidence_checks.to_file(basis.evidence)
+    return contents
 
 
 def state(facts: str, *, result: Result, config: Config, noisy: NoisyReports, basis: StatementInputs) -> Statement:
     """Returns the unsigned statement of a run's guarantee. ``facts`` is the SHA-256 of the saved events, in hex."""
-    evidence, keys = basis.evidence, basis.keys
+    evidence = basis.evidence
+    keys = basis.keys
     digests = {} if evidence is None else {cluster: _digest(envelope) for cluster, envelope in evidence.rosters}
     minima = {roster.cluster: roster.holding_minimum for roster in basis.rosters}
     counts = Counter[int]()

@@ -127,6 +127,15 @@ def _configuration(statement: Statement, saved: bytes) -> Check:
     return passed(name, f"is the configuration of the statement, {statement.config_hash[:16]}")
 
 
+def _infer_engine(result: Result) -> str:
+    """Returns the engine that a result comes from, judged by the traffic that it has counted."""
+    if result.messages is None:
+        return "population"
+    if result.bytes is None:
+        return "virtual"
+    return "processes"
+
+
 def _result(statement: Statement, result: Result) -> Check:
     name = "result.json"
     fields = ("peers", "outcomes", "config_hash", "seed", "versions", "complete", "rule")
@@ -144,8 +153,9 @@ def _result(statement: Statement, result: Result) -> Check:
         differing.append("clusters")
     if result.open_to_all not in (None, statement.open_to_all):  # earlier versions did not save it
         differing.append("open_to_all")
-    engine = "population" if result.messages is None else "virtual" if result.bytes is None else "processes"
-    if engine != statement.engine and not (engine == "processes" and statement.engine is Engine.DEPLOYMENT):
+    engine = _infer_engine(result)
+    is_deployment = engine == "processes" and statement.engine is Engine.DEPLOYMENT
+    if engine != statement.engine and not is_deployment:
         differing.append("engine")
     if differing:
         return failed(name, f"{', '.join(differing)} not as stated")
@@ -162,7 +172,8 @@ def _rosters(statement: Statement, summary: Happened) -> Check:
     if not set(summary.signed) == set(summary.listed) == {cluster.id for cluster in statement.clusters}:
         return failed(name, "the rosters in the events and the statement list different clusters")
     for cluster in statement.clusters:
-        event, members = summary.signed[cluster.id], summary.listed[cluster.id]
+        event = summary.signed[cluster.id]
+        members = summary.listed[cluster.id]
         stated = cluster.size, statement.signed_flip(cluster), cluster.delta, cluster.holding_minimum
         recorded = event.size, event.flip_probability, event.delta, event.holding_minimum
         if stated != recorded or cluster.adversary != event.adversary:
@@ -196,7 +207,8 @@ def _reports(statement: Statement, summary: Happened) -> Check:
 
 
 def _outcomes(statement: Statement, summary: Happened) -> Check:
-    name, stated = "outcomes", statement.outcomes
+    name = "outcomes"
+    stated = statement.outcomes
     if statement.engine is Engine.DEPLOYMENT:
         expected = Counter(turnout.of_events(summary.turnout, complete=statement.complete).outcomes)
         if Outcome.UNREACHABLE.value in stated:
@@ -219,7 +231,9 @@ def _noisy(kept: Kept) -> Check:
 
 def _sums(statement: Statement, kept: Kept) -> Check:
     """Checks that masked counts have enough members, and that the saved labels follow from the counts alone."""
-    name, sums, result = "sums", sorted(kept.facts.counted, key=lambda one: one.cluster), kept.result
+    name = "sums"
+    sums = sorted(kept.facts.counted, key=lambda event: event.cluster)
+    result = kept.result
     for group in statement.clusters:
         if 0 < group.reports < (group.holding_minimum or 0):
             return failed(
@@ -228,16 +242,20 @@ def _sums(statement: Statement, kept: Kept) -> Check:
     labels: dict[int, list[int]] = {}
     for cluster, label in kept.reports:
         labels.setdefault(cluster, []).append(label)
-    if [(one.cluster, one.members) for one in sums] != sorted((i, len(found)) for i, found in labels.items()):
+    counted_sizes = [(event.cluster, event.members) for event in sums]
+    reported_sizes = sorted((i, len(values)) for i, values in labels.items())
+    if counted_sizes != reported_sizes:
         return failed(name, "the counted members are not those of the reports")
     try:
         clusters = masked_rounds.of_clusters(result.groups, sums) if statement.has_groups else result.clusters
-        drawn = {one.cluster: drawn_labels(one.counts, size=one.members, cluster=one.cluster) for one in sums}
+        drawn = {event.cluster: drawn_labels(event.counts, size=event.members, cluster=event.cluster) for event in sums}
     except (LookupError, ValueError, ArithmeticError):
         return failed(name, "the events have impossible counts")
-    if (result.sums, result.clusters) != ([list(one.counts) for one in sums], clusters):
+    if (result.sums, result.clusters) != ([list(event.counts) for event in sums], clusters):
         return failed(name, "result.json has other counts or clusters than the events")
-    if {i: sorted(found) for i, found in drawn.items()} != {i: sorted(found) for i, found in labels.items()}:
+    drawn_by_cluster = {i: sorted(values) for i, values in drawn.items()}
+    saved_by_cluster = {i: sorted(values) for i, values in labels.items()}
+    if drawn_by_cluster != saved_by_cluster:
         return failed(name, "the labels in noisy.csv are not those drawn from the noisy counts")
     return passed(name, f"{counted(len(sums), 'cluster')} counted by enough members; the labels follow from them")
 

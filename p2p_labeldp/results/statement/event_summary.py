@@ -45,8 +45,11 @@ def read(lines: Iterable[bytes]) -> Happened:
     Raises:
         ConfigurationError: A line is not an event.
     """
-    happened, digest, ended = Happened(), hashlib.sha256(), set[Name]()
-    learner, exchanges = set[str](), list[events.Exchanged]()
+    happened = Happened()
+    digest = hashlib.sha256()
+    ended = set[Name]()
+    learner = set[str]()
+    exchanges = list[events.Exchanged]()
     for line in lines:
         digest.update(line)
         event = events.decode(line)

@@ -90,15 +90,17 @@ def checks(statement: Statement, evidence: Evidence | None, happened: Happened) 
     name = "manifest"  # of the check that is running
     try:
         opened = _open_manifest(statement, evidence.manifest)
-        text, held = "signed by the learner, with the stated settings", statement.guarantee_of(*statement.clusters)
-        text += f". {held.admission}" if held is not None and held.admission else ""
+        text = "signed by the learner, with the stated settings"
+        guarantee = statement.guarantee_of(*statement.clusters)
+        if guarantee is not None and guarantee.admission:
+            text += f". {guarantee.admission}"
         yield passed(name, f"round {opened.round_id.hex()[:16]}, {text}")
         name = "rosters"
-        found = _open_rosters(statement, evidence, opened)
-        _check_names(found, happened, named=statement.engine is Engine.DEPLOYMENT)
-        yield passed(name, f"{len(found)}, signed by the learner, with the stated sizes, flips, rules and members")
+        rosters = _open_rosters(statement, evidence, opened)
+        _check_names(rosters, happened, named=statement.engine is Engine.DEPLOYMENT)
+        yield passed(name, f"{len(rosters)}, signed by the learner, with the stated sizes, flips, rules and members")
         name = "receipts"
-        yield passed(name, _check_receipts(statement, evidence, found, happened))
+        yield passed(name, _check_receipts(statement, evidence, rosters, happened))
     except (Refused, ProtocolError) as exc:
         yield failed(name, cause(exc))
 
@@ -110,7 +112,8 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
     if signer.hex() != statement.learner:
         raise Refused(f"signed by {signer.hex()[: events.SHORT_ID]}, not by the stated learner")
     opened = manifests.open_manifest(envelope, keys=READER, learner=signer)
-    parameters, mechanism = opened.manifest, statement.mechanism
+    parameters = opened.manifest
+    mechanism = statement.mechanism
     signed = parameters.target_epsilon
     if statement.among_sites and signed is not None and signed < (mechanism.target_epsilon or 0):
         # The study of an earlier invitation states a corrected target. That claims less than the manifest does.
@@ -145,7 +148,7 @@ def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManife
     envelopes = dict(evidence.rosters)
     if len(envelopes) != len(evidence.rosters) or set(envelopes) != {cluster.id for cluster in statement.clusters}:
         raise Refused("the signed rosters and the statement list different clusters")
-    found = {}
+    opened_rosters = {}
     for cluster in statement.clusters:
         try:
             roster = rosters.open_roster(envelopes[cluster.id], keys=READER, opened=opened, cluster=cluster.id)
@@ -159,8 +162,8 @@ def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManife
         if parameters.adversary != cluster.adversary:
             signed_rule, stated_rule = (adversaries.RULES[one.adversary].name for one in (parameters, cluster))
             raise Refused(f"cluster {cluster.id}: the signed roster has the rule '{signed_rule}', not '{stated_rule}'")
-        found[cluster.id] = roster
-    return found
+        opened_rosters[cluster.id] = roster
+    return opened_rosters
 
 
 def _check_names(found: dict[int, OpenedRoster], happened: Happened, *, named: bool) -> None:
@@ -221,15 +224,22 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     where = f"in the masked sum of group {cluster.id} of {cluster.size}"
     if cluster.flip_probability is not None:
         where = f"in cluster {cluster.id} of {cluster.size}, flipped with {cluster.flip_probability:g}"
-    proviso = ", if the cluster was as large as stated" if alone else ""
-    proviso += " and had the stated rule" * (alone and cluster.adversary is not None)
-    proviso += ", and if the round was closed" * (alone and statement.open_to_all is False)
-    held = statement.guarantee_of(cluster)
-    assert held is not None
-    learner, local = f"{held.epsilon:.6g} at {rounded_up(held.delta)} against this {held.learner}", held.local_epsilon
+    proviso = ""
+    if alone:
+        proviso = ", if the cluster was as large as stated"
+        if cluster.adversary is not None:
+            proviso += " and had the stated rule"
+        if statement.open_to_all is False:
+            proviso += ", and if the round was closed"
+    guarantee = statement.guarantee_of(cluster)
+    assert guarantee is not None
+    learner = f"{guarantee.epsilon:.6g} at {rounded_up(guarantee.delta)} against this {guarantee.learner}"
+    local = guarantee.local_epsilon
     if spent.releases > 1:
         where += f"; the ledger has {spent.releases} releases of this label, in total"
-        learner, local, proviso = f"{spent.epsilon:.6g} at 0 against their learners alone", spent.local_epsilon, ""
+        learner = f"{spent.epsilon:.6g} at 0 against their learners alone"
+        local = spent.local_epsilon
+        proviso = ""
     everyone = f"local epsilon {local:.6g} at 0 against the learner and all members"
     return passed(name, f"counted, {where}: epsilon {learner}{proviso}; {everyone}")
 

@@ -56,9 +56,12 @@ def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[C
         from p2p_labeldp.legacy.statements import leaves_late_members_out
 
         earlier = leaves_late_members_out(statement.versions)
+    stated_rule = Rule.VERSION_0_1 if earlier else Rule.VERSION_0_2
     try:
-        clusters, views = _calculated(statement, config, without_pool=Rule.VERSION_0_1 if earlier else Rule.VERSION_0_2)
-        corrected = _calculated(statement, config, without_pool=Rule.VERSION_0_2) if earlier else (clusters, views)
+        clusters, views = _calculate_guarantees(statement, config, without_pool=stated_rule)
+        corrected = (clusters, views)
+        if earlier:
+            corrected = _calculate_guarantees(statement, config, without_pool=Rule.VERSION_0_2)
     except (LabelDPError, ValueError, ArithmeticError) as exc:
         yield failed("epsilons", f"cannot be calculated from the stated values: {exc}")
         return
@@ -67,7 +70,8 @@ def checks(statement: Statement, saved: Sequence[ViewResult] = ()) -> Iterator[C
 
 
 def _parameters(statement: Statement) -> str:
-    mechanism, version = statement.mechanism, statement.versions.get("p2p_labeldp", "unknown")
+    mechanism = statement.mechanism
+    version = statement.versions.get("p2p_labeldp", "unknown")
     asked = "no target"
     if mechanism.flip_probability is not None:
         asked = f"flip probability {mechanism.flip_probability:g}"
@@ -115,20 +119,21 @@ def _holding_minima(statement: Statement, config: Config) -> Check:
 
 
 def _flips(statement: Statement, config: Config) -> Check:
-    given = config.mechanism.flip_probability
+    configured_flip = config.mechanism.flip_probability
     for cluster in statement.clusters:
         if cluster.flip_probability is None:
             return failed("flips", f"cluster {cluster.id}: none stated")
-        if given is not None and cluster.flip_probability != given:
-            return failed("flips", f"cluster {cluster.id}: {cluster.flip_probability:g} instead of {given:g}")
-    least = min((cluster.flip_probability or 0.0 for cluster in statement.clusters), default=0.0)
-    return passed("flips", f"at least {least:.5g}" + (", as configured" if given is not None else ""))
+        if configured_flip is not None and cluster.flip_probability != configured_flip:
+            return failed("flips", f"cluster {cluster.id}: {cluster.flip_probability:g} instead of {configured_flip:g}")
+    smallest_flip = min((cluster.flip_probability or 0.0 for cluster in statement.clusters), default=0.0)
+    return passed("flips", f"at least {smallest_flip:.5g}" + (", as configured" if configured_flip is not None else ""))
 
 
-def _calculated(
+def _calculate_guarantees(
     statement: Statement, config: Config, *, without_pool: Rule
 ) -> tuple[list[ClusterResult], list[ViewResult]]:
-    classes, sizes = statement.num_classes, [cluster.size for cluster in statement.clusters]
+    classes = statement.num_classes
+    sizes = [cluster.size for cluster in statement.clusters]
     if statement.mechanism.kind != kinds.RESAMPLING:
         kind = kinds.named(statement.mechanism.kind)
         mechanism = central_mechanisms.created(kind, config.mechanism, num_classes=classes, peers=sum(sizes))
@@ -150,20 +155,22 @@ def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
     """Rebuilds a cluster's roster. Delta and the minimum number of answers are recalculated from the cluster size."""
     if cluster.flip_probability is None:
         raise ConfigurationError("missing; each cluster of a resampling round must state one", field="flip_probability")
-    delta, holding = planning.roster_delta(cluster.size), _holding_minimum(cluster.size, config)
+    delta = planning.roster_delta(cluster.size)
+    holding = _holding_minimum(cluster.size, config)
     return CollectedRoster(cluster.id, cluster.size, cluster.flip_probability, delta, holding, cluster.adversary)
 
 
 def _epsilons(
     statement: Statement, clusters: list[ClusterResult], corrected: list[ClusterResult], config: Config, *, sized: bool
 ) -> Check:
-    for stated, found in zip(statement.clusters, clusters, strict=True):
+    for stated, recalculated in zip(statement.clusters, clusters, strict=True):
         for name in ("flip_probability", "delta", "epsilon", "local_epsilon"):
-            calculated, claimed = getattr(found, name), getattr(stated, name)
+            calculated = getattr(recalculated, name)
+            claimed = getattr(stated, name)
             if not _same(claimed, calculated):
                 text = f"cluster {stated.id}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("epsilons", text)
-        if stated.id != found.id or (not sized and stated.holding_minimum is not None):
+        if stated.id != recalculated.id or (not sized and stated.holding_minimum is not None):
             return failed("epsilons", f"cluster {stated.id}: its values do not fit the mechanism")
     target = None if config.mechanism.kind == no_privacy.KIND.key else config.mechanism.target_epsilon
     worst = _largest(clusters)
@@ -174,7 +181,8 @@ def _epsilons(
         # legacy: this version can finish a round whose rosters 0.1.0 has signed, and states their true epsilon
         from p2p_labeldp.legacy.statements import above_target
 
-        if not _largest(_calculated(statement, config, without_pool=Rule.VERSION_0_1)[0]) <= target * (1 + TOLERANCE):
+        earlier_clusters, _ = _calculate_guarantees(statement, config, without_pool=Rule.VERSION_0_1)
+        if not _largest(earlier_clusters) <= target * (1 + TOLERANCE):
             return failed("epsilons", f"{worst:g} calculated, above the target {target:g}")
         text += above_target(target)
     if (true := _largest(corrected)) > worst:
@@ -193,12 +201,14 @@ def _views(
 ) -> Check:
     names = {view.view for view in statement.views}
     if SITE in names:
-        views, corrected = (among_sites(one, relay=RELAY in names) for one in (views, corrected))
-    for stated, found in zip_longest(statement.views, views):
-        if stated is None or found is None or stated.view != found.view:
+        views = among_sites(views, relay=RELAY in names)
+        corrected = among_sites(corrected, relay=RELAY in names)
+    for stated, recalculated in zip_longest(statement.views, views):
+        if stated is None or recalculated is None or stated.view != recalculated.view:
             return failed("views", f"calculated for {', '.join(view.view for view in views)}, but others are stated")
         for name in ("epsilon", "delta", "method"):
-            calculated, claimed = getattr(found, name), getattr(stated, name)
+            calculated = getattr(recalculated, name)
+            claimed = getattr(stated, name)
             if claimed != calculated and (name == "method" or not _same(claimed, calculated)):
                 from p2p_labeldp.legacy.statements import is_slightly_weaker  # legacy: 0.1.0 used a looser bound
 
@@ -206,13 +216,15 @@ def _views(
                     continue
                 text = f"{stated.view}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("views", text)
-    if any(one.method_code not in (None, found.method_code) for one, found in zip(saved, views, strict=False)):
-        return failed("views", "result.json has a method_code that contradicts the stated method")
-    texts, mechanism = [], mechanism_code(statement.mechanism.kind, statement.exchange)
-    held = statement.guarantee_of(*statement.clusters)
+    for saved_view, recalculated in zip(saved, views, strict=False):
+        if saved_view.method_code not in (None, recalculated.method_code):
+            return failed("views", "result.json has a method_code that contradicts the stated method")
+    texts = []
+    mechanism = mechanism_code(statement.mechanism.kind, statement.exchange)
+    guarantee = statement.guarantee_of(*statement.clusters)
     for view, true in zip(ordered(views), ordered(corrected), strict=True):
         correction = f" (corrected: {_number(true.epsilon)})" if true.epsilon > view.epsilon else ""
-        whom = held.learner if held is not None and view.view == LEARNER else name_of(view.view, mechanism)
+        whom = guarantee.learner if guarantee is not None and view.view == LEARNER else name_of(view.view, mechanism)
         texts.append(f"{whom}: {_number(view.epsilon)}{correction} at {_number(view.delta)}")
     guarantees = "; ".join(texts)
     if statement.has_groups and (proved := masked_rounds.what_is_proved(views, open_to_all=statement.open_to_all)):

@@ -93,7 +93,7 @@ def _checks(
     yield from recalculation.checks(statement, () if saved is None else saved.result.views)
     yield from _rule(statement, alone=directory is None)
     if directory is None or saved is None:
-        closed = ", and that the round was closed," * (statement.open_to_all is False)
+        closed = ", and that the round was closed," if statement.open_to_all is False else ""
         yield unchecked("facts", f"sizes and counts{closed} can only be checked with the directory of the run")
         if statement.learner is not None:
             yield unchecked("receipts", f"{len(statement.receipts)} stated; this needs the directory of the run")
@@ -120,7 +120,8 @@ def _rule(statement: Statement, *, alone: bool) -> Iterator[Check]:
     The checks of events and evidence compare each cluster's rule with its roster, which is not possible with the file
     ``alone``. The rule of 0.2.0 needs no such check, because no rule claims less.
     """
-    name, rule = "rule", statement.rule_for(*statement.clusters)
+    name = "rule"
+    rule = statement.rule_for(*statement.clusters)
     agreed_pool = any(cluster.adversary for cluster in statement.clusters)
     if rule is None:
         if statement.rule or agreed_pool:
