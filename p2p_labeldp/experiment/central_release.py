@@ -44,7 +44,8 @@ class CentralRelease:
 
     def counted(self) -> list[Counted]:
         """Returns an event with each cluster's noisy class counts; empty unless the mechanism is ``masked_counts``."""
-        sizes, rows = np.bincount(self.clusters).tolist(), [] if self.counts is None else self.counts.tolist()
+        sizes = np.bincount(self.clusters).tolist()
+        rows = [] if self.counts is None else self.counts.tolist()
         return [Counted(peer="learner", cluster=i, members=sizes[i], counts=tuple(row)) for i, row in enumerate(rows)]
 
     def facts(self) -> Iterator[Event]:
@@ -74,7 +75,8 @@ def play(
         if risks and mechanism.num_classes == 2:
             labels, sums = _summed_terms(mechanism, features, labels, seed)
         else:
-            labels, sums = model_labels(mechanism, features, labels, seed=seed), None
+            labels = model_labels(mechanism, features, labels, seed=seed)
+            sums = None
         return CentralRelease(mechanism=mechanism, clusters=clusters, labels=labels, targets=None, feature_sums=sums)
     count = int(clusters.max()) + 1
     rng = randomness.curator(seed)
@@ -108,7 +110,8 @@ def _summed_terms(
     rows = (GRID * directions(terms, variance)).astype(np.int64)  # rounds towards 0, so no norm grows
     [totals] = mechanism.release(rows, labels, ShareWords(seed))
     sums = LabelSums(weights=rows.T / GRID, totals=totals / GRID, variance=variance)
-    fitted, public = sums.fit(terms), randomness.numpy_generator(0, randomness.Stream.DATA, 4)
+    fitted = sums.fit(terms)
+    public = randomness.numpy_generator(0, randomness.Stream.DATA, 4)
     drawn = public.random(len(rows)) < expit(fitted[0] + terms @ fitted[1:])  # needs no secret
     return drawn.astype(np.int64), replace(sums, coefficients=fitted)
 

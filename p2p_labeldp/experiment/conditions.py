@@ -23,7 +23,8 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
     """Returns the round's conditions and their effects; None unless it ran on the virtual engine."""
     if not table.named(prepared.engine).has_virtual_network:
         return None
-    conditions, reports = prepared.config.conditions, played.collected.reports
+    conditions = prepared.config.conditions
+    reports = played.collected.reports
     ends = {event.peer: event.reason or event.outcome for event in played.facts if isinstance(event, Ended)}
     left = {peer for peer, end in ends.items() if end is Reason.CRASHED}
     in_vain = Counter(
@@ -37,17 +38,21 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
         reports=len(reports),
         spent_without_report=dict(in_vain.most_common()),
         lost_clusters=lost,
-        tolerated_loss_needed=_needed(prepared, played, lost, left) if lost else None,
+        tolerated_loss_needed=_tolerated_loss_needed(prepared, played, lost, left) if lost else None,
         outside_proof=conditions.affect_messages
         and any(roster.adversary == "curious" for roster in played.collected.rosters),
     )
 
 
-def _needed(prepared: PreparedRun, played: EngineResult, lost: list[int], left: set[Name]) -> float | None:
+def _tolerated_loss_needed(
+    prepared: PreparedRun, played: EngineResult, lost: list[int], left: set[Name]
+) -> float | None:
     """Returns the smallest tolerated loss that would have saved all ``lost`` clusters, or None if there is none."""
     if any(roster.adversary is not None for roster in played.collected.rosters):
         causes = {cluster.id: cluster for cluster in turnout.of_events(played.facts).lost_clusters}
-        return turnout.tolerated_loss_for_all(causes[one] for one in lost) if causes.keys() >= set(lost) else None
+        if not causes.keys() >= set(lost):
+            return None
+        return turnout.tolerated_loss_for_all(causes[cluster_id] for cluster_id in lost)
     return _needed_without_pool(prepared, played, lost, left)
 
 
@@ -56,26 +61,30 @@ def _needed_without_pool(prepared: PreparedRun, played: EngineResult, lost: list
     # legacy: the prediction for the rule of 0.2.0, which masked sums use too
     from p2p_labeldp.legacy import leaving  # imports scipy.stats, which takes half a second
 
-    parameters, mechanism = prepared.study.terms, prepared.mechanism
+    parameters = prepared.study.terms
+    mechanism = prepared.mechanism
     rosters: dict[int, set[Name]] = defaultdict(set)
     for event in played.facts:
         if isinstance(event, Listed):
             rosters[event.cluster].add(event.peer)
     held = {event.peer for event in played.facts if isinstance(event, Held)}
-    tallies = {one.peer: int.from_bytes(one.holding).bit_count() for one in played.facts if isinstance(one, Tallied)}
+    tallies = {
+        event.peer: int.from_bytes(event.holding).bit_count() for event in played.facts if isinstance(event, Tallied)
+    }
 
     def reports(members: set[Name], loss: float) -> float:
-        size, gone = len(members), len(members & left)
+        size = len(members)
+        gone = len(members & left)
         if size < parameters.minimum_size or loss <= parameters.tolerated_loss:  # it was lost for another reason
             return 0.0
-        least = holding_minimum(size, loss)
+        needed_members = holding_minimum(size, loss)
         if isinstance(mechanism, MaskedCounts):  # the members that left must be why it failed
             failed = size - gone < holding_minimum(size, parameters.tolerated_loss)
-            return float(failed and mechanism.group(size).quorum <= least <= size - gone)
+            return float(failed and mechanism.group(size).quorum <= needed_members <= size - gone)
         # Lost messages also cost probes and ready records. The members' own counts include these.
         if prepared.config.conditions.affect_messages:
             counted = statistics.median_low([tallies[peer] for peer in members & tallies.keys()] or [0])
-            if counted < least:
+            if counted < needed_members:
                 return 0.0
         return float(leaving.enough_hold(size, loss, left=gone, members=len(members & held)))
 

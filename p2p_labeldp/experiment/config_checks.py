@@ -41,7 +41,8 @@ def with_kind(config: Config, kind: Kind | None) -> Config:
 
 def check_supported(config: Config, engine: str) -> None:
     """Refuses settings that the engine cannot run."""
-    kind, has_peers = config.mechanism.kind, table.named(engine).has_peers
+    kind = config.mechanism.kind
+    has_peers = table.named(engine).has_peers
     # A deployed learner prepares its round as a run of processes, and it does take an enrolment key.
     policy = msgspec.structs.replace(config.policy, enrolment_key=None)
     unused_keys.refuse(msgspec.structs.replace(config, policy=policy), Use("run", engine=engine))
@@ -162,12 +163,14 @@ def check_one_cluster(peers: int, least: int) -> None:
 
 def check_rows(config: Config, peers: int, engine: str) -> None:
     """Checks that a user's table has enough rows for the clusters, and not too many for the engine."""
-    least, count = config.clusters.minimum_size, config.clusters.count
-    check_one_cluster(peers, least)
-    if count > max(1, peers // least):
+    minimum_size = config.clusters.minimum_size
+    count = config.clusters.count
+    check_one_cluster(peers, minimum_size)
+    most_clusters = peers // minimum_size
+    if count > max(1, most_clusters):
         raise ConfigurationError(
-            f"{count} given; {peers} rows for training allow at most {peers // least}, with {least} or more each; use"
-            " fewer clusters" + _OR_SMALLER,
+            f"{count} given; {peers} rows for training allow at most {most_clusters}, with {minimum_size} or more each;"
+            " use fewer clusters" + _OR_SMALLER,
             field="clusters.count",
         )
     table.check_processes(engine, peers=peers, packed=config.network.peers_per_process, most=MAX_PROCESSES)

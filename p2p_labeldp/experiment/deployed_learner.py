@@ -86,9 +86,11 @@ async def lead(
     from p2p_labeldp.network import learner
     from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 
-    began, progress = time.monotonic() - prepared.seconds, progress or NoProgress()
+    began = time.monotonic() - prepared.seconds
+    progress = progress or NoProgress()
     prepared = tolerated_colluders.as_signed(prepared, learner.signed_manifest(setup))
-    parameters, keys = prepared.deployed_terms, setup.keys
+    parameters = prepared.deployed_terms
+    keys = setup.keys
     opened_at: float | None = None
     prepared = replace(prepared, config=preparation.for_real_parties(prepared.config))  # the result names the adversary
     resumed = learner.in_a_round(setup.store)

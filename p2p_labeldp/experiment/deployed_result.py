@@ -34,7 +34,8 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     collected, events = _without_refused_rosters(collected, events, minimum_size(prepared.config))
     noisy = run_round.noisy_of(prepared, collected)
     with convergence.watched() as fits:
-        model, verdict = training.fit(prepared, noisy), None
+        model = training.fit(prepared, noisy)
+        verdict = None
     name = prepared.config.learner.model
     if training.is_judged_by_auc(prepared):
         verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {})
@@ -106,7 +107,8 @@ def learn_from_sites(
     notes: list[str],
 ) -> Run:
     """Returns the run of a study's last round. It has no accuracy, because the learner has no true labels."""
-    noisy, classes = run_round.reports_of(collected, len(reading.features), reading.features), reading.label_space
+    noisy = run_round.reports_of(collected, len(reading.features), reading.features)
+    classes = reading.label_space
     clusters = round_guarantees.of_clusters(collected.rosters, settings, len(classes))
     views = round_guarantees.of_views(collected.rosters, clusters, settings, len(classes))
     name = settings.learner.model
@@ -135,13 +137,13 @@ def learn_from_sites(
 
 def _result(config: Config, collected: Collected, events: Sequence[Event], **fields: Any) -> Result:
     """Returns a result with these further fields. Its outcomes are those that the learner's own events show."""
-    found = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
+    participation = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
     members = sum(roster.size for roster in collected.rosters)
     has_pool = any(roster.adversary is not None for roster in collected.rosters)
     return Result(
         peers=members,
-        outcomes=found.outcomes if has_pool else turnout.with_earlier_key(found.outcomes),
-        turnout=found,
+        outcomes=participation.outcomes if has_pool else turnout.with_earlier_key(participation.outcomes),
+        turnout=participation,
         mechanism=adversaries.mechanism_code(config.mechanism.kind, config.exchange.kind),
         config_hash=config_hash(config),
         seed=None,

@@ -29,7 +29,9 @@ def guarantees_of(
 
     ``open_to_all`` says that the learner of a real round could let anyone join.
     """
-    mechanism, config, classes = prepared.mechanism, prepared.config, len(prepared.split.label_space)
+    mechanism = prepared.mechanism
+    config = prepared.config
+    classes = len(prepared.split.label_space)
     groups: list[ClusterResult] = []
     if mechanism is None:
         clusters = round_guarantees.of_clusters(rosters, config, classes)
@@ -39,6 +41,6 @@ def guarantees_of(
         clusters = masked_rounds.of_clusters(groups, counted)
     else:
         clusters, views = central_mechanisms.guarantees(prepared.kind, mechanism, prepared.sizes.tolist())
-    sums = [list(one.counts) for one in counted]
+    sums = [list(event.counts) for event in counted]
     rule = adversaries.stated_rule(clusters, config, open_to_all=open_to_all)
     return Guarantees(clusters=clusters, views=views, groups=groups, sums=sums, rule=rule)

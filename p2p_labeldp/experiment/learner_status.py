@@ -54,8 +54,12 @@ class LearnerStatus:
         joined_text: Callable[[], str | None] = lambda: None,
     ) -> None:
         self._joined_text = joined_text
-        self._deadlines, self._say, self._watcher = deadlines, say, watcher
-        self._patience, self._warn, self._meanwhile = patience, warn or say, meanwhile
+        self._deadlines = deadlines
+        self._say = say
+        self._watcher = watcher
+        self._patience = patience
+        self._warn = warn or say
+        self._meanwhile = meanwhile
         self._how_to_end = how_to_end
         self._awaited: dict[int, list[bytes]] = {}
         self._changed_at = 0.0
@@ -124,11 +128,13 @@ class LearnerStatus:
     def look_at_waits(self, collector: Collector, now: float) -> None:
         """Says which clusters wait and for whom, if that has changed. With mail, it adds the last time for a roster."""
         self._look_at_absence(collector, now)
-        awaited, before = collector.awaited(now), self._awaited
+        awaited = collector.awaited(now)
+        before = self._awaited
         self._awaited = awaited
         changed = [cluster for cluster, members in awaited.items() if members != before.get(cluster)]
         for cluster in changed[:_NAMED]:
-            size, places = len(collector.rosters[cluster].members), _places(collector, awaited[cluster])
+            size = len(collector.rosters[cluster].members)
+            places = _describe_members(collector, awaited[cluster])
             self._warn(f"{now:4.0f} s  cluster {cluster} waits for {len(awaited[cluster])} of {size} members: {places}")
         if changed:
             self._warn(
@@ -169,7 +175,7 @@ class LearnerStatus:
         return f"{'exchange' if exchanging else 'report'}: {', '.join(counts)}, {_number(self._reports, 'report')}"
 
 
-def _places(collector: Collector, members: list[bytes]) -> str:
+def _describe_members(collector: Collector, members: list[bytes]) -> str:
     """Names members by their hosts, which an operator can look after. A host's only member gets its id and port too.
 
     Members without a port have only their ids.
@@ -178,11 +184,19 @@ def _places(collector: Collector, members: list[bytes]) -> str:
     for member in members:
         by_host.setdefault(collector.addresses[member].host, []).append(collector.addresses[member])
     ids = [place.peer_id.hex()[:SHORT_ID] for place in by_host.pop(NOWHERE[0], [])]
-    named = [f"{len(ids)} without a port ({', '.join(ids[:_NAMED])}{', ...' * (len(ids) > _NAMED)})"] if ids else []
-    named += [
-        f"{len(there)} at {host}"
-        if there[1:]
-        else f"{there[0].peer_id.hex()[:SHORT_ID]}@{authority(host, there[0].port)}"
-        for host, there in sorted(by_host.items())
-    ]
-    return ", ".join(named[:_NAMED]) + (f", and others at {len(named) - _NAMED} hosts" if named[_NAMED:] else "")
+    descriptions = []
+    if ids:
+        listed_ids = ", ".join(ids[:_NAMED])
+        if len(ids) > _NAMED:
+            listed_ids += ", ..."
+        descriptions.append(f"{len(ids)} without a port ({listed_ids})")
+    for host, addresses in sorted(by_host.items()):
+        if len(addresses) > 1:
+            descriptions.append(f"{len(addresses)} at {host}")
+        else:
+            address = addresses[0]
+            descriptions.append(f"{address.peer_id.hex()[:SHORT_ID]}@{authority(host, address.port)}")
+    text = ", ".join(descriptions[:_NAMED])
+    if len(descriptions) > _NAMED:
+        text += f", and others at {len(descriptions) - _NAMED} hosts"
+    return text

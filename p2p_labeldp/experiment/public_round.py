@@ -63,11 +63,13 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         Raises:
             ConfigurationError: A setting is not allowed.
         """
-        fitted, names = clustering.Clustering.from_payload(self.clustering), self.reading.features
+        fitted = clustering.Clustering.from_payload(self.clustering)
+        names = self.reading.features
         if (fitted.count, fitted.dimension) != (len(self.sizes), len(names)):
             raise ConfigurationError("does not fit the columns and sizes; write the file again", field="clustering")
         name = self.config.data.name or ""
-        rows, labels = np.empty((0, len(names))), np.empty(0, dtype=np.uint8)
+        rows = np.empty((0, len(names)))
+        labels = np.empty(0, dtype=np.uint8)
         split = Split(
             train_features=rows,
             train_labels=labels,
@@ -138,17 +140,19 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label
         ConfigurationError: The table cannot be read or is ambiguous, or a setting does not fit it.
     """
     rows, reading = features_in(config, say=say, label=label)
-    found = of_features(config, rows, reading, suggest=suggest)
+    public_round = of_features(config, rows, reading, suggest=suggest)
 
     def sizes_with(count: int) -> list[int]:
         clusters = msgspec.structs.replace(config.clusters, count=count)
         return of_features(msgspec.structs.replace(config, clusters=clusters), rows, reading, suggest=False).sizes
 
     has_margin = (config.exchange.quorum or len(rows)) != len(rows)
-    least = preparation.minimum_size(config)
-    if not has_margin and (note := low_turnout.note(found.sizes, least, sizes_with, merges=bool(config.exchange.mail))):
-        say(f"note: {note}")
-    return found
+    minimum_size = preparation.minimum_size(config)
+    if not has_margin:
+        note = low_turnout.note(public_round.sizes, minimum_size, sizes_with, merges=bool(config.exchange.mail))
+        if note:
+            say(f"note: {note}")
+    return public_round
 
 
 def features_in(
@@ -160,7 +164,7 @@ def features_in(
         classes = LabelSpace(classes=config.data.classes or ()).classes
     choices = preparation.choices_of(config.data)
     try:
-        seen = user_tables.look(config.data.csv, choices=choices)
+        inspection = user_tables.look(config.data.csv, choices=choices)
     except ConfigurationError as exc:
         if exc.code != table_layout.NO_ROWS:
             raise
@@ -170,13 +174,13 @@ def features_in(
         raise ConfigurationError(
             "an empty name is given; give the name that the label has in tables", field="data.label"
         )
-    if label is not None and (column_name := seen.rows.find(label)) is not None:
+    if label is not None and (column_name := inspection.rows.find(label)) is not None:
         problem = (
             f"the table has the column {column_name!r}, but a learner must not have the labels; remove that column"
         )
         raise ConfigurationError(problem, field="data.label")
-    rows, reading = features_seen(seen, choices, classes=classes, label=label or "label")
-    for finding in seen.findings:
+    rows, reading = features_seen(inspection, choices, classes=classes, label=label or "label")
+    for finding in inspection.findings:
         say(f"note: {finding.text}")
     for warning in label_warnings(reading):
         say(f"warning: {warning}")
@@ -189,8 +193,8 @@ def features_seen(
     """Returns the features of an examined table without labels, and its reading. Raises ``UnsettledTable``."""
     if seen.questions:
         raise user_tables.UnsettledTable(seen.findings)
-    found = feature_columns.features(seen.rows, label="", choices=choices)
-    return found.matrix(), TableReading(label=label, classes=classes, columns=tuple(found.readings))
+    encoded = feature_columns.features(seen.rows, label="", choices=choices)
+    return encoded.matrix(), TableReading(label=label, classes=classes, columns=tuple(encoded.readings))
 
 
 def label_warnings(reading: TableReading) -> list[str]:
@@ -212,15 +216,17 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
     Raises:
         ConfigurationError: There are too few peers for one cluster, or more clusters than rows or a manifest allow.
     """
-    peers, least, mechanism = config.exchange.quorum or len(rows), preparation.minimum_size(config), config.mechanism
-    if peers < least:
+    peers = config.exchange.quorum or len(rows)
+    minimum_size = preparation.minimum_size(config)
+    mechanism = config.mechanism
+    if peers < minimum_size:
         raise ConfigurationError(
-            f"{least} members are needed in a cluster, but {peers} peers are expected; choose a smaller size, which"
-            " needs more noise",
+            f"{minimum_size} members are needed in a cluster, but {peers} peers are expected; choose a smaller size,"
+            " which needs more noise",
             field="clusters.minimum_size",
         )
     if peers != len(rows):
-        least = min(math.ceil(_MARGIN * least * len(rows) / peers), len(rows))
+        minimum_size = min(math.ceil(_MARGIN * minimum_size * len(rows) / peers), len(rows))
     if suggest:
         usual = suggested_clusters.count_for(
             peers,
@@ -230,14 +236,19 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
             target_epsilon=mechanism.target_epsilon or 1.0,
             most=manifest_size.most_clusters(rows.shape[1], reading.classes),
         )
-        clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // least))
+        clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // minimum_size))
         config = msgspec.structs.replace(config, clusters=clusters)
     manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)
     rows = rows[np.lexsort(rows.T)]  # tables are often sorted by their label, and the centres would depend on that
-    found = clustering.clustered(rows, count=config.clusters.count, minimum_size=least, seed=preparation.PUBLIC_SEED)
-    sizes = np.ceil(np.bincount(found.clusters) * peers / len(rows)).astype(np.int64)
+    clustered = clustering.clustered(
+        rows, count=config.clusters.count, minimum_size=minimum_size, seed=preparation.PUBLIC_SEED
+    )
+    sizes = np.ceil(np.bincount(clustered.clusters) * peers / len(rows)).astype(np.int64)
     return PublicRound(
-        config=_without_data(config), reading=reading, clustering=found.clustering.to_payload(), sizes=sizes.tolist()
+        config=_without_data(config),
+        reading=reading,
+        clustering=clustered.clustering.to_payload(),
+        sizes=sizes.tolist(),
     )
 
 

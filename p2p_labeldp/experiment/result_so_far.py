@@ -36,8 +36,12 @@ class ResultSoFar:
         train: Callable[[Collected, Sequence[Event]], Run],
         say: Callable[[str], None],
     ) -> None:
-        self._out, self._events, self._train, self._say = out, events, train, say
-        self._reports, self._tried_at = 0, -waiting.SLOW_SECONDS
+        self._out = out
+        self._events = events
+        self._train = train
+        self._say = say
+        self._reports = 0
+        self._tried_at = -waiting.SLOW_SECONDS
         self._saving: asyncio.Task[None] | None = None
 
     def update(self, collector: Collector, now: float) -> None:
@@ -48,8 +52,10 @@ class ResultSoFar:
         if len(collector.reports) == self._reports or now < self._tried_at + waiting.SLOW_SECONDS:
             return
         self._tried_at = now
-        found = msgspec.structs.replace(collected(collector), evidence=evidence_of(collector))
-        self._saving = asyncio.create_task(self._save(self._out, found, [*self._events, *collector.settled(now)]))
+        collected_so_far = msgspec.structs.replace(collected(collector), evidence=evidence_of(collector))
+        self._saving = asyncio.create_task(
+            self._save(self._out, collected_so_far, [*self._events, *collector.settled(now)])
+        )
 
     async def finished(self) -> None:
         """Returns when nothing is being saved, so that the final result can replace this one."""

@@ -117,37 +117,52 @@ def run(
     progress = NoProgress() if progress is None else progress
     began = time.monotonic()
     config_checks.check_engine(engine)
-    unused = unused_keys.check(config_checks.with_kind(config, kind), Use("run", engine=engine))
+    unused_settings = unused_keys.check(config_checks.with_kind(config, kind), Use("run", engine=engine))
     if warn:
-        warn_caller(map(for_python, unused), UserWarning)  # before any data are read
-        own = table or preparation.own_table(config)
-        warn_caller(left_out_warnings(own.findings if own else ()), UserWarning)
-    with run_round.starting(engine), convergence.watched() as in_round:  # masked feature sums fit a model there
+        warn_caller(map(for_python, unused_settings), UserWarning)  # before any data are read
+        user_table = table or preparation.own_table(config)
+        findings = user_table.findings if user_table else ()
+        warn_caller(left_out_warnings(findings), UserWarning)
+
+    # Play the round.
+    with run_round.starting(engine), convergence.watched() as round_fits:  # masked feature sums fit a model there
         prepared = preparation.prepare(
             config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered, kind=kind
         )
         progress.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
         played = run_round.play(prepared, progress)
-    config, kind = prepared.config, prepared.kind
+    config = prepared.config
+    kind = prepared.kind
+    is_own_mechanism = kind.key == OWN
+
+    # Train the model and test it.
     progress.learning()
-    trained = time.monotonic()
-    with convergence.watched() as fits:
+    training_began = time.monotonic()
+    with convergence.watched() as model_fits:
         model = training.fit(prepared, played.noisy)
-    with convergence.watched() as baseline:
+    with convergence.watched() as baseline_fits:
         accuracy = training.accuracy_of(prepared, model)
     # A user's mechanism can fit models to the true labels, and their outcome must stay out of the result.
-    converged = fits.converged and (in_round.converged or kind.key == OWN)
+    converged = model_fits.converged and (round_fits.converged or is_own_mechanism)
     learner = training.described(model, config.learner.model, played.noisy, prepared.mechanism, converged=converged)
     if learner is not None and accuracy.non_private is not None:  # only a seeded run has used the true labels
-        learner = msgspec.structs.replace(learner, baseline_converged=baseline.converged)
-    accounting = time.monotonic()
+        learner = msgspec.structs.replace(learner, baseline_converged=baseline_fits.converged)
+
+    # Calculate the guarantees.
+    accounting_began = time.monotonic()
     guarantees = guarantees_of(prepared, played.rosters, played.counted)
     ended = time.monotonic()
+
+    # Put the result together.
     flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
-    has_peers = engine_table.named(engine).has_peers
+    engine_traits = engine_table.named(engine)
+    has_peers = engine_traits.has_peers
     pool_events = played.facts if has_peers else ()  # those of the population engine are many, and name no pool
     classes = prepared.split.label_space.classes
     shares = single_cluster.shares(played.rosters, played.noisy, pool_events, classes) if config.resamples else []
+    notes = list(prepared.notes)
+    if is_own_mechanism:
+        notes.append(kind.explanation)
     result = Result(
         peers=len(prepared.study),
         outcomes=played.outcomes,
@@ -157,8 +172,8 @@ def run(
         seconds={
             "prepare": prepared.seconds,
             **played.seconds,
-            "learn": accounting - trained,
-            "account": ended - accounting,
+            "learn": accounting_began - training_began,
+            "account": ended - accounting_began,
             "total": ended - began,
         },
         messages=played.messages,
@@ -168,9 +183,9 @@ def run(
         versions=versions(),
         unverified=not prepared.split.verified,
         reports=played.noisy.reports() if config.output.reports else None,
-        notes=[*prepared.notes, *[kind.explanation] * (kind.key == OWN)],
-        plain_notes=(prepared.plain_notes or {}) if prepared.notes or kind.key == OWN else None,
-        clock=config.network.clock if engine_table.named(engine).has_processes else None,
+        notes=notes,
+        plain_notes=(prepared.plain_notes or {}) if notes else None,
+        clock=config.network.clock if engine_traits.has_processes else None,
         conditions=played.conditions,
         gossip=gossip_spread.of_events(played.facts, fan_out=prepared.study.terms.fan_out) if has_peers else None,
         verdict=training.held_out_verdict(prepared, model, played.noisy, flips),
@@ -178,7 +193,9 @@ def run(
         shares=shares,
     )
     training.report_convergence(learner)
-    too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())
+
+    minimum_size = max(2, prepared.study.terms.minimum_size)
+    peers_in_small_clusters = int(prepared.sizes[prepared.sizes < minimum_size].sum())
     can_fail = has_peers and not config.conditions.affect_round
     return Run(
         result=result,
@@ -190,7 +207,7 @@ def run(
         yardsticks=partial(training.baseline_accuracies, prepared) if accuracy.held_out else None,
         reading=prepared.reading,
         mechanism=prepared.mechanism,
-        missed=missed_deadlines(played.facts, too_small=too_small) if can_fail else 0,
+        missed=missed_deadlines(played.facts, too_small=peers_in_small_clusters) if can_fail else 0,
     )
 
 
@@ -211,18 +228,26 @@ def accuracy(
     """
     prepared = preparation.prepare(config, engine="population", seed=seed, table=table, kind=kind)
     noisy = run_round.play(prepared, NoProgress()).noisy if release is None else run_round.released(prepared, release)
-    return training.accuracy_of(prepared, training.fit(prepared, noisy)), prepared.sizes.tolist()
+    model = training.fit(prepared, noisy)
+    return training.accuracy_of(prepared, model), prepared.sizes.tolist()
 
 
 def save_run(done: Run, directory: RunDirectory) -> None:
     """Writes all files of a run."""
-    result, noisy, config = done.result, done.noisy, done.config
-    model = {} if done.reading is None or done.model is None else saved_model.files(done.model, noisy, done.reading)
+    result = done.result
+    noisy = done.noisy
+    config = done.config
+    model_files = {}
+    if done.reading is not None and done.model is not None:
+        model_files = saved_model.files(done.model, noisy, done.reading)
 
-    def more(digest: str) -> dict[str, str | bytes]:
-        return model | statement.files(digest, result=result, config=config, noisy=noisy, basis=done.basis, model=model)
+    def model_and_statement_files(events_digest: str) -> dict[str, str | bytes]:
+        statement_files = statement.files(
+            events_digest, result=result, config=config, noisy=noisy, basis=done.basis, model=model_files
+        )
+        return model_files | statement_files
 
-    directory.write(result=result, facts=done.facts, noisy=noisy, config=config, more=more)
+    directory.write(result=result, facts=done.facts, noisy=noisy, config=config, more=model_and_statement_files)
 
 
 def _shareable(events: Iterable[Event]) -> Iterator[Event]:
@@ -232,15 +257,17 @@ def _shareable(events: Iterable[Event]) -> Iterator[Event]:
     only. Events about the learner's own requests are kept. Of the traffic only the total is kept, because the bytes of
     one peer depend on whom it called.
     """
-    learner: set[str] | None = None
+    learner_ids: set[str] | None = None
     traffic: list[Traffic] = []
     for event in events:
-        if learner is None and isinstance(event, Exchanged):  # the only event whose meaning depends on the learner
-            learner = {other.id for other in events if isinstance(other, Opened)}
+        # This is the only event whose meaning depends on who the learner is.
+        if learner_ids is None and isinstance(event, Exchanged):
+            learner_ids = {other.id for other in events if isinstance(other, Opened)}
         if isinstance(event, Traffic):
             traffic.append(event)
-        elif not tells_who_asked_whom(event, learner or set()):
+        elif not tells_who_asked_whom(event, learner_ids or set()):
             yield event
     if traffic:
-        messages, size = sum(one.messages for one in traffic), sum(one.bytes for one in traffic)
-        yield Traffic(peer="learner", messages=messages, bytes=size)
+        total_messages = sum(event.messages for event in traffic)
+        total_bytes = sum(event.bytes for event in traffic)
+        yield Traffic(peer="learner", messages=total_messages, bytes=total_bytes)

@@ -174,10 +174,15 @@ def noisy_of(prepared: PreparedRun, collected: Collected) -> NoisyReports:
 
 def _population(prepared: PreparedRun) -> RoundResult:
     """Runs the round as arrays. A cluster below the minimum size abstains, as its peers would on a network."""
-    began, local, exchange = time.monotonic(), prepared.study, prepared.config.exchange.kind
-    parameters, sizes, classes = local.terms, prepared.sizes.tolist(), len(local.terms.classes)
+    began = time.monotonic()
+    local = prepared.study
+    exchange = prepared.config.exchange.kind
+    parameters = local.terms
+    sizes = prepared.sizes.tolist()
+    classes = len(local.terms.classes)
     if exchange == PERMUTE:
-        target, flip = parameters.target_epsilon, parameters.flip_probability
+        target = parameters.target_epsilon
+        flip = parameters.flip_probability
         plans = [round_guarantees.plan_for_permutation(size, target, flip, classes) for size in sizes]
     else:
         plan_together(sizes, parameters)
@@ -208,7 +213,9 @@ def _population(prepared: PreparedRun) -> RoundResult:
 
 def _central(prepared: PreparedRun, mechanism: AnyMechanism) -> RoundResult:
     """Releases all labels at once. No peer abstains, because none waits for another."""
-    began, local, risks = time.monotonic(), prepared.study, training.has_risks(prepared)
+    began = time.monotonic()
+    local = prepared.study
+    risks = training.has_risks(prepared)
     played = central_release.play(
         mechanism, local.labels, prepared.clusters, seed=local.seed, features=local.features, risks=risks
     )

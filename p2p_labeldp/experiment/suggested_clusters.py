@@ -39,12 +39,17 @@ from p2p_labeldp.mechanisms.randomized_response import largest_flip
 from p2p_labeldp.protocol import manifest_size
 
 FACTOR = 0.65
-MOST_MEMBERS, MOST_MEMBERS_OF_CLASSES = 150, 300
+MOST_MEMBERS = 150
+MOST_MEMBERS_OF_CLASSES = 300
 CLUSTERS_PER_CLASS = 4
-MEMBERS_AT_EPSILON_1, LEAST_MEMBERS = 40, 25
-"""The size to which many classes may shrink a cluster: at epsilon 1, and at any epsilon."""
-MEMBERS_BY_SCALE, LEAST_COUNTED = 10, 20
-"""Suggested cluster size for masked counts: its ratio to the noise scale, and its minimum."""
+MEMBERS_AT_EPSILON_1 = 40
+"""The size to which many classes may shrink a cluster at epsilon 1."""
+LEAST_MEMBERS = 25
+"""The size to which many classes may shrink a cluster at any epsilon."""
+MEMBERS_BY_SCALE = 10
+"""Ratio of the suggested cluster size for masked counts to the noise scale."""
+LEAST_COUNTED = 20
+"""Smallest suggested cluster size for masked counts."""
 _TEXT_BYTES = 23  # of a centre's number in JSON, with a margin
 _ROWS_FOR_COLUMNS = 12  # the description of the columns takes the room of about so many centres
 MUCH = 0.8
@@ -106,7 +111,8 @@ def most_on(engine: str, split: Split, file_bytes: int | None = None) -> int | N
     """
     if not engine_table.named(engine).has_peers:
         return None
-    features, classes = split.train_features.shape[1], split.label_space.classes
+    features = split.train_features.shape[1]
+    classes = split.label_space.classes
     most = manifest_size.most_clusters(features, classes)
     if file_bytes is None or len(classes) == 2:
         return most

@@ -28,7 +28,8 @@ def as_signed(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
     ``signed`` is the manifest if the round is already proposed or begun. Its number is kept, because version 0.2.0
     signed none, and such a round must be able to finish.
     """
-    planned, mechanism = prepared.deployed_masking, prepared.mechanism
+    planned = prepared.deployed_masking
+    mechanism = prepared.mechanism
     if planned is None or prepared.config.mechanism.colluders is not None:
         return prepared
     colluders = (planned if signed is None or signed.masking is None else signed.masking).colluders
@@ -52,7 +53,8 @@ def for_known_peers(prepared: PreparedRun) -> int:
 
     If each cluster is a group, it is that of the smallest cluster, because the number holds for all groups.
     """
-    mechanism, sizes = prepared.mechanism, prepared.sizes
+    mechanism = prepared.mechanism
+    sizes = prepared.sizes
     if not isinstance(mechanism, MaskedCounts):
         return 0
     if prepared.config.mechanism.colluders is not None:

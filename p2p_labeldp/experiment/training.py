@@ -48,7 +48,8 @@ def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) 
 
 def chosen_method(prepared: PreparedRun) -> LearnerMethod:
     """Returns the method of a run. By default, built-in data sets keep the paper's method, ``plain``."""
-    learner, split = prepared.config.learner, prepared.split
+    learner = prepared.config.learner
+    split = prepared.split
     if split.name != user_tables.NAME:
         return learner.method or "plain"
     return method_for_table(learner, len(split.label_space), resamples=prepared.mechanism is None)
@@ -94,7 +95,8 @@ def described(
     """Says how ``fit_reports`` has trained ``model`` with these arguments; None without a model."""
     if model is None:
         return None
-    method, logistic = method_of(model), model_name == erm.CORRECTED
+    method = method_of(model)
+    logistic = model_name == erm.CORRECTED
     summed = noisy.counts is not None or isinstance(mechanism, MaskedFeatureSums)
     if method == "means" and summed:
         fitted_to = "the noisy sums with the mean features of each cluster"
@@ -270,6 +272,6 @@ def scores(model: Any, features: npt.NDArray[np.float64], case: int = 1) -> npt.
     """Returns the score of the class ``case`` of two, for each row. It is a risk if the model is a ``RiskModel``."""
     with erm.allowing_constant_features():
         if hasattr(model, "predict_proba"):
-            found = model.predict_proba(features)  # one column if all reports had the same label
-            return np.asarray(np.nan_to_num(found[:, case if found.shape[1] == 2 else 0]))
+            probabilities = model.predict_proba(features)  # one column if all reports had the same label
+            return np.asarray(np.nan_to_num(probabilities[:, case if probabilities.shape[1] == 2 else 0]))
         return np.asarray(model.decision_function(features) * (2 * case - 1))
