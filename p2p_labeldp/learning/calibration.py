@@ -14,7 +14,8 @@ from p2p_labeldp.learning.label_sums import Integers, LabelSums
 from p2p_labeldp.learning.terms import Floats
 
 _LEAST_SLOPE = 1e-3  # a positive slope keeps the ranks
-_SLOPE_PRIOR, _WIDE_PRIOR = 4.0, 100.0
+_SLOPE_PRIOR = 4.0
+_WIDE_PRIOR = 100.0
 """Variances of the slope of a standardised score. Counts of clusters that are nearly pure fit any large slope, so they
 need the narrow prior. Sums of features determine the slope, and a narrow prior would make clear cases look doubtful."""
 _RARE = 0.2  # estimated share of a class below which a threshold of 1/2 would miss most of its rows
@@ -43,12 +44,15 @@ class Calibration:
 
         ``prior_weight`` is that of ``LabelSums``.
         """
-        mean, scale = float(scores.mean()), max(float(scores.std()), 1e-6)
+        mean = float(scores.mean())
+        scale = max(float(scores.std()), 1e-6)
         prior = _WIDE_PRIOR if isinstance(sums.weights, np.ndarray) else _SLOPE_PRIOR / prior_weight
         intercept, slope = sums.fit((scores[:, None] - mean) / scale, prior).tolist()
         if slope < _LEAST_SLOPE:
-            intercept, slope = float(sums.fit(np.zeros((len(scores), 1)))[0]), _LEAST_SLOPE
-        intercept, slope = intercept - slope * mean / scale, slope / scale
+            intercept = float(sums.fit(np.zeros((len(scores), 1)))[0])
+            slope = _LEAST_SLOPE
+        intercept = intercept - slope * mean / scale
+        slope = slope / scale
         case, threshold = case_and_threshold(cls(intercept=intercept, slope=slope).probabilities(scores))
         return cls(intercept=intercept, slope=slope, case=case, threshold=threshold)
 

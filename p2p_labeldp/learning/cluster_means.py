@@ -71,7 +71,8 @@ def _distinct_pairs(
         counts = np.zeros((len(first), len(values)))
         np.add.at(counts, (group, index), 1)
     else:
-        values, counts = np.arange(shares.shape[1]), _sums(shares, group)
+        values = np.arange(shares.shape[1])
+        counts = _sums(shares, group)
     cluster, label = np.nonzero(counts)
     return rows[first[cluster]], values[label], counts[cluster, label]
 

@@ -26,7 +26,8 @@ ABOUT_THE_BASELINE = (
     "The fit of the model without privacy did not converge, so its accuracy may be too low.",
     "Try another model, such as random_forest, to compare the two.",
 )
-NOT_CONVERGED, BASELINE_NOT_CONVERGED = " ".join(ABOUT_THE_MODEL), " ".join(ABOUT_THE_BASELINE)
+NOT_CONVERGED = " ".join(ABOUT_THE_MODEL)
+BASELINE_NOT_CONVERGED = " ".join(ABOUT_THE_BASELINE)
 
 
 def in_some_trials(which: str) -> str:

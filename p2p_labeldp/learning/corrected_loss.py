@@ -65,9 +65,10 @@ def soft_targets(
     if correction == 0:
         return targets
     if distributions is None or distributions.shape not in ((num_classes,), targets.shape):
-        given = "none" if distributions is None else f"shape {distributions.shape}"
+        description = "none" if distributions is None else f"shape {distributions.shape}"
         raise ConfigurationError(
-            f"{given} given; ({num_classes},) or {targets.shape} is needed with a correction", field="distributions"
+            f"{description} given; ({num_classes},) or {targets.shape} is needed with a correction",
+            field="distributions",
         )
     return (targets - correction * distributions) / (1.0 - correction)
 

@@ -59,9 +59,10 @@ def fit(
     from sklearn.pipeline import make_pipeline
     from sklearn.preprocessing import StandardScaler
 
-    model = _untrained(model_name, features, labels, label_space, seed, noise)
+    model = _make_classifier(model_name, features, labels, label_space, seed, noise)
+    pipeline = make_pipeline(StandardScaler(), model)
     with reporting_limit(model):
-        return make_pipeline(StandardScaler(), model).fit(features, labels)
+        return pipeline.fit(features, labels)
 
 
 def fit_means(
@@ -75,12 +76,12 @@ def fit_means(
     shares: npt.NDArray[np.float64] | None = None,
 ) -> Any:
     """Like ``fit``, but with the mean row of each report's cluster. ``cluster_means.fit`` has the other arguments."""
-    model = _untrained(model_name, features, labels, label_space, seed, penalty.RESAMPLED)
+    model = _make_classifier(model_name, features, labels, label_space, seed, penalty.RESAMPLED)
     with reporting_limit(model):
         return cluster_means.fit(model, features, labels, clusters, shares=shares)
 
 
-def _untrained(
+def _make_classifier(
     model_name: str, features: npt.NDArray[np.float64], labels: Labels, label_space: LabelSpace, seed: int, noise: float
 ) -> Any:
     if model_name not in MODELS:
@@ -90,9 +91,13 @@ def _untrained(
 
     if len(np.unique(labels)) == 1:
         return DummyClassifier(strategy="most_frequent")
-    model = MODELS[model_name](randomness.generator_seed(seed, Stream.DATA, 2), len(labels))
-    c = penalty.inverse_strength(classes=len(label_space), features=features.shape[1], noise=noise)
-    return model.set_params(**l2_penalty(c)) if model_name == CORRECTED and c < LOGISTIC_C else model
+    model_seed = randomness.generator_seed(seed, Stream.DATA, 2)
+    model = MODELS[model_name](model_seed, len(labels))
+    inverse_strength = penalty.inverse_strength(classes=len(label_space), features=features.shape[1], noise=noise)
+    needs_stronger_penalty = model_name == CORRECTED and inverse_strength < LOGISTIC_C
+    if needs_stronger_penalty:
+        model.set_params(**l2_penalty(inverse_strength))
+    return model
 
 
 @contextmanager
@@ -104,12 +109,14 @@ def reporting_limit(classifier: Any) -> Iterator[None]:
     """
     from sklearn.exceptions import ConvergenceWarning
 
-    limit = getattr(classifier, "max_iter", None)
+    max_iterations = getattr(classifier, "max_iter", None)
     with warnings.catch_warnings():
-        texts = rf"lbfgs failed to converge.*status=1|Liblinear failed to converge|stopped after {limit} iterations"
-        warnings.filterwarnings("ignore", texts, ConvergenceWarning)
+        solver_warnings = (
+            f"lbfgs failed to converge.*status=1|Liblinear failed to converge|stopped after {max_iterations} iterations"
+        )
+        warnings.filterwarnings("ignore", solver_warnings, ConvergenceWarning)
         yield
-    if limit is not None and np.max(classifier.n_iter_) >= limit:
+    if max_iterations is not None and np.max(classifier.n_iter_) >= max_iterations:
         convergence.report()
 
 
@@ -134,9 +141,11 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
     from p2p_labeldp.learning.corrected_logistic import CorrectedLogisticRegression
 
     rows, classes = targets.shape
-    c = penalty.inverse_strength(classes=classes, features=features.shape[1], noise=penalty.noise_of_targets(targets))
+    noise = penalty.noise_of_targets(targets)
+    inverse_strength = penalty.inverse_strength(classes=classes, features=features.shape[1], noise=noise)
     # For two classes scikit-learn penalises one weight vector. The softmax splits it into two halves.
-    l2 = (2 if classes == 2 else 1) / (c * rows)
+    penalty_factor = 2 if classes == 2 else 1
+    l2 = penalty_factor / (inverse_strength * rows)
     scaler = StandardScaler().fit(features)
     model = CorrectedLogisticRegression(l2=l2)
     with reporting_limit(model):
@@ -162,7 +171,9 @@ def l2_penalty(c: float) -> dict[str, Any]:
     """
     from sklearn.linear_model import LogisticRegression
 
-    return {"alpha": 1 / c} if "alpha" in signature(LogisticRegression).parameters else {"C": c}
+    if "alpha" in signature(LogisticRegression).parameters:
+        return {"alpha": 1 / c}
+    return {"C": c}
 
 
 def _logistic_regression(seed: int, rows: int) -> Any:

@@ -33,7 +33,8 @@ def fit(features: Reals, sums: Reals, *, deviation: float, rng: np.random.Genera
         deviation: Standard deviation of the noise of each sum.
         rng: Draws the extra noise that is used to choose the L2 penalty. This noise need not be secret.
     """
-    inverse, rows = np.linalg.pinv(features.T @ features, hermitian=True), features.astype(np.float32)
+    inverse = np.linalg.pinv(features.T @ features, hermitian=True)
+    rows = features.astype(np.float32)
 
     def loss(noisy: Reals, l2: float) -> SoftLoss:
         targets = features @ (inverse @ noisy.T)
@@ -46,12 +47,14 @@ def fit(features: Reals, sums: Reals, *, deviation: float, rng: np.random.Genera
         return minimise(loss(noisy, l2), tolerance=TOLERANCE).weights
 
     extra_noise = deviation * rng.standard_normal(sums.shape)
-    best_risk, best_l2 = math.inf, PENALTIES[0]
+    best_risk = math.inf
+    best_l2 = PENALTIES[0]
     for l2 in PENALTIES:
         risk = sum(loss(sums - z, 0.0)(fitted(sums + z, l2).ravel())[0] for z in (extra_noise, -extra_noise))
         if risk > best_risk:
             break
-        best_risk, best_l2 = risk, l2
+        best_risk = risk
+        best_l2 = l2
     final = minimise(loss(sums, best_l2), tolerance=TOLERANCE)
     if not final.converged:  # the earlier fits only chose the penalty
         convergence.report()

@@ -22,7 +22,8 @@ Integers = npt.NDArray[np.integer[Any]]
 
 _INTERCEPT_PRIOR = 25.0  # variance; it allows a share of cases down to about 1 in 20,000
 _SCORE_PRIOR = 2.0  # variance of the log odds among the rows that is expected before any total is seen
-_MOST_STEPS, _MOST_HALVINGS = 40, 12
+_MOST_STEPS = 40
+_MOST_HALVINGS = 12
 _SETTLED = 2e-3  # root mean square change of the log odds at which the steps end
 _STILL_MOVING = 0.02  # change in the last step, relative to the spread of the log odds, above which a fit is reported
 _SPREAD = 0.08  # variance p (1 - p) of a label that is expected before any total is seen
@@ -95,20 +96,25 @@ class LabelSums:
         """
         first = prior or _SCORE_PRIOR / max(float(np.einsum("ij,ij->", terms, terms)) / len(terms), 1e-9)
         priors = np.r_[_INTERCEPT_PRIOR, np.full(terms.shape[1], first)]
-        beta, odds = np.zeros(len(priors)), np.zeros(len(terms))
+        beta = np.zeros(len(priors))
+        odds = np.zeros(len(terms))
         for turn in range(_MOST_STEPS):
             risks = expit(odds)
-            slopes, precision = self._linearised(terms, risks)
-            misfit, weighted = self.totals - self.weights @ risks, precision @ slopes
+            slopes, precision = self._slopes_and_precision(terms, risks)
+            misfit = self.totals - self.weights @ risks
+            weighted = precision @ slopes
             covariance = np.linalg.inv(slopes.T @ weighted + np.diag(1 / priors))
             step = covariance @ (weighted.T @ misfit - beta / priors)
-            change, loss = step[0] + terms @ step[1:], misfit @ (precision @ misfit) + beta**2 @ (1 / priors)
+            change = step[0] + terms @ step[1:]
+            loss = misfit @ (precision @ misfit) + beta**2 @ (1 / priors)
             for _ in range(_MOST_HALVINGS):
                 left = self.totals - self.weights @ expit(odds + change)
                 if left @ (precision @ left) + (beta + step) ** 2 @ (1 / priors) <= loss:
                     break
-                step, change = step / 2, change / 2
-            beta, odds = beta + step, odds + change
+                step = step / 2
+                change = change / 2
+            beta = beta + step
+            odds = odds + change
             if prior is None and turn > 2:
                 priors[1:] = (beta[1:] @ beta[1:] + first) / (1 + (1 - np.diag(covariance) / priors)[1:].sum())
             if turn > 4 and np.mean(change**2) < _SETTLED**2:
@@ -118,23 +124,26 @@ class LabelSums:
             convergence.report()
         return beta
 
-    def _linearised(self, terms: Floats, risks: Floats) -> tuple[Floats, Any]:
+    def _slopes_and_precision(self, terms: Floats, risks: Floats) -> tuple[Floats, Any]:
         """Returns the derivatives of the expected totals by intercept and coefficients, and the inverse of V."""
         spread = np.maximum(risks * (1 - risks), 1e-9)
         noise = np.broadcast_to(self.variance, len(self.totals))
         if self.flips is not None:
-            sizes, kept = self.weights.sum(axis=1), 1 - 2 * self.flips
+            sizes = self.weights.sum(axis=1)
+            kept = 1 - 2 * self.flips
             reported = self.flips + kept * (self.weights @ risks) / sizes
             noise = noise + (sizes - 1) * reported * (1 - reported) / kept**2
         labels = self.weights @ spread
         if not isinstance(self.weights, np.ndarray):
             slopes = (self.weights @ sparse.diags_array(spread)) @ terms
             return np.column_stack([labels, slopes]), sparse.diags_array(1 / (labels + noise))
-        slopes, covariance = np.zeros((len(noise), terms.shape[1])), np.diag(noise)
+        slopes = np.zeros((len(noise), terms.shape[1]))
+        covariance = np.diag(noise)
         for start in range(0, len(terms), _BLOCK):
             rows = slice(start, start + _BLOCK)
             weighted = self.weights[:, rows] * spread[rows]
-            slopes, covariance = slopes + weighted @ terms[rows], covariance + weighted @ self.weights[:, rows].T
+            slopes = slopes + weighted @ terms[rows]
+            covariance = covariance + weighted @ self.weights[:, rows].T
         return np.column_stack([labels, slopes]), np.linalg.inv(covariance)
 
 
@@ -148,7 +157,8 @@ def directions(terms: Floats, variance: float) -> Floats:
     The first entry is for the intercept. The norm only weights a row: the model stays linear in the terms.
     """
     values, vectors = np.linalg.eigh(terms.T @ terms / len(terms))
-    values, vectors = np.maximum(values[::-1], 1e-12), vectors[:, ::-1]
+    values = np.maximum(values[::-1], 1e-12)
+    vectors = vectors[:, ::-1]
     labels = len(terms) * _SPREAD  # variance that the labels alone give to a sum with the whole budget
     widths = variance / labels / (1 + labels * _SCORE_PRIOR * values / values.sum())
     level = np.max(np.cumsum(widths * values) / (1 + np.cumsum(widths)))

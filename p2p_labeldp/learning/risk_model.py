@@ -150,7 +150,7 @@ def _on_terms(terms: Terms, features: Floats, classifier: Any) -> RiskModel:
     return RiskModel(make_pipeline(FunctionTransformer(terms, validate=True).fit(features), classifier).steps)
 
 
-def _fitted(rows: Floats, labels: Integers, weights: Any, c: float) -> Any:
+def _fit_weighted_logistic(rows: Floats, labels: Integers, weights: Any, c: float) -> Any:
     """Returns logistic regression with the ordinary loss. Equal examples are given once, with a weight."""
     model = LogisticRegression(**erm.l2_penalty(c), max_iter=1000)
     with erm.reporting_limit(model), warnings.catch_warnings():
@@ -168,12 +168,14 @@ def _logistic(terms: Floats, labels: Integers, sums: LabelSums, prior_weight: fl
         # A report is the label of a random member, so it is paired with the mean row of its cluster.
         means = sums.weights @ terms / np.bincount(sums.groups)[:, None]
         pairs, counts = np.unique(2 * sums.groups + labels, return_counts=True)
-        return _fitted(means[pairs // 2], pairs % 2, counts, _C / prior_weight)
+        return _fit_weighted_logistic(means[pairs // 2], pairs % 2, counts, _C / prior_weight)
     model = LogisticRegression(**erm.l2_penalty(_C / prior_weight), max_iter=1000)
     prior = _C / prior_weight if prior_weight > 1 else None  # C is the variance of a normal prior
     fitted = sums.fit(terms, prior) if sums.coefficients is None else sums.coefficients
-    model.classes_, model.n_features_in_ = np.arange(2), terms.shape[1]
-    model.intercept_, model.coef_ = fitted[:1], fitted[None, 1:]
+    model.classes_ = np.arange(2)
+    model.n_features_in_ = terms.shape[1]
+    model.intercept_ = fitted[:1]
+    model.coef_ = fitted[None, 1:]
     return model
 
 
@@ -188,7 +190,7 @@ def _multinomial(means: Floats, reports: FlippedReports, chosen: Mask, c: float)
         rows = np.vstack([rows, np.zeros((len(unreported), rows.shape[1]), rows.dtype)])
         labels = np.r_[labels, unreported]
         weights = np.r_[weights, np.full(len(unreported), _UNREPORTED)]
-    model = _fitted(rows, labels, weights, c)
+    model = _fit_weighted_logistic(rows, labels, weights, c)
     model.coef_ = model.coef_.astype(np.float64)
     model.intercept_ = model.intercept_.astype(np.float64)
     return model

@@ -37,7 +37,9 @@ class Terms:
     @classmethod
     def of(cls, features: Floats) -> Terms:
         """Returns terms with mean 0 for these rows, shape (n, d). The order of the rows does not matter."""
-        columns, all_knots, all_values = [], [], []
+        columns = []
+        all_knots = []
+        all_values = []
         for column in range(features.shape[1]):
             ordered = np.sort(features[:, column])
             knots = np.unique(np.quantile(ordered, _KNOTS, method="nearest"))
