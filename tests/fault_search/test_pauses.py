@@ -71,7 +71,7 @@ def learner_forgets_the_records(patch):
 
 
 def learner_hands_out_hopeless_rosters(patch):
-    patch.setattr(Collector, "_without_roster", lambda *_: None)
+    patch.setattr(Collector, "_refusal_of_roster", lambda *_: None)
 
 
 def leaver_cannot_return(patch):

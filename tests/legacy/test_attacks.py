@@ -10,7 +10,6 @@ from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, transcript
 from p2p_labeldp.legacy.label_requests import LabelRequests
 from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.learner import collector
 from p2p_labeldp.protocol.messages import Answer, Ask, GetManifest, GetRoster, Receipt, Refusal, Report
 
 IN_EXCHANGE = 23.0  # all have their roster, and the exchange (16 to 24 s) still runs
@@ -125,7 +124,7 @@ def test_if_the_learner_does_not_open_sealed_labels_an_invalid_one_is_accepted(l
 
         return opened(message, reporter, keys=Gullible(), dimension=dimension, num_classes=num_classes)
 
-    monkeypatch.setattr(collector.report, "open_report", lax)
+    monkeypatch.setattr(report, "open_report", lax)
     scene = garbled(local_run, b"garbage")
     assert outcomes(scene) == {REPORTED: 12}
     assert len(scene.facts(Accepted)) == 12

@@ -1,12 +1,17 @@
 """The learner's side of a round of labels. Its state machine is ``collector.Collector``.
 
-    roster_signer.py    lets peers join, and signs the roster of each cluster
-    cluster_pool.py     fixes the pool of a cluster, and collects its certificate
-    collector.py        accepts the reports, and connects these parts
+    collector.py        leads the learner through the round, and connects the parts below
     state.py            the states, and the messages that each one answers
+    roster_signer.py    lets peers join, and signs the roster of each cluster
+    pools.py            has one ``cluster_pool`` for each cluster, which fixes its pool and collects the certificate
+    report_intake.py    checks and stores the reports, and signs their receipts
+    stragglers.py       limits the wait for the members of clusters that form no pool
+    leavers.py          knows the peers that have said that they leave
 
-The other modules are helpers of the first two. For example, ``pool_choice`` decides who is in a pool, and
-``gossip_survey`` finds out when gossip has finished. With mail, ``attendance`` finds out who has stopped coming before
-the rosters, and ``mail_pool`` does so afterwards. ``early_start`` lets the organiser end joining, and ``merging`` joins
-the clusters that are then too small.
+``round_over`` is a second state machine, which answers the peers that have missed the end of the round.
+
+The other modules are helpers of ``roster_signer`` and ``pools``. For example, ``pool_choice`` decides who is in a pool,
+and ``gossip_survey`` finds out when gossip has finished. With mail, ``attendance`` finds out who has stopped coming
+before the rosters, and ``mail_pool`` does so afterwards. ``early_start`` lets the organiser end joining, and
+``merging`` joins the clusters that are then too small.
 """

@@ -43,33 +43,39 @@ class Attendance:
     """
 
     def __init__(self, out: Outbox, *, mail: float, absent: set[bytes]) -> None:
-        self._out, self._interval, self._absent = out, waiting.late_after(mail), absent
+        self._out = out
+        self._interval = waiting.late_after(mail)
+        self._absent = absent
+
         # Both are sorted by time, so that a request costs the same however many peers there are.
         self._in_time: OrderedDict[bytes, float] = OrderedDict()
         self._late: OrderedDict[bytes, float] = OrderedDict()
+
         self._stored_at: dict[bytes, float] = {}
         self._polled_at: dict[bytes, float] = {}  # when each peer last asked for its roster
         self._silent_at: dict[bytes, float] = {}  # for the peers whose next request is known to be due soon
         self._outages = Outages(self._interval)
-        self._outages_ended = deque([-math.inf] * MISSED_RETURNS, MISSED_RETURNS)
+        self._outages_ended = deque([-math.inf] * MISSED_RETURNS, maxlen=MISSED_RETURNS)
 
     def note_request(self, peer_id: bytes, now: float) -> None:
         """Notes that some peer has got through, which can show that others are absent."""
         if self._outages.ends_with(peer_id, now):
             self._outages_ended.append(now)
-        since = now - ABSENT_AFTER * self._interval
-        if self._outages_ended[-1] >= since:
-            since = min(since, self._outages_ended[0])
-        while _earliest(self.late(now)) < since:
-            self._absent.add(self._late.popitem(last=False)[0])
+        absent_before = now - ABSENT_AFTER * self._interval
+        if self._outages_ended[-1] >= absent_before:
+            absent_before = min(absent_before, self._outages_ended[0])
+        while _earliest(self.late(now)) < absent_before:
+            absentee, _ = self._late.popitem(last=False)
+            self._absent.add(absentee)
 
     def note_visit(self, peer_id: bytes, now: float) -> None:
         """Notes a request of a peer without a port."""
-        is_due = now >= self._stored_at.get(peer_id, -math.inf) + self._interval / STORED_AN_INTERVAL
+        stored_at = self._stored_at.get(peer_id, -math.inf)
+        is_due = now >= stored_at + self._interval / STORED_AN_INTERVAL
         if is_due and self._interval >= SHORTEST_STORED_INTERVAL:
             self._out.persist(Visited(peer=self._out.name, at=now, member=peer_id))
             self._stored_at[peer_id] = now
-        self._keep(peer_id, now)
+        self._mark_in_time(peer_id, now)
 
     def note_record(self, peer_id: bytes, now: float) -> None:
         """Notes that a peer without a port has sent its record. It asks for its roster after one pause at most."""
@@ -87,7 +93,9 @@ class Attendance:
 
     def silent(self, now: float) -> set[bytes]:
         """Returns the peers that are late, or that stayed online and have stopped asking. Absent ones are not named."""
-        return {*self.late(now), *(peer_id for peer_id in self._in_time if self._silent_at.get(peer_id, now) < now)}
+        late = self.late(now)
+        stopped_asking = [peer_id for peer_id in self._in_time if self._silent_at.get(peer_id, now) < now]
+        return {*late, *stopped_asking}
 
     def leave_out(self, peer_id: bytes) -> None:
         """Takes a peer for absent at once."""
@@ -96,7 +104,7 @@ class Attendance:
 
     def recall(self, event: Visited) -> None:
         """Applies a stored event after a restart."""
-        self._keep(event.member, event.at)
+        self._mark_in_time(event.member, event.at)
 
     def expect(self, peer_ids: Iterable[bytes]) -> None:
         """After a restart, takes those of these peers for long overdue of which no visit is stored."""
@@ -104,7 +112,7 @@ class Attendance:
             self._late[peer_id] = -math.inf
             self._late.move_to_end(peer_id, last=False)
 
-    def _keep(self, peer_id: bytes, at: float) -> None:
+    def _mark_in_time(self, peer_id: bytes, at: float) -> None:
         self.forget(peer_id)
         self._absent.discard(peer_id)
         self._in_time[peer_id] = at
@@ -118,7 +126,8 @@ class Attendance:
     def late(self, now: float) -> OrderedDict[bytes, float]:
         """Returns the peers that are late but not yet absent, each with the time of its last request."""
         while _earliest(self._in_time) < now - self._interval:
-            self._late.update([self._in_time.popitem(last=False)])
+            peer_id, requested_at = self._in_time.popitem(last=False)
+            self._late[peer_id] = requested_at
         return self._late
 
     def is_in_doubt(self, now: float) -> bool:

@@ -24,33 +24,37 @@ class CallBacks:
     def __init__(
         self, *, machine: Outbox, round_id: bytes, rng: random.Random, reached: Callable[[Address, float], None]
     ) -> None:
-        self._out, self._reached = machine, reached
+        self._out = machine
+        self._on_reached = reached
         self._call = Push(round_id, Topic.DIRECTORY, ())  # it changes nothing at the peer
         self._waiting = FirstContacts(rng)
-        self._lately: collections.Counter[tuple[str, int]] = collections.Counter()
-        self._open = 0
+        self._calls_this_period: collections.Counter[tuple[str, int]] = collections.Counter()
+        self._open_calls = 0
 
     def add(self, address: Address, now: float) -> None:
         """Calls ``address`` as soon as the limits allow it."""
-        if self._lately[address.host, address.port] < IDS_A_PLACE and self._waiting.add(address):
-            self._lately[address.host, address.port] += 1
+        endpoint = (address.host, address.port)
+        if self._calls_this_period[endpoint] >= IDS_A_PLACE:
+            return
+        if self._waiting.add(address):
+            self._calls_this_period[endpoint] += 1
             self._call_next(now)
 
     def new_period(self) -> None:
         """Allows calls to all addresses again."""
-        self._lately.clear()
+        self._calls_this_period.clear()
 
     def end(self) -> None:
         """Drops the calls that have not started."""
         self._waiting.take(len(self._waiting))
 
     def _call_next(self, now: float) -> None:
-        for address in self._waiting.take(AT_ONCE - self._open):
-            self._open += 1
+        for address in self._waiting.take(AT_ONCE - self._open_calls):
+            self._open_calls += 1
             self._out.send(address, self._call, partial(self._on_reply, address), now, now + CALL_SECONDS)
 
     def _on_reply(self, address: Address, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        self._open -= 1
+        self._open_calls -= 1
         if reply is not None:
-            self._reached(address, now)
+            self._on_reached(address, now)
         self._call_next(now)

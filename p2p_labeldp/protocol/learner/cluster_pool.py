@@ -28,6 +28,7 @@ These times affect only the number of reports. The guarantee holds for every poo
 """
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from p2p_labeldp.crypto.keys import KeyRing
@@ -41,7 +42,9 @@ from p2p_labeldp.protocol.stored_events import Certified, GaveUp
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
-_RETURNS = 4  # requests of one member that count as news; a member that always crashes must not delay the pool forever
+_MAX_RETURNS = (
+    4  # requests of one member that count as news; a member that always crashes must not delay the pool forever
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,29 +71,45 @@ class Waiting:
 
 
 class ClusterPool:
-    """Collects the reaches of a cluster's members, fixes their pool, and collects its certificate."""
+    """Collects the reaches of a cluster's members, fixes their pool, and collects its certificate.
+
+    A member's *place* is its index in the roster. A set of members is an integer with one bit for each place.
+    """
 
     def __init__(self, roster: ClusterRoster, waiting: Waiting, *, machine: Outbox, keys: KeyRing) -> None:
         self.waiting = waiting
-        self._roster, self._out, self._keys = roster, machine, keys
-        self._size, self._malicious = len(roster.members), roster.adversary == "malicious"
+        self._roster = roster
+        self._out = machine
+        self._keys = keys
+        self._size = len(roster.members)
+        self._minimum = roster.plan.holding_minimum
+        self._is_malicious = roster.adversary == "malicious"
         self._places = {member: place for place, member in enumerate(roster.members)}
+
+        # The reaches, and the pool that they would give
         self._reaches: dict[int, int] = {}  # the latest claims; a restarted member can claim less than before
         self._ever_reached: dict[int, int] = {}  # all that each member has claimed, to tell news from repetitions
         self._final: set[int] = set()  # members whose claim cannot get better
-        self._news_at = 0.0
         self._choice: Choice | None = None
         self._choice_is_current = True
+
+        # The agreement
         self._pool = b""
         self._endorsements: dict[bytes, bytes] = {}
         self._certificate: tuple[bytes, ...] = ()
         self._agreed_at: float | None = None
-        self._present = self._awaited = self._finished = 0
-        self._given_up = False
-        self._minimum = roster.plan.holding_minimum
+        self._is_given_up = False
+
+        # Sets of members
+        self._present = 0  # have polled or finished
+        self._awaited = 0  # are in the pool, or have polled since it was fixed
+        self._finished = 0  # have reported, or have said that they abstain
+        self._leavers = 0  # have said that they take no further part
+
+        # Signs of progress
+        self._news_at = 0.0
         self._returns: Counter[bytes] = Counter()
         self._polled_at: dict[int, float] = {}
-        self._left = 0  # members that have said that they take no further part
 
     @property
     def agreed(self) -> bool:
@@ -100,7 +119,8 @@ class ClusterPool:
     @property
     def done(self) -> bool:
         """Whether the learner expects nothing more from this cluster."""
-        return self._given_up or (self.agreed and not self._awaited & ~self._finished & ~self._left)
+        outstanding = self._awaited & ~self._finished & ~self._leavers
+        return self._is_given_up or (self.agreed and not outstanding)
 
     @property
     def unfinished(self) -> int:
@@ -117,22 +137,30 @@ class ClusterPool:
         """The members for which the cluster waits. Whether a member is among them does not depend on its selection."""
         if self.done:
             return []
+        return self._members_outside(self._done_with_current_step() | self._leavers)
+
+    def _done_with_current_step(self) -> int:
+        """Returns the members that have sent what the cluster needs now: a reach, an endorsement or a report."""
         if self.agreed:
-            there = self._finished | ~self._awaited
-        elif self._pool:
-            there = sum(1 << self._places[member] for member in self._endorsements)
-        else:
-            there = sum(1 << place for place in self._reaches) & ~(self._unreached() if self._malicious else 0)
-            if there == pool.everyone(self._size):
-                there = sum(1 << place for place in self._final)
-        return self._without(there | self._left)
+            return self._finished | ~self._awaited
+        if self._pool:
+            return self._endorsers()
+        with_reach = _set_of(self._reaches)
+        if self._is_malicious:
+            with_reach &= ~self._unreached_members()
+        if with_reach == pool.everyone(self._size):
+            return _set_of(self._final)
+        return with_reach
+
+    def _endorsers(self) -> int:
+        return _set_of(self._places[member] for member in self._endorsements)
 
     @property
     def unfinished_members(self) -> list[bytes]:
         """The members that have neither reported nor said that they abstain."""
-        return self._without(self._finished | self._left)
+        return self._members_outside(self._finished | self._leavers)
 
-    def _without(self, members: int) -> list[bytes]:
+    def _members_outside(self, members: int) -> list[bytes]:
         return [member for member, place in self._places.items() if not members >> place & 1]
 
     def note_return(self, member: bytes, now: float) -> None:
@@ -141,44 +169,51 @@ class ClusterPool:
         A member that leaves counts too, because its owner may only be starting it again.
         """
         self._returns[member] += 1
-        if self.waiting.patience and self._returns[member] <= _RETURNS:
+        if self.waiting.patience and self._returns[member] <= _MAX_RETURNS:
             self._news_at = now
 
     def note_leaver(self, member: bytes, *, is_gone: bool) -> None:
         """Notes that a member of a patient round has left, or that it has come back (``leavers``)."""
         bit = 1 << self._places[member]
-        self._left = self._left | bit if is_gone else self._left & ~bit
+        if is_gone:
+            self._leavers |= bit
+        else:
+            self._leavers &= ~bit
 
     def refusal_of_latecomer(self) -> Refusal | None:
         """Returns the reply to a member that asks for its roster, unless it could be of use by accepting it now."""
         if self.agreed or self.done:
             return Refusal("too_late")
-        return Refusal("not_yet", retry=True) if self.is_hopeless() else None  # until it gives the cluster up
+        if self.is_hopeless():
+            return Refusal("not_yet", retry=True)  # until it gives the cluster up
+        return None
 
     def has(self, member: bytes) -> bool:
         """Whether a member is in the pool."""
-        return bool(int.from_bytes(self._pool, "little") >> self._places[member] & 1)
+        members = int.from_bytes(self._pool, "little")
+        return bool(members >> self._places[member] & 1)
 
     def finish(self, member: bytes, now: float) -> bool:
         """Notes that a member has reported, or has said that it abstains. Returns whether that is new."""
-        bit, before = 1 << self._places[member], self._finished
+        bit = 1 << self._places[member]
+        is_new = not self._finished & bit
         self._finished |= bit
         self._present |= bit
-        if self._finished != before:
+        if is_new:
             self._news_at = now
-        return self._finished != before
+        return is_new
 
     def recall(self, event: Pooled | Certified | GaveUp) -> None:
         """Applies a stored event, now or after a restart."""
         if isinstance(event, GaveUp):
-            self._given_up = True
+            self._is_given_up = True
             return
         if isinstance(event, Pooled):
             self._pool = event.pool
             self._awaited |= pool.members_of(event.pool, self._size)
         else:
             self._certificate = event.endorsements
-        if self._certificate or not self._malicious:
+        if self._certificate or not self._is_malicious:
             self._agreed_at = event.at
 
     def _store(self, event: Pooled | Certified | GaveUp) -> None:
@@ -187,38 +222,43 @@ class ClusterPool:
 
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
         """Takes the reach or the endorsement of a member, and returns as much of the agreement as there is."""
-        if self._given_up and not self.agreed:
+        if self._is_given_up and not self.agreed:
             return Refusal("no_pool")
-        field = "reach"
+        checked_field = "reach"
         try:
-            reach, place = pool.members_of(poll.reach, self._size), self._places[member]
+            reach = pool.members_of(poll.reach, self._size)
+            place = self._places[member]
             self._present |= 1 << place
             self._polled_at[place] = now
             if not self._pool:
                 self._take_reach(place, reach, now)
             elif poll.endorsement and not self.agreed:
-                field = "endorsement"
+                checked_field = "endorsement"
                 self._take_endorsement(poll.endorsement, member, now)
         except ProtocolError as exc:
-            return self._out.refusal_with("malformed", f"GetPool.{field}: {cause(exc)}")
+            return self._out.refusal_with("malformed", f"GetPool.{checked_field}: {cause(exc)}")
         if self._pool and not self.done:
             self._awaited |= 1 << place  # a member outside the pool also needs replies until it can end
         return PoolReply(pause, self._pool, self._certificate)
 
     def _take_reach(self, place: int, reach: int, now: float) -> None:
         self._keep_reach(place, reach, now)
-        if len(self._final) == self._size and (choice := self._current_choice()) is not None:
-            self._fix(choice, now)
+        if len(self._final) == self._size:
+            choice = self._current_choice()
+            if choice is not None:
+                self._fix_pool(choice, now)
 
     def _keep_reach(self, place: int, reach: int, now: float) -> None:
-        if not self._malicious:  # a member that was ready has answered all calls, even if it has restarted since
+        if not self._is_malicious:  # a member that was ready has answered all calls, even if it has restarted since
             reach |= self._reaches.get(place, 0)
-        if place not in self._reaches or reach & ~self._ever_reached[place]:
+        is_news = place not in self._reaches or reach & ~self._ever_reached[place]
+        if is_news:
             self._ever_reached[place] = self._ever_reached.get(place, 0) | reach
             self._news_at = now
         if self._reaches.get(place) != reach:
-            self._reaches[place], self._choice_is_current = reach, False
-        if reach == pool.everyone(self._size) or not self._malicious:
+            self._reaches[place] = reach
+            self._choice_is_current = False
+        if reach == pool.everyone(self._size) or not self._is_malicious:
             self._final.add(place)
         else:
             self._final.discard(place)
@@ -226,27 +266,32 @@ class ClusterPool:
     def _take_endorsement(self, envelope: bytes, member: bytes, now: float) -> None:
         if member in self._endorsements:
             return
-        if pool.endorser(envelope, self._roster.digest, self._pool, verify=self._keys.verify) != member:
+        signer = pool.endorser(envelope, self._roster.digest, self._pool, verify=self._keys.verify)
+        if signer != member:
             raise AuthenticationFailed("its signer is not the sender")
         self._endorsements[member] = envelope
         if len(self._endorsements) == pool.majority(self._size):
-            endorsements, cluster = tuple(self._endorsements.values()), self._roster.cluster
+            endorsements = tuple(self._endorsements.values())
+            cluster = self._roster.cluster
             self._store(Certified(peer=self._out.name, at=now, cluster=cluster, endorsements=endorsements))
 
     def _current_choice(self) -> Choice | None:
         if not self._choice_is_current:
-            self._choice, self._choice_is_current = self._best(self._minimum), True
+            self._choice = self._best_choice(self._minimum)
+            self._choice_is_current = True
         return self._choice
 
-    def _best(self, minimum: int) -> Choice | None:
-        if self._malicious:
+    def _best_choice(self, minimum: int) -> Choice | None:
+        if self._is_malicious:
             return best_pool(self._reaches, size=self._size, minimum=minimum)
-        ready = sum(1 << place for place, reach in self._reaches.items() if reach)
-        return Choice(ready, ready.bit_count()) if ready.bit_count() >= minimum else None
+        ready = _set_of(place for place, reach in self._reaches.items() if reach)
+        if ready.bit_count() < minimum:
+            return None
+        return Choice(ready, ready.bit_count())
 
-    def _fix(self, choice: Choice, now: float) -> None:
-        bits = pool.bitmap(choice.members, self._size)
-        self._store(Pooled(peer=self._out.name, at=now, cluster=self._roster.cluster, pool=bits))
+    def _fix_pool(self, choice: Choice, now: float) -> None:
+        bitmap = pool.bitmap(choice.members, self._size)
+        self._store(Pooled(peer=self._out.name, at=now, cluster=self._roster.cluster, pool=bitmap))
 
     def tick(self, now: float, *, started: float, pause: float) -> None:
         """Stops waiting for missing members when their time is over.
@@ -259,56 +304,76 @@ class ClusterPool:
             self._tick_patiently(now, news_at=max(self.news_at, started), pause=pause)
             return
         if self._agreed_at is not None:
-            self._given_up = now >= max(times.for_most, self._agreed_at, started) + times.for_reports
+            reports_due = max(times.for_most, self._agreed_at, started) + times.for_reports
+            self._is_given_up = now >= reports_due
         if self._pool or now < times.for_all:
             return
-        last_news = max(started, self._news_at) if now < times.latest else started
-        if now < last_news + times.quiet + pause or (choice := self._current_choice()) is None:
+
+        quiet_since = max(started, self._news_at) if now < times.latest else started
+        if now < quiet_since + times.quiet + pause:
+            return
+        choice = self._current_choice()
+        if choice is None:
             return
         if now >= times.for_most or choice.reporters >= pool.majority(self._size):
-            self._fix(choice, now)
+            self._fix_pool(choice, now)
 
     def _tick_patiently(self, now: float, *, news_at: float, pause: float) -> None:
-        times, quiet = self.waiting, now - news_at - pause
-        gone = waiting.gone_after(times.patience)
-        if quiet >= times.for_reports and self.is_hopeless():
+        times = self.waiting
+        quiet_seconds = now - news_at - pause
+        if quiet_seconds >= times.for_reports and self.is_hopeless():
             self._give_up(now)
-        elif now < times.for_all or quiet < min(waiting.quiet_after(news_at - times.signed_at), max(gone, times.quiet)):
             return
-        elif self.agreed:
-            if (self._finished | self._left).bit_count() >= self._minimum and quiet >= times.for_reports:
+
+        gone_after = waiting.gone_after(times.patience)
+        quiet_after = min(waiting.quiet_after(news_at - times.signed_at), max(gone_after, times.quiet))
+        if now < times.for_all or quiet_seconds < quiet_after:
+            return
+        if self.agreed:
+            enough_have_ended = (self._finished | self._leavers).bit_count() >= self._minimum
+            if enough_have_ended and quiet_seconds >= times.for_reports:
                 self._give_up(now)
-        elif not self._pool and (choice := self._current_choice()) is not None:
-            expected = min(self._minimum, self._size - self._left.bit_count())
-            is_overdue = quiet >= gone and now >= times.for_most
-            if choice.reporters >= expected or (is_overdue and self._can_certify(now - waiting.SLOW_SECONDS - pause)):
-                self._fix(choice, now)
+        elif not self._pool:
+            is_overdue = quiet_seconds >= gone_after and now >= times.for_most
+            self._fix_pool_if_good_enough(now, is_overdue=is_overdue, pause=pause)
+
+    def _fix_pool_if_good_enough(self, now: float, *, is_overdue: bool, pause: float) -> None:
+        """Takes a pool with the expected number of reports or, once the missing members are overdue, a poorer one."""
+        choice = self._current_choice()
+        if choice is None:
+            return
+        expected_reporters = min(self._minimum, self._size - self._leavers.bit_count())
+        polled_since = now - waiting.SLOW_SECONDS - pause
+        if choice.reporters >= expected_reporters or (is_overdue and self._can_certify(polled_since)):
+            self._fix_pool(choice, now)
 
     def _can_certify(self, since: float) -> bool:
         """Whether enough members have polled recently. Otherwise a poor pool would only stop the calls for nothing."""
-        return not self._malicious or sum(at >= since for at in self._polled_at.values()) >= pool.majority(self._size)
+        if not self._is_malicious:
+            return True
+        recent_pollers = sum(polled_at >= since for polled_at in self._polled_at.values())
+        return recent_pollers >= pool.majority(self._size)
 
     def _give_up(self, now: float) -> None:
         self._store(GaveUp(peer=self._out.name, at=now, cluster=self._roster.cluster))
 
     def is_hopeless(self) -> bool:
         """Whether the cluster cannot agree on a pool, even if all members come back that have not left."""
+        majority = pool.majority(self._size)
         if self._pool:
-            endorsed = sum(1 << self._places[member] for member in self._endorsements)
-            return not self.agreed and self._size - (self._left & ~endorsed).bit_count() < pool.majority(self._size)
-        if self._malicious and self._size - self._left.bit_count() < pool.majority(self._size):
+            never_endorsing = self._leavers & ~self._endorsers()
+            return not self.agreed and self._size - never_endorsing.bit_count() < majority
+
+        lost = self._leavers
+        if not self._is_malicious:
+            lost |= _set_of(place for place, reach in self._reaches.items() if not reach)  # they were not ready
+        remaining = self._size - lost.bit_count()
+        if self._is_malicious and remaining < majority:
             return True
-        not_ready = sum(1 << place for place, reach in self._reaches.items() if not reach and not self._malicious)
-        return self._size - (self._left | not_ready).bit_count() < self._minimum and self._current_choice() is None
+        return remaining < self._minimum and self._current_choice() is None
 
     def settled(self, now: float) -> Settled:
         """Returns what the learner knows about the cluster at the end of the round."""
-        if self._malicious and not self.agreed and (self._pool or len(self._reaches) < pool.majority(self._size)):
-            best = 0  # no minimum helps if too few members endorse
-        elif self._pool:
-            best = pool.members_of(self._pool, self._size).bit_count()
-        else:
-            best = 0 if (choice := self._best(1)) is None else choice.members.bit_count()
         return Settled(
             peer=self._out.name,
             at=now,
@@ -316,17 +381,33 @@ class ClusterPool:
             present=pool.bitmap(self._present, self._size),
             finished=pool.bitmap(self._finished, self._size),
             agreed=self.agreed,
-            best_pool=best,
-            unreached=pool.bitmap(self._unreached(), self._size) if self._malicious else b"",
+            best_pool=self._size_of_best_pool(),
+            unreached=pool.bitmap(self._unreached_members(), self._size) if self._is_malicious else b"",
         )
 
-    def _unreached(self) -> int:
+    def _size_of_best_pool(self) -> int:
+        """Returns the size of the fixed pool, or else of the one that the cluster would have had without a minimum."""
+        lacks_certificate = self._is_malicious and not self.agreed
+        if lacks_certificate and (self._pool or len(self._reaches) < pool.majority(self._size)):
+            return 0  # no minimum helps if too few members endorse
+        if self._pool:
+            return pool.members_of(self._pool, self._size).bit_count()
+        choice = self._best_choice(minimum=1)
+        return 0 if choice is None else choice.members.bit_count()
+
+    def _unreached_members(self) -> int:
         """Returns the members that have polled, but are in no other member's reach.
 
         Against a malicious learner every peer calls every member, so this shows no selection.
         """
-        polled = reached = 0
+        polled = 0
+        reached = 0
         for place, reach in self._ever_reached.items():
             polled |= 1 << place
             reached |= reach & ~(1 << place)
         return polled & ~reached if polled.bit_count() > 1 else 0
+
+
+def _set_of(places: Iterable[int]) -> int:
+    """Returns the set of the members at these places, which must all differ."""
+    return sum(1 << place for place in places)

@@ -47,7 +47,8 @@ MAX_AGAIN_SECONDS = 1.0
 MAX_PENDING = 512  # messages without a reply; further ones would time out while they wait for a connection
 PROMPT_SHARE = 0.9  # quantile of the times to accept a roster; slower members mostly waited for a repeated message
 LEAD_SECONDS = 0.5  # from a timetable that comes with the rosters to the first calls; all have their roster by then
-DELIVERY_ALARM, TIMETABLE_ALARM = "deliver", "timetable"
+DELIVERY_ALARM = "deliver"
+TIMETABLE_ALARM = "timetable"
 
 _Delivery = tuple[ClusterRoster | None, list[Address], tuple[bytes, ...]]  # a roster, its members and their records
 
@@ -75,21 +76,31 @@ class EarlyEndings:
         self._machine = machine
         self._opened = opened
         self._keys = keys
-        self._signed = signed
-        self._refused, self._is_wanted, self._tried = refused, is_wanted, tried
+        self._on_signed = signed
+        self._on_refused = refused
+        self._is_wanted = is_wanted
+        self._on_tried = tried
         self._patience = opened.manifest.patience
-        self._began = self._news_at = self._timetable_due = 0.0
-        self._delivery = 0.0  # seconds until the last member replied to its first message; lost ones don't count
+
+        # Deliveries
         self._to_deliver: dict[Address, list[Message]] = {}  # for each member, the next message first
-        self._unheard: set[Address] = set()  # members to which no message was sent yet
-        self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
+        self._unsent: set[Address] = set()  # members to which no message was sent yet
         self._have_records: set[Address] = set()  # members that have the records, but not yet the roster
         beat = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
         self._retries = Retries(machine, DELIVERY_ALARM, beat=beat, at_once=MAX_PENDING, kinds=bool(self._patience))
-        self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
+
+        # Replies
+        self._began = 0.0
+        self._news_at = 0.0
+        self._delivery_seconds = 0.0  # until the last member replied to its first message; lost ones don't count
+        self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
         self.informed: set[bytes] = set()  # ids of the members that have accepted or refused their roster
+
+        # The timetable, and the end of the round
+        self._timetable_due = 0.0
+        self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
         self._untimed: set[Address] = set()  # members that need no timetable
-        self._earlier: set[Address] = set()  # members under the rule of 0.2.0, who wait to be released
+        self._awaiting_release: set[Address] = set()  # members under the rule of 0.2.0, who wait to be released
 
     def begin(
         self,
@@ -105,79 +116,96 @@ class EarlyEndings:
         ``with_timetable`` allows it to sign the timetable at once, and to send that with the rosters too.
         """
         clusters = [(roster, list(map(address_of, entries)), records_of(entries)) for roster, entries in rosters]
-        signed = None
-        if with_timetable and all(roster is None or roster.adversary == "curious" for roster, _, _ in clusters):
+        all_are_curious = all(roster is None or roster.adversary == "curious" for roster, _, _ in clusters)
+        envelope = b""
+        if with_timetable and all_are_curious:
             count = sum(len(members) for _, members, _ in clusters)
             signed = timetable.make(self._opened, now=now + LEAD_SECONDS, delivery=0.0, keys=self._keys, members=count)
-        if signed is not None:
-            self._signed(*signed, now)
-        self._begin(clusters, now, have_records, timed=signed[0] if signed else b"")
+            if signed is not None:
+                envelope, deadlines = signed
+                self._on_signed(envelope, deadlines, now)
+        self._start_deliveries(clusters, now, have_records=have_records, signed_timetable=envelope)
 
     def resume(self, rosters: Iterable[ClusterRoster], addresses: Mapping[bytes, Address], now: float) -> None:
         """Sends the rosters again after a restart, without records. A member that lacks some asks for its roster."""
-        self._begin([(one, [addresses[member] for member in one.members], ()) for one in rosters], now, ())
+        clusters = [(roster, [addresses[member] for member in roster.members], ()) for roster in rosters]
+        self._start_deliveries(clusters, now, have_records=(), signed_timetable=b"")
 
-    def _begin(
-        self, clusters: Iterable[_Delivery], now: float, have_records: Collection[bytes], *, timed: bytes = b""
+    def _start_deliveries(
+        self, clusters: Iterable[_Delivery], now: float, *, have_records: Collection[bytes], signed_timetable: bytes
     ) -> None:
-        latest, minimum = self._opened.manifest.deadlines, self._opened.manifest.minimum_size
-        self._began = self._news_at = now
+        manifest = self._opened.manifest
+        deadlines = manifest.deadlines
+        is_early = now < deadlines.join
+        self._began = now
+        self._news_at = now
+
         for roster, members, records in clusters:
             message: Message = Refusal("no_roster")
             if roster is not None:
-                message = RosterReply(roster.envelope, roster.proofs, timed, records)
+                message = RosterReply(roster.envelope, roster.proofs, signed_timetable, records)
+                if roster.adversary is None:
+                    self._awaiting_release.update(members)
             self._to_deliver.update({member: [message] for member in members if has_port(member.host)})
-            if roster is not None and roster.adversary is None:
-                self._earlier.update(members)
-            if timed or now >= latest.join or (roster is not None and roster.adversary == "malicious"):
+
+            calls_begin_with_roster = roster is not None and roster.adversary == "malicious"
+            if signed_timetable or not is_early or calls_begin_with_roster:
                 self._untimed.update(members)
-            elif roster is not None and len(members) >= minimum:  # members of a smaller cluster refuse its roster
+            elif roster is not None and len(members) >= manifest.minimum_size:  # a smaller cluster refuses its roster
                 self._clusters.append((roster.plan.holding_minimum, members))
-        self._unheard = set(self._to_deliver)
+        self._unsent = set(self._to_deliver)
         self._have_records = {member for member in self._to_deliver if member.peer_id in have_records}
-        last = latest.join if now < latest.join else latest.exchange  # for a timetable, or else for a roster
-        self._timetable_due = min(now + latest.exchange - latest.join, last)
+
+        useful_until = deadlines.join if is_early else deadlines.exchange  # for a timetable, or else for a roster
+        self._timetable_due = min(now + deadlines.exchange - deadlines.join, useful_until)
         self._machine.set_alarm(TIMETABLE_ALARM, self._timetable_due)
         self._deliver(self._to_deliver, now)
 
     def _deliver(self, members: Iterable[Address], now: float) -> None:
         """Sends each of these members its next message."""
         for member in members:
-            self._retries.add(partial(self._try, member), now)
+            self._retries.add(partial(self._make_try, member), now)
 
-    def _try(self, member: Address) -> Try | None:
+    def _make_try(self, member: Address) -> Try | None:
+        """Returns the next try to deliver a member's message, or None if the member has no more use for it."""
         if not self._is_wanted(member.peer_id):
             return None
-        message = sent = self._to_deliver[member][0]
-        first = member in self._unheard
-        self._unheard.discard(member)
+        message = self._to_deliver[member][0]
+        is_first_try = member in self._unsent
+        self._unsent.discard(member)
+        omits_records = False
         if isinstance(message, RosterReply) and member in self._have_records:
             self._have_records.remove(member)  # left out only once, because a member that restarts needs them again
-            sent = msgspec.structs.replace(message, records=())
+            message = msgspec.structs.replace(message, records=())
+            omits_records = True
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
-            if first and reply is not None:
-                self._delivery = now - self._began
-            self._tried(member.peer_id, reply == Done() and sent is not message, now)
-            if not is_final(reply):
-                if reply == Refusal("not_yet", retry=True) and sent is message:
-                    self._have_records.add(member)
-                return
-            if isinstance(message, RosterReply) and reply != Done():
-                self._refused(member.peer_id, now)
-            elif isinstance(message, RosterReply) and member not in self._untimed:
+            is_accepted = reply == Done()
+            if is_first_try and reply is not None:
+                self._delivery_seconds = now - self._began
+            self._on_tried(member.peer_id, is_accepted and omits_records, now)
+            if is_final(reply):
+                self._note_final_reply(member, message, now, is_accepted=is_accepted)
+            elif reply == Refusal("not_yet", retry=True) and not omits_records:
+                self._have_records.add(member)
+
+        return member, message, on_reply
+
+    def _note_final_reply(self, member: Address, message: Message, now: float, *, is_accepted: bool) -> None:
+        if isinstance(message, RosterReply):
+            if not is_accepted:
+                self._on_refused(member.peer_id, now)
+            elif member not in self._untimed:
                 self._accepted[member] = now - self._began
-            self._news_at = now
-            self.informed.add(member.peer_id)
-            self._confirmed(member, final=reply != Done(), now=now)
+        self._news_at = now
+        self.informed.add(member.peer_id)
+        self._advance_queue(member, now, is_accepted=is_accepted)
 
-        return member, sent, on_reply
-
-    def _confirmed(self, member: Address, *, final: bool, now: float) -> None:
-        """Moves on to a member's next queued message. After a permanent refusal (``final``), drops all its messages."""
+    def _advance_queue(self, member: Address, now: float, *, is_accepted: bool) -> None:
+        """Moves on to a member's next queued message. After a permanent refusal, drops all its messages."""
         queue = self._to_deliver[member]
-        del queue[: len(queue) if final else 1]
-        if queue:
+        del queue[0]
+        if queue and is_accepted:
             self._deliver([member], now)
             return
         del self._to_deliver[member]
@@ -186,45 +214,62 @@ class EarlyEndings:
 
     def on_timetable(self, now: float) -> None:
         """Signs and sends the timetable. The second call, at the end of the exchange phase, stops all deliveries."""
-        signed, ends = None, self._opened.manifest.deadlines
-        enough = [sum(one in self._accepted for one in members) >= minimum for minimum, members in self._clusters]
-        if self._patience and self._clusters and self._waits(now, for_many=not all(enough)):
+        enough_have_accepted = all(self._count_accepted(members) >= minimum for minimum, members in self._clusters)
+        if self._patience and self._clusters and self._should_wait(now, for_many=not enough_have_accepted):
             self._timetable_due = now + waiting.PAUSE_SECONDS
             self._machine.set_alarm(TIMETABLE_ALARM, self._timetable_due)
             return
-        if self._accepted and (all(enough) or self._patience) and self._clusters:
-            acceptance = list(self._accepted.values())[int(PROMPT_SHARE * len(self._accepted))]
-            longest = ends.exchange - ends.join if self._patience else math.inf  # a long wait shows no slow network
-            signed = timetable.make(
-                self._opened,
-                now=now,
-                delivery=min(self._delivery, longest),
-                keys=self._keys,
-                members=len(self._accepted),
-                acceptance=min(acceptance, longest),
-                loopback=all(is_loopback(member.host) for _, members in self._clusters for member in members),
-            )
+
+        signed = None
+        if self._clusters and self._accepted and (enough_have_accepted or self._patience):
+            signed = self._sign_timetable(now)
         self._clusters = []
-        if signed is None:
-            if not self._patience:
-                self.end()
-            return
-        envelope, ends = signed
-        self._signed(envelope, ends, now)
-        self._machine.set_alarm(TIMETABLE_ALARM, ends.exchange)
+        if signed is not None:
+            envelope, deadlines = signed
+            self._send_timetable(envelope, deadlines, now)
+        elif not self._patience:
+            self.end()
+
+    def _count_accepted(self, members: list[Address]) -> int:
+        return sum(member in self._accepted for member in members)
+
+    def _sign_timetable(self, now: float) -> tuple[bytes, Deadlines] | None:
+        """Returns what ``timetable.make`` returns for the measured times of the rosters."""
+        deadlines = self._opened.manifest.deadlines
+        acceptance_times = list(self._accepted.values())
+        acceptance_seconds = acceptance_times[int(PROMPT_SHARE * len(acceptance_times))]
+        # In a patient round, a long wait shows no slow network.
+        longest = deadlines.exchange - deadlines.join if self._patience else math.inf
+        return timetable.make(
+            self._opened,
+            now=now,
+            delivery=min(self._delivery_seconds, longest),
+            keys=self._keys,
+            members=len(self._accepted),
+            acceptance=min(acceptance_seconds, longest),
+            loopback=all(is_loopback(member.host) for _, members in self._clusters for member in members),
+        )
+
+    def _send_timetable(self, envelope: bytes, deadlines: Deadlines, now: float) -> None:
+        """Sends it to the members that have accepted their roster, and queues it for those that still may."""
+        self._on_signed(envelope, deadlines, now)
+        self._machine.set_alarm(TIMETABLE_ALARM, deadlines.exchange)
         for member, queue in self._to_deliver.items():
             if member not in self._untimed:
                 queue.append(Begin(envelope))
         self._to_deliver.update({member: [Begin(envelope)] for member in self._accepted})
         self._deliver(self._accepted, now)
 
-    def _waits(self, now: float, *, for_many: bool) -> bool:
+    def _should_wait(self, now: float, *, for_many: bool) -> bool:
         """Whether the timetable should wait for more members. It can only be signed before the join deadline."""
         if now > self._timetable_due + waiting.PAUSE_SECONDS:
             self._news_at = now  # the learner itself was frozen
-        quiet = waiting.gone_after(self._patience) if for_many else waiting.quiet_after(self._news_at - self._began)
-        until = min(self._news_at + quiet, self._opened.manifest.deadlines.join - waiting.QUIET_SECONDS)
-        return bool(self._to_deliver) and now < until
+        if for_many:
+            quiet_seconds = waiting.gone_after(self._patience)
+        else:
+            quiet_seconds = waiting.quiet_after(self._news_at - self._began)
+        last_signing = self._opened.manifest.deadlines.join - waiting.QUIET_SECONDS
+        return bool(self._to_deliver) and now < min(self._news_at + quiet_seconds, last_signing)
 
     def end(self) -> None:
         """Stops sending rosters and timetables."""
@@ -237,6 +282,8 @@ class EarlyEndings:
 
         Skipped in a local run, whose launcher ends the peers.
         """
-        if not self._opened.manifest.study:
-            for member in filter(self._earlier.__contains__, self._accepted):
+        if self._opened.manifest.study:
+            return
+        for member in self._accepted:
+            if member in self._awaiting_release:
                 self._machine.send(member, Done(), lambda *_: None, now, now + SEND_SECONDS)

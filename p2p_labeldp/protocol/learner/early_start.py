@@ -80,23 +80,28 @@ class EarlyStart:
         """Raises ``ConfigurationError`` if the round cannot start now. Call it only while joining lasts."""
         if not self._manifest.mail:
             raise ConfigurationError("only a round with exchange.mail can start before its quorum or its deadline")
-        count = len(self.presence(now).present)
-        minimum = self._manifest.minimum_size
+
+        peer_count = len(self.presence(now).present)
         grouping = self.grouping(now)
         if not grouping.usable_sizes:
-            needed = f"a roster needs {minimum} members"
-            if grouping.is_declined:
-                needed = f"no cluster has {minimum} members, and merging them would leave a single roster"
-            elif count >= minimum:
-                needed = f"no cluster has {minimum} members"
-            raise ConfigurationError(f"too early to start with {counted(count, 'peer')}: {needed}; wait for more")
+            why = self._why_no_roster(grouping, peer_count)
+            raise ConfigurationError(f"too early to start with {counted(peer_count, 'peer')}: {why}; wait for more")
+
         with_port = sum(len(self._records.members(cluster)) for cluster in self._records)
-        lacks_quorum = self._clustering.count == 1 and count < self._manifest.quorum
+        lacks_quorum = self._clustering.count == 1 and peer_count < self._manifest.quorum
         if with_port and (lacks_quorum or not self._manifest.quorum):
             raise ConfigurationError(
                 f"the round cannot start early, because {counted(with_port, 'peer')} with an open port would refuse the"
                 " roster; wait until joining ends"
             )
+
+    def _why_no_roster(self, grouping: merging.Grouping, peer_count: int) -> str:
+        minimum_size = self._manifest.minimum_size
+        if grouping.is_declined:
+            return f"no cluster has {minimum_size} members, and merging them would leave a single roster"
+        if peer_count >= minimum_size:
+            return f"no cluster has {minimum_size} members"
+        return f"a roster needs {minimum_size} members"
 
     def start(self, now: float) -> None:
         """Ends joining without the silent peers, unless it is over already. Raises what ``check`` raises."""
@@ -114,5 +119,7 @@ class EarlyStart:
 
     def _present_records(self, now: float) -> dict[int, list[PeerEntry]]:
         missing = self._silent_peers(now) | self._records.gone
-        listed = self._records.by_cluster()
-        return {cluster: [entry for entry in listed[cluster] if entry.signer not in missing] for cluster in listed}
+        return {
+            cluster: [entry for entry in entries if entry.signer not in missing]
+            for cluster, entries in self._records.by_cluster().items()
+        }

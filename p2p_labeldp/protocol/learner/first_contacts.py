@@ -29,30 +29,32 @@ class FirstContacts:
     def add(self, place: Address) -> bool:
         """Adds or replaces a peer's address. Returns False if too many ids share it, or it failed too often."""
         self.remove(place.peer_id)
-        at = (place.host, place.port)
-        if self._ids_at.get(at, 0) >= IDS_A_PLACE or self._tries.get(place, 0) >= TRIES:
+        endpoint = (place.host, place.port)
+        is_crowded = self._ids_at.get(endpoint, 0) >= IDS_A_PLACE
+        is_given_up = self._tries.get(place, 0) >= TRIES
+        if is_crowded or is_given_up:
             return False
         if len(self._waiting) >= CAPACITY:
             self.remove(self._rng.choice(list(self._waiting)))
         self._waiting[place.peer_id] = place
-        self._ids_at[at] = self._ids_at.get(at, 0) + 1
+        self._ids_at[endpoint] = self._ids_at.get(endpoint, 0) + 1
         return True
 
     def remove(self, peer_id: bytes) -> None:
         """Removes the address of a peer, for example because its record has arrived."""
-        place = self._waiting.pop(peer_id, None)
-        if place is None:
+        address = self._waiting.pop(peer_id, None)
+        if address is None:
             return
-        at = (place.host, place.port)
-        self._ids_at[at] -= 1
-        if not self._ids_at[at]:
-            del self._ids_at[at]
+        endpoint = (address.host, address.port)
+        self._ids_at[endpoint] -= 1
+        if not self._ids_at[endpoint]:
+            del self._ids_at[endpoint]
 
     def take(self, count: int) -> list[Address]:
         """Removes and returns up to ``count`` random addresses to ask now."""
         chosen = self._rng.sample(list(self._waiting.values()), min(count, len(self._waiting)))
-        for place in chosen:
-            self.remove(place.peer_id)
+        for address in chosen:
+            self.remove(address.peer_id)
         return chosen
 
     def heard(self, place: Address) -> bool:

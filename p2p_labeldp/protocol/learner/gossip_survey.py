@@ -41,23 +41,24 @@ _TICK_PERIODS = 0.5
 _FOLLOW_UPS = 2  # further members that are asked when one is complete
 _MAX_SILENCES = 3  # questions without a reply, after which the learner no longer waits for a member
 _MAX_PENDING = 64  # questions without a reply yet; further ones would wait for a connection
-_TIMEOUT_PERIODS, _LEAST_TIMEOUT_SECONDS = 2, 1.0
+_TIMEOUT_PERIODS = 2
+_MIN_TIMEOUT_SECONDS = 1.0
 _ALARM = "survey"
 
 
 @dataclass(slots=True)
-class _Cluster:
-    """The survey of one cluster. It starts again when the learner's records change, which ``whole`` shows."""
+class _ClusterSurvey:
+    """The survey of one cluster. It starts again when the learner's records change, which ``records_hash`` shows."""
 
-    whole: bytes  # hash of the records
+    records_hash: bytes
     root: bytes
     to_ask: deque[PeerEntry]  # at first, the root is in front
-    open: int  # members that are neither complete nor given up
+    undecided: int  # members that are neither complete nor given up
     complete: set[bytes] = field(default_factory=set)
     presumed: set[bytes] = field(default_factory=set)
-    asking: int = 0  # questions without a result yet
-    doubted: bool = False  # whether the root was silent, or another member was not complete
-    spreading: bool = False  # whether a member was incomplete since the last tick
+    open_questions: int = 0  # questions without a result yet
+    is_doubted: bool = False  # whether the root was silent, or another member was not complete
+    is_spreading: bool = False  # whether a member was incomplete since the last tick
 
 
 class GossipSurvey:
@@ -78,25 +79,30 @@ class GossipSurvey:
         self._round_id = opened.round_id
         self._period = opened.manifest.gossip_period
         self._rng = rng
-        self._finished = finished
-        self._clusters: dict[int, _Cluster] = {}
+        self._on_finished = finished
+
+        # The questions
+        self._clusters: dict[int, _ClusterSurvey] = {}
         self._silences: Counter[bytes] = Counter()
-        self._queue: deque[tuple[int, _Cluster, PeerEntry]] = deque()
+        self._queue: deque[tuple[int, _ClusterSurvey, PeerEntry]] = deque()
         self._pending = 0
-        self._last_complete: float | None = None
-        self._over = False
-        self._knew = 0  # members that are known to have been complete when the rosters were signed
+        self._is_over = False
+
+        # The result
+        self._last_complete_at: float | None = None
+        self._known_complete = 0  # members that are known to have been complete when the rosters were signed
         self._unconfirmed: set[bytes] = set()  # presumed members that have not replied to their roster yet
 
     @property
     def complete(self) -> set[bytes]:
         """Ids of the members that are known or presumed to have all records of their cluster."""
-        return {member for one in map(self._cluster, self._records) for member in one.complete | one.presumed}
+        clusters = [self._survey_of(number) for number in self._records]
+        return {member for cluster in clusters for member in cluster.complete | cluster.presumed}
 
     @property
     def is_undisturbed(self) -> bool:
         """Whether every member that was asked after its root was complete at once, and none is left to ask."""
-        return not any(cluster.open or cluster.doubted for cluster in map(self._cluster, self._records))
+        return not any(cluster.undecided or cluster.is_doubted for cluster in map(self._survey_of, self._records))
 
     def begin(self, now: float) -> None:
         """Starts to ask members until all are complete."""
@@ -107,25 +113,27 @@ class GossipSurvey:
         """Asks every remaining member a last time, because the rosters will be signed whatever they reply."""
         self._machine.clear_alarm(_ALARM)
         for number in self._records:
-            self._ask(number, len(self._cluster(number).to_ask), now)
+            self._ask(number, len(self._survey_of(number).to_ask), now)
 
     def end(self, now: float) -> None:
         """Stops asking. Publishes the result, unless replies to the rosters have to confirm it first."""
-        self._over = True
+        self._is_over = True
         self._machine.clear_alarm(_ALARM)
-        clusters = list(map(self._cluster, self._records))
-        self._knew = sum(len(cluster.complete) for cluster in clusters)
+        clusters = list(map(self._survey_of, self._records))
+        self._known_complete = sum(len(cluster.complete) for cluster in clusters)
         self._unconfirmed = {member for cluster in clusters for member in cluster.presumed}
         if not self._unconfirmed:
             self._publish(now)
 
     def confirm(self, member: bytes, knew: bool, now: float) -> None:
         """Notes whether a member has accepted a roster that came without records."""
-        if member in self._unconfirmed:
-            self._unconfirmed.remove(member)
-            self._knew += knew
-            if not self._unconfirmed:
-                self._publish(now)
+        if member not in self._unconfirmed:
+            return
+        self._unconfirmed.remove(member)
+        if knew:
+            self._known_complete += 1
+        if not self._unconfirmed:
+            self._publish(now)
 
     def close(self, now: float) -> None:
         """Publishes the result if that has not been done, because the round ends."""
@@ -134,76 +142,102 @@ class GossipSurvey:
             self._publish(now)
 
     def _publish(self, now: float) -> None:
-        began, last = self.began, self._last_complete
-        periods = None if began is None or last is None else (last - began) / self._period
-        self._machine.observe(Surveyed(peer=self._machine.name, at=now, knew_cluster=self._knew, periods=periods))
+        periods = None
+        if self.began is not None and self._last_complete_at is not None:
+            periods = (self._last_complete_at - self.began) / self._period
+        event = Surveyed(peer=self._machine.name, at=now, knew_cluster=self._known_complete, periods=periods)
+        self._machine.observe(event)
 
     def _on_tick(self, now: float) -> None:
         self._machine.set_alarm(_ALARM, now + _TICK_PERIODS * self._period)
         for number in self._records:
-            cluster = self._cluster(number)
-            cluster.spreading = False
-            if cluster.doubted or not cluster.asking:
-                self._ask(number, SAMPLE if cluster.complete and not cluster.doubted else 1, now)
+            cluster = self._survey_of(number)
+            cluster.is_spreading = False
+            if cluster.is_doubted or not cluster.open_questions:
+                is_sample_due = cluster.complete and not cluster.is_doubted
+                self._ask(number, SAMPLE if is_sample_due else 1, now)
 
-    def _cluster(self, number: int) -> _Cluster:
+    def _survey_of(self, number: int) -> _ClusterSurvey:
         """Returns the survey of a cluster's present records."""
-        known = self._records.of(number)
-        assert known is not None
-        whole = known.root(0)
-        if number not in self._clusters or self._clusters[number].whole != whole:
-            root = nearest(known.signers, meeting_point(self._round_id, number)) if len(known) else b""
-            order = sorted(self._rng.sample(list(known), len(known)), key=lambda entry: entry.signer != root)
-            self._clusters[number] = _Cluster(whole, root, deque(order), len(known))
+        records = self._records.of(number)
+        assert records is not None
+        records_hash = records.root(0)
+        is_current = number in self._clusters and self._clusters[number].records_hash == records_hash
+        if not is_current:
+            root = nearest(records.signers, meeting_point(self._round_id, number)) if len(records) else b""
+            shuffled = self._rng.sample(list(records), len(records))
+            root_first = sorted(shuffled, key=lambda entry: entry.signer != root)
+            self._clusters[number] = _ClusterSurvey(records_hash, root, deque(root_first), undecided=len(records))
         return self._clusters[number]
 
     def _ask(self, number: int, count: int, now: float) -> None:
         cluster = self._clusters[number]
         for _ in range(min(count, len(cluster.to_ask))):
             self._queue.append((number, cluster, cluster.to_ask.popleft()))
-            cluster.asking += 1
+            cluster.open_questions += 1
         while self._queue and self._pending < _MAX_PENDING:
-            self._send(*self._queue.popleft(), now)
+            self._send_question(*self._queue.popleft(), now)
 
-    def _send(self, number: int, cluster: _Cluster, member: PeerEntry, now: float) -> None:
-        known, salt = self._records.of(number), draw_salt(self._rng)
-        assert known is not None
+    def _send_question(self, number: int, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> None:
+        records = self._records.of(number)
+        salt = draw_salt(self._rng)
+        assert records is not None
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             self._pending -= 1
-            cluster.asking -= 1
-            if not self._over:
-                self._ask(number, self._take(cluster, member, reply, now), now)
-                if not cluster.open and not any(self._cluster(other).open for other in self._records):
-                    self._finished(now)
+            cluster.open_questions -= 1
+            if self._is_over:
+                return
+            follow_ups = self._note_reply(cluster, member, reply, now)
+            self._ask(number, follow_ups, now)
+            if not cluster.undecided and not any(self._survey_of(other).undecided for other in self._records):
+                self._on_finished(now)
 
         self._pending += 1
         digest = Digest(
-            self._round_id[:ROUND_START_BYTES], Topic.DIRECTORY, number, b"", (), salt, None, known.root(salt)
+            self._round_id[:ROUND_START_BYTES], Topic.DIRECTORY, number, b"", (), salt, None, records.root(salt)
         )
-        timeout = max(_LEAST_TIMEOUT_SECONDS, _TIMEOUT_PERIODS * self._period)
+        timeout = max(_MIN_TIMEOUT_SECONDS, _TIMEOUT_PERIODS * self._period)
         self._machine.send(address_of(member), digest, on_reply, now, now + timeout)
 
-    def _take(self, cluster: _Cluster, member: PeerEntry, reply: AnyMessage | None, now: float) -> int:
+    def _note_reply(self, cluster: _ClusterSurvey, member: PeerEntry, reply: AnyMessage | None, now: float) -> int:
         """Notes a member's reply, or its silence. Returns how many further members to ask at once."""
-        if isinstance(reply, Offer) and not reply.differs:
-            cluster.complete.add(member.signer)
-            cluster.open -= 1
-            self._last_complete = now
-            if not cluster.doubted and not cluster.asking and len(cluster.complete) > SAMPLE:
-                cluster.presumed = {entry.signer for entry in cluster.to_ask}
-                cluster.open -= len(cluster.to_ask)
-                cluster.to_ask.clear()
-            return _FOLLOW_UPS if cluster.doubted and not cluster.spreading else 0
-        cluster.spreading |= isinstance(reply, Offer)
-        self._silences[member.signer] = 0 if isinstance(reply, Offer) else self._silences[member.signer] + 1
-        given_up, others = self._silences[member.signer] >= _MAX_SILENCES, len(cluster.to_ask)
-        if given_up:
-            cluster.open -= 1
-        elif member.signer == cluster.root and not cluster.doubted:
+        if not isinstance(reply, Offer):
+            self._silences[member.signer] += 1
+            return self._note_doubt(cluster, member)
+        if reply.differs:
+            cluster.is_spreading = True
+            self._silences[member.signer] = 0
+            return self._note_doubt(cluster, member)
+        return self._note_complete(cluster, member, now)
+
+    def _note_complete(self, cluster: _ClusterSurvey, member: PeerEntry, now: float) -> int:
+        """Like ``_note_reply``, for a member that has all records."""
+        cluster.complete.add(member.signer)
+        cluster.undecided -= 1
+        self._last_complete_at = now
+        if cluster.is_doubted:
+            return 0 if cluster.is_spreading else _FOLLOW_UPS
+
+        is_sample_complete = not cluster.open_questions and len(cluster.complete) > SAMPLE
+        if is_sample_complete:
+            cluster.presumed = {entry.signer for entry in cluster.to_ask}
+            cluster.undecided -= len(cluster.to_ask)
+            cluster.to_ask.clear()
+        return 0
+
+    def _note_doubt(self, cluster: _ClusterSurvey, member: PeerEntry) -> int:
+        """Like ``_note_reply``, for a member that is silent or lacks records."""
+        other_members = len(cluster.to_ask)
+        if self._silences[member.signer] >= _MAX_SILENCES:
+            cluster.undecided -= 1
+        elif member.signer == cluster.root and not cluster.is_doubted:
             cluster.to_ask.appendleft(member)
             return 0
         else:
             cluster.to_ask.append(member)
-        first_doubt, cluster.doubted = not cluster.doubted, True
-        return others if first_doubt else 0
+
+        if cluster.is_doubted:
+            return 0
+        cluster.is_doubted = True
+        return other_members

@@ -18,16 +18,20 @@ class Leavers:
     """Keeps the set ``gone``. ``on_change`` is called with the id of a peer and with whether it is gone now."""
 
     def __init__(self, *, machine: Outbox, gone: set[bytes], on_change: Callable[[bytes, bool], None]) -> None:
-        self._out, self._gone, self._on_change = machine, gone, on_change
+        self._out = machine
+        self._gone = gone
+        self._on_change = on_change
         self._changes: Counter[bytes] = Counter()
 
     def note(self, peer_id: bytes, now: float, *, is_gone: bool) -> None:
         """Notes that a peer has left, or that it is there."""
-        if (peer_id in self._gone) != is_gone:
-            event = Departed(peer=self._out.name, at=now, member=peer_id, is_back=not is_gone)
-            if self._changes[peer_id] < MAX_STORED:
-                self._out.persist(event)
-            self.recall(event)
+        was_gone = peer_id in self._gone
+        if is_gone == was_gone:
+            return
+        event = Departed(peer=self._out.name, at=now, member=peer_id, is_back=not is_gone)
+        if self._changes[peer_id] < MAX_STORED:
+            self._out.persist(event)
+        self.recall(event)
 
     def recall(self, event: Departed) -> None:
         """Applies a stored event, now or after a restart."""

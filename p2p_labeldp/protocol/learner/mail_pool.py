@@ -59,50 +59,59 @@ class MailPool(ClusterPool):
     ) -> None:
         super().__init__(roster, times, machine=machine, keys=keys)
         self._mailbox = Mailbox(self._size)
+
+        # How long it waits
         self._absence = manifest.mail
-        usual, self._for_last_reports = (
-            max(manifest.mail, waiting.GONE_SECONDS),
-            VISITS_FOR_LAST_REPORTS * manifest.mail,
-        )
-        self._silence = Silence(
-            machine, cluster=roster.cluster, usual=usual, longest=max(usual, self._for_last_reports)
-        )
+        self._for_last_reports = VISITS_FOR_LAST_REPORTS * manifest.mail
         self._pool_due = manifest.limit - VISITS_AFTER_POOL * manifest.mail
-        self._endorsements_are_overdue = False
-        self._late_returns: Counter[int] = Counter()  # by place
+
+        # What the silence of the members means
+        usual_silence = max(manifest.mail, waiting.GONE_SECONDS)
+        longest_silence = max(usual_silence, self._for_last_reports)
+        self._silence = Silence(machine, cluster=roster.cluster, usual=usual_silence, longest=longest_silence)
         self._outages = Outages(math.inf)  # after a long gap, each member is late itself
-        self._started = self._ticked_at = 0.0  # between these times, the learner has run without a break
+        self._late_returns: Counter[int] = Counter()  # by place
+        self._endorsements_are_overdue = False
+
+        # When the learner itself was there
+        self._started = 0.0  # it has run without a break from then until ``_ticked_at``
+        self._ticked_at = 0.0
         self._recalled_at = 0.0  # its last stored event before a restart; it has forgotten earlier polls without news
 
     def note_return(self, member: bytes, now: float) -> None:
         """A member asks for the manifest at each visit, so that is news only before its first poll and the pool."""
-        if not self._pool and not self._present >> self._places[member] & 1:
+        has_polled = self._present >> self._places[member] & 1
+        if not self._pool and not has_polled:
             super().note_return(member, now)
 
     def refusal_of_latecomer(self) -> Refusal | None:
-        can_endorse = (self._present & ~self._left).bit_count()
-        is_needed = not self._pool or can_endorse < pool.majority(self._size) or self._endorsements_are_overdue
+        possible_endorsers = (self._present & ~self._leavers).bit_count()
+        lacks_endorsers = possible_endorsers < pool.majority(self._size)
+        is_needed = not self._pool or lacks_endorsers or self._endorsements_are_overdue
         if is_needed or self.agreed or self.done:
             return super().refusal_of_latecomer()
         may_be_needed = self._ticked_at >= self.news_at + self._absence  # unless an outage explains the silence
         return Refusal("not_yet", retry=True) if may_be_needed else Refusal("too_late")
 
     def recall(self, event: Pooled | Certified | GaveUp | Posted | Waited) -> None:
-        if isinstance(event, Posted | Waited):
-            self._recalled_at = event.at
-        if isinstance(event, Waited):
-            self._silence.recall(event)
-        elif isinstance(event, Posted):
-            self._recall_poll(event)
-        else:
-            super().recall(event)
-            if isinstance(event, Pooled):
+        match event:
+            case Waited():
+                self._recalled_at = event.at
+                self._silence.recall(event)
+            case Posted():
+                self._recalled_at = event.at
+                self._recall_poll(event)
+            case Pooled():
+                super().recall(event)
                 self._news_at = event.at
+            case _:
+                super().recall(event)
 
     def _recall_poll(self, event: Posted) -> None:
         self._mailbox.keep(event)
         self._present |= 1 << event.place
-        self._news_at = self._polled_at[event.place] = event.at
+        self._news_at = event.at
+        self._polled_at[event.place] = event.at
         if event.reach:
             self._keep_reach(event.place, pool.members_of(event.reach, self._size), event.at)
         if event.endorsement:
@@ -111,21 +120,30 @@ class MailPool(ClusterPool):
     def reply(self, poll: GetPool, member: bytes, now: float, *, pause: float) -> Message:
         """Also stores what is new in the poll, and adds the member's letters to the reply."""
         place = self._places[member]
+        calls = b""
+        answers = b""
         try:
-            claimed = pool.members_of(poll.reach, self._size)
-            calls, answers = self._mailbox.new_in(poll, place) if isinstance(poll, Post) else (b"", b"")
+            claimed_reach = pool.members_of(poll.reach, self._size)
+            if isinstance(poll, Post):
+                calls, answers = self._mailbox.new_in(poll, place)
         except ProtocolError as exc:
             return self._out.refusal_with("malformed", f"{type(poll).__name__}: {cause(exc)}")
+
         # Each visit begins with an empty reach. But answers that the member has found valid once are in this reply
         # again, and it takes them before any pool. So they still count, also if the visit breaks off.
-        reach = pool.bitmap(claimed | self._reaches.get(place, 0) & self._mailbox.answerers(place), self._size)
-        reached, had_endorsed = self._ever_reached.get(place), member in self._endorsements
-        last_poll, ends_outage = self._polled_at.get(place), self._outages.ends_with(member, now)
+        still_reached = self._reaches.get(place, 0) & self._mailbox.answerers(place)
+        reach = pool.bitmap(claimed_reach | still_reached, self._size)
+
+        reached_before = self._ever_reached.get(place)
+        had_endorsed = member in self._endorsements
+        last_poll = self._polled_at.get(place)
+        ends_outage = self._outages.ends_with(member, now)
         reply = super().reply(replace(poll, reach=reach), member, now, pause=pause)
         if not isinstance(reply, PoolReply):
             return reply
+
         news = {
-            "reach": reach if self._ever_reached.get(place) != reached else b"",
+            "reach": b"" if self._ever_reached.get(place) == reached_before else reach,
             "endorsement": b"" if had_endorsed else self._endorsements.get(member, b""),
             "calls": calls,
             "answers": answers,
@@ -135,13 +153,15 @@ class MailPool(ClusterPool):
             self._out.persist(event)
             self._recall_poll(event)
         elif last_poll is not None and not self.agreed:
-            if ends_outage or now - max(last_poll, self._recalled_at) > waiting.late_after(self._absence) + pause:
+            seconds_away = now - max(last_poll, self._recalled_at)
+            if ends_outage or seconds_away > waiting.late_after(self._absence) + pause:
                 self._note_late_return(place, now)
             self._note_poll_without_news(now, last_poll=last_poll, pause=pause)
             reply = replace(reply, pool=self._pool)
+
         if not isinstance(poll, Post):
             return reply
-        has_answers = pool.everyone(self._size) if poll.endorsement else claimed  # with a pool, it takes no more
+        has_answers = pool.everyone(self._size) if poll.endorsement else claimed_reach  # with a pool, it takes no more
         return self._mailbox.deliver(reply, place, has_answers=has_answers)
 
     def _note_late_return(self, place: int, now: float) -> None:
@@ -151,21 +171,28 @@ class MailPool(ClusterPool):
 
     def _note_poll_without_news(self, now: float, *, last_poll: float, pause: float) -> None:
         """Goes on without the missing members, if this poll shows that they could have come."""
-        quiet = self._silence.measure(now, news_at=self.news_at, started=self._started) - pause
-        if quiet >= self._absence and last_poll >= self.news_at:  # otherwise the reply can bring it new letters
-            self._endorsements_are_overdue |= bool(self._pool)
-            self._tick_patiently(now, news_at=now - quiet, pause=0.0)
+        quiet_seconds = self._silence.measure(now, news_at=self.news_at, started=self._started) - pause
+        has_seen_all_news = last_poll >= self.news_at  # otherwise the reply can bring it new letters
+        if quiet_seconds >= self._absence and has_seen_all_news:
+            if self._pool:
+                self._endorsements_are_overdue = True
+            self._tick_patiently(now, news_at=now - quiet_seconds, pause=0.0)
 
     def _can_certify(self, since: float) -> bool:
         return super()._can_certify(max(since - self._absence, self.news_at + waiting.QUIET_SECONDS))
 
     def tick(self, now: float, *, started: float, pause: float) -> None:
-        self._started, self._ticked_at = started, now
+        self._started = started
+        self._ticked_at = now
         if self.agreed:
-            quiet = self._silence.measure(now, news_at=self.news_at, started=started) - pause
-            if quiet >= self._for_last_reports:
-                self._tick_patiently(now, news_at=now - quiet, pause=0.0)
-        elif now >= self._pool_due and not self._pool and (choice := self._current_choice()) is not None:
-            self._fix(choice, now)
+            quiet_seconds = self._silence.measure(now, news_at=self.news_at, started=started) - pause
+            if quiet_seconds >= self._for_last_reports:
+                self._tick_patiently(now, news_at=now - quiet_seconds, pause=0.0)
+            return
+
+        is_pool_due = now >= self._pool_due and not self._pool
+        choice = self._current_choice() if is_pool_due else None
+        if choice is not None:
+            self._fix_pool(choice, now)
         elif self.is_hopeless():  # members have said that they leave, so this does not rest on their silence
             super().tick(now, started=started, pause=pause)

@@ -38,11 +38,11 @@ class Mailbox:
         calls = letters.unpack(post.calls, self._size, longest=letters.CALL_BYTES)
         answers = letters.unpack(post.answers, self._size)
         calls.pop(sender, None)
-        waiting = self._calls[sender]
-        return (
-            b"" if sender in self._callers else letters.pack(calls),  # a member posts all its calls together
-            letters.pack({caller: answer for caller, answer in answers.items() if caller in waiting}),
-        )
+        has_called = sender in self._callers  # a member posts all its calls together
+        new_calls = b"" if has_called else letters.pack(calls)
+        open_calls = self._calls[sender]
+        new_answers = letters.pack({caller: answer for caller, answer in answers.items() if caller in open_calls})
+        return new_calls, new_answers
 
     def keep(self, event: Posted) -> None:
         """Applies a stored event, now or after a restart."""
@@ -61,7 +61,12 @@ class Mailbox:
 
     def deliver(self, reply: PoolReply, recipient: int, *, has_answers: int) -> Mail:
         """Adds the letters that a member still needs to the reply to its poll. ``has_answers`` is a set of members."""
-        stored = self._answers[recipient] if self._answerers[recipient] & ~has_answers else {}
-        answers = {sender: answer for sender, answer in stored.items() if not has_answers >> sender & 1}
-        packed = letters.pack(self._calls[recipient]), letters.pack(answers)
-        return Mail(reply.pause, reply.pool, reply.endorsements, *packed, recipient in self._callers)
+        answers = {}
+        lacks_answers = self._answerers[recipient] & ~has_answers
+        if lacks_answers:
+            stored_answers = self._answers[recipient]
+            answers = {sender: answer for sender, answer in stored_answers.items() if not has_answers >> sender & 1}
+        packed_calls = letters.pack(self._calls[recipient])
+        packed_answers = letters.pack(answers)
+        has_called = recipient in self._callers
+        return Mail(reply.pause, reply.pool, reply.endorsements, packed_calls, packed_answers, has_called)

@@ -21,7 +21,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.protocol.gossip.directory import PeerEntry
 from p2p_labeldp.protocol.letters import MAX_MEMBERS
 
-_LEAST_USEFUL_SIZE = 8  # a smaller roster has a delta above 1/64, and its labels are mostly noise
+_SMALLEST_USEFUL_SIZE = 8  # a smaller roster has a delta above 1/64, and its labels are mostly noise
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,28 +46,30 @@ def group_with_advice(listed: Mapping[int, Sequence[PeerEntry]], clustering: Clu
     grouping = group(listed, clustering, minimum_size)
     if not grouping.is_declined:
         return grouping
-    largest = min(minimum_size - 1, sum(map(len, listed.values())) // 2)
-    for smaller in range(largest, _LEAST_USEFUL_SIZE - 1, -1):
-        if len(group(listed, clustering, smaller).usable_sizes) > 1:
-            return replace(grouping, useful_minimum=smaller)
+    peer_count = sum(map(len, listed.values()))
+    largest_candidate = min(minimum_size - 1, peer_count // 2)
+    for candidate in range(largest_candidate, _SMALLEST_USEFUL_SIZE - 1, -1):
+        if len(group(listed, clustering, candidate).usable_sizes) > 1:
+            return replace(grouping, useful_minimum=candidate)
     return grouping
 
 
 def group(listed: Mapping[int, Sequence[PeerEntry]], clustering: Clustering, minimum_size: int) -> Grouping:
     """Divides the peers into rosters. ``listed`` has the records of each cluster."""
     movable = _movable_members(listed, minimum_size)
-    unmerged = _usable_sizes(listed, [], minimum_size)
-    sizes = {cluster: len(members) for cluster, members in movable.items()}
-    if len(sizes) < 2:
-        return Grouping(usable_sizes=unmerged)
+    unmerged_sizes = _usable_sizes(listed, [], minimum_size)
+    movable_counts = {cluster: len(members) for cluster, members in movable.items()}
+    if len(movable_counts) < 2:
+        return Grouping(usable_sizes=unmerged_sizes)
     for divide in (clustering.merged_groups, clustering.two_groups):
-        groups = [clusters for clusters in divide(sizes, minimum_size) if len(clusters) > 1]
+        groups = [clusters for clusters in divide(movable_counts, minimum_size) if len(clusters) > 1]
         unions = [[member for cluster in clusters for member in movable[cluster]] for clusters in groups]
         unions = [members for members in unions if minimum_size <= len(members) <= MAX_MEMBERS]
-        usable = _usable_sizes(listed, unions, minimum_size)
-        if unions and len(usable) > 1:
-            return Grouping(unions=unions, usable_sizes=usable)
-    return Grouping(usable_sizes=unmerged, is_declined=len(unmerged) < 2 and sum(sizes.values()) >= minimum_size)
+        merged_sizes = _usable_sizes(listed, unions, minimum_size)
+        if unions and len(merged_sizes) > 1:
+            return Grouping(unions=unions, usable_sizes=merged_sizes)
+    could_fill_a_roster = sum(movable_counts.values()) >= minimum_size
+    return Grouping(usable_sizes=unmerged_sizes, is_declined=could_fill_a_roster and len(unmerged_sizes) < 2)
 
 
 def _movable_members(listed: Mapping[int, Sequence[PeerEntry]], minimum_size: int) -> dict[int, list[bytes]]:
@@ -83,12 +85,14 @@ def _movable_members(listed: Mapping[int, Sequence[PeerEntry]], minimum_size: in
     stranded = sum(map(len, small.values()))
     if not 0 < stranded < minimum_size:
         return small
-    return small | {cluster: members for cluster, members in large.items() if len(members) + stranded <= MAX_MEMBERS}
+    with_room = {cluster: members for cluster, members in large.items() if len(members) + stranded <= MAX_MEMBERS}
+    return small | with_room
 
 
 def _usable_sizes(
     listed: Mapping[int, Sequence[PeerEntry]], unions: Sequence[Sequence[bytes]], minimum_size: int
 ) -> list[int]:
     moved = {member for members in unions for member in members}
-    remaining = [sum(entry.signer not in moved for entry in entries) for entries in listed.values()]
-    return [size for size in (*remaining, *map(len, unions)) if size >= minimum_size]
+    cluster_sizes = [sum(entry.signer not in moved for entry in entries) for entries in listed.values()]
+    union_sizes = [len(members) for members in unions]
+    return [size for size in cluster_sizes + union_sizes if size >= minimum_size]

@@ -21,16 +21,20 @@ class Outages:
     """Keeps the last request and the pace of each peer. A gap of more than ``longest`` seconds is always an outage."""
 
     def __init__(self, longest: float) -> None:
-        self._longest = longest
+        self._longest_gap = longest
         self._heard_at = -math.inf  # the last request of any peer
-        self._last: dict[bytes, float] = {}
+        self._last_request: dict[bytes, float] = {}
         self._pace: dict[bytes, float] = {}
 
     def ends_with(self, peer_id: bytes, now: float) -> bool:
         """Notes a request, and returns whether it is the first after an outage."""
-        last, pace, gap = self._last.get(peer_id, now), self._pace.get(peer_id, math.inf), now - self._heard_at
-        missed_a_turn = self._heard_at < last + (1 + JITTER) * pace < now - JITTER * pace
-        self._heard_at = self._last[peer_id] = now
-        if now - last >= SAME_VISIT_SECONDS:
-            self._pace[peer_id] = now - last
-        return gap > self._longest or (missed_a_turn and gap > waiting.SLOW_SECONDS)
+        last_request = self._last_request.get(peer_id, now)
+        pace = self._pace.get(peer_id, math.inf)
+        gap = now - self._heard_at
+        missed_a_turn = self._heard_at < last_request + (1 + JITTER) * pace < now - JITTER * pace
+
+        self._heard_at = now
+        self._last_request[peer_id] = now
+        if now - last_request >= SAME_VISIT_SECONDS:
+            self._pace[peer_id] = now - last_request
+        return gap > self._longest_gap or (missed_a_turn and gap > waiting.SLOW_SECONDS)

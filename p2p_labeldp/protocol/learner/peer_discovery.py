@@ -53,7 +53,7 @@ SEND_SECONDS = 5.0
 MAX_EARLY_MEMBERS = 800  # largest cluster whose peer records fit into one message with the roster
 MAX_STORED_RECORDS = 32  # of one peer, which could otherwise fill the disk
 SLOWEST_PULL = 4  # longest pause between requests to a cluster without new records, in gossip periods
-_FULL = "the cluster has no room for another member without a port"
+_CLUSTER_IS_FULL = "the cluster has no room for another member without a port"
 _GROUP_IS_FULL = f"a peer is turned away, because a masked sum has at most {MAX_GROUP} members"
 
 
@@ -91,55 +91,73 @@ class PeerDiscovery:
         self._manifest = opened.manifest
         self._keys = keys
         self._rng = rng
+        self._on_all_there = all_there
+        self._count_late = late
+        self._rule = rule
+        self._ends_joining = ends_joining
+        self._awaits_gossip = awaits_gossip
+        self._is_over = False
+
+        # Peers that have requested the manifest
         self._contacts = FirstContacts(rng)
         self._call_backs = CallBacks(machine=machine, round_id=opened.round_id, rng=rng, reached=self._on_reached)
-        self._quiet: dict[int, int] = {}
-        self._planned: set[int] = set()
-        self._next_pull: dict[int, float] = {}
+        self._expected: set[bytes] = set()  # those without a record yet
         self._unsaved: list[tuple[bytes, str, int]] = []  # addresses not yet persisted
         self._saved_count = 0
-        self._stored_records: Counter[bytes] = Counter()  # by signer
-        self._over = False
-        self._all_there, self._late = all_there, late
-        self._rule = rule
-        self._ends_joining, self._awaits_gossip = ends_joining, awaits_gossip
-        self._news_at = self._pulled_at = 0.0  # when it last got a new record, and when it last asked for records
-        self._expected: set[bytes] = set()  # peers that requested the manifest, without a record yet
+
+        # Requests for records
+        self._pulled_at = 0.0
+        self._next_pull: dict[int, float] = {}  # by cluster
+        self._pulls_without_news: dict[int, int] = {}  # by cluster
+
+        # Records that have arrived
+        self._news_at = 0.0  # when it last got a new one
+        self._stored_counts: Counter[bytes] = Counter()  # by signer
+        self._planned_sizes: set[int] = set()
 
     def note(self, place: Address, now: float) -> None:
         """Records the address of a peer that requested the manifest."""
-        if not has_port(place.host) or self._records.has(place.peer_id) or not self._contacts.add(place):
+        if not self._add_contact(place):
             return
-        self._expected.add(place.peer_id)
         if len(self._unsaved) < CAPACITY:
             self._unsaved.append((place.peer_id, place.host, place.port))
             if self._saved_count < FIRST_CONTACTS_A_TICK:  # a restarted learner needs only a few to find all others
                 self._save_addresses(now)
 
+    def _add_contact(self, address: Address) -> bool:
+        """Expects the record of a peer that it can ask for it. Returns whether the address was taken."""
+        if not has_port(address.host) or self._records.has(address.peer_id):
+            return False
+        if not self._contacts.add(address):
+            return False
+        self._expected.add(address.peer_id)
+        return True
+
     def call_back(self, place: Address, now: float) -> Message:
         """Promises a peer a call to its address, unless joining is over."""
-        if self._over:
+        if self._is_over:
             return Refusal("late", retry=True)  # nothing to record: the peer's own outcome says it
         self._call_backs.add(place, now)
         return Done()
 
-    def _on_reached(self, place: Address, _now: float) -> None:
-        if not self._over and not self._records.has(place.peer_id) and self._contacts.heard(place):
-            self._expected.add(place.peer_id)
+    def _on_reached(self, address: Address, _now: float) -> None:
+        if self._is_over or self._records.has(address.peer_id):
+            return
+        if self._contacts.heard(address):
+            self._expected.add(address.peer_id)
 
     def recall(self, heard: Heard) -> None:
         """Restores stored addresses after a restart."""
         for peer_id, host, port in heard.addresses:
-            if has_port(host) and not self._records.has(peer_id) and self._contacts.add(Address(peer_id, host, port)):
-                self._expected.add(peer_id)
+            self._add_contact(Address(peer_id, host, port))
 
     def recall_records(self, event: Recorded) -> None:
         """Restores stored records after a restart. Contradictory ones exclude their signer again."""
         for envelope in event.records:
             with suppress(ProtocolError):
-                entry = self._open(envelope, event.at)
-                self._stored_records[entry.signer] += 1
-                self._add(entry)
+                entry = self._open_record(envelope, event.at)
+                self._stored_counts[entry.signer] += 1
+                self._add_record(entry)
 
     def on_pull(self, now: float) -> None:
         """Requests records, once in each gossip period.
@@ -148,25 +166,39 @@ class PeerDiscovery:
         such peers per cluster, which finds 95 % of the missing clusters in one period, for any number of clusters. It
         also asks one member of each known cluster, less often if the last replies had no new records.
         """
+        period = self._manifest.gossip_period
         self._save_addresses(now)  # once per period is enough: a restarted learner can find the latest addresses again
         self._call_backs.new_period()
-        if now > self._pulled_at + self._manifest.gossip_period + waiting.SLOW_SECONDS:
+        if now > self._pulled_at + period + waiting.SLOW_SECONDS:
             self._news_at = now  # the learner itself was down or frozen
         self._pulled_at = now
-        rest = waiting.pause_after(now - self._news_at, kinds=bool(self._manifest.patience))
-        clusters = self._opened.clustering.count
-        wanted = ASKED_A_CLUSTER * clusters if len(list(self._records)) < clusters else 0
-        for contact in self._contacts.take(max(FIRST_CONTACTS_A_TICK, wanted)):
-            self._pull(contact, None, now)
-        for cluster in self._records:
-            if self._next_pull.get(cluster, 0.0) <= now and (members := self._records.members(cluster)):
-                self._pull(address_of(self._rng.choice(members)), cluster, now)
-                pause = self._manifest.gossip_period * min(1 << self._quiet.get(cluster, 0), SLOWEST_PULL)
-                self._next_pull[cluster] = now + max(pause, rest)
+
+        idle_pause = waiting.pause_after(now - self._news_at, kinds=bool(self._manifest.patience))
+        self._pull_from_contacts(now)
+        self._pull_from_members(now, idle_pause=idle_pause)
         self._plan_ahead()
-        self._machine.set_alarm("pull", now + max(self._manifest.gossip_period, rest))
+        self._machine.set_alarm("pull", now + max(period, idle_pause))
         if self._ends_joining:
             self.end_early(now)
+
+    def _pull_from_contacts(self, now: float) -> None:
+        cluster_count = self._opened.clustering.count
+        contact_count = FIRST_CONTACTS_A_TICK
+        if len(list(self._records)) < cluster_count:
+            contact_count = max(contact_count, ASKED_A_CLUSTER * cluster_count)
+        for contact in self._contacts.take(contact_count):
+            self._pull(contact, None, now)
+
+    def _pull_from_members(self, now: float, *, idle_pause: float) -> None:
+        for cluster in self._records:
+            if now < self._next_pull.get(cluster, 0.0):
+                continue
+            members = self._records.members(cluster)
+            if not members:
+                continue
+            self._pull(address_of(self._rng.choice(members)), cluster, now)
+            periods = min(2 ** self._pulls_without_news.get(cluster, 0), SLOWEST_PULL)
+            self._next_pull[cluster] = now + max(self._manifest.gossip_period * periods, idle_pause)
 
     def on_final_pull(self, now: float) -> None:
         """Requests records once more before the rosters are signed.
@@ -177,14 +209,15 @@ class PeerDiscovery:
         self._machine.clear_alarm("pull")
         for cluster in self._records:
             members = {entry.signer: entry for entry in self._records.members(cluster)}
-            chosen = hubs(members, meeting_point(self._opened.round_id, cluster))
-            rest = [member for member in members if member not in chosen]
-            for member in (*chosen, *self._rng.sample(rest, min(1, len(rest)))):
+            nearest = hubs(members, meeting_point(self._opened.round_id, cluster))
+            others = [member for member in members if member not in nearest]
+            spare = self._rng.sample(others, min(1, len(others)))
+            for member in (*nearest, *spare):
                 self._pull(address_of(members[member]), cluster, now)
 
     def end(self) -> None:
         """Stops requesting records, and ignores replies that arrive later."""
-        self._over = True
+        self._is_over = True
         self._call_backs.end()
         self._machine.clear_alarm("pull")
         self._unsaved = []
@@ -196,7 +229,8 @@ class PeerDiscovery:
         roster. The records also make up for lost gossip.
         """
         entries = self._records.listed(cluster)
-        return records_of(entries) if any(entry.signer == member for entry in entries) else ()
+        is_listed = any(entry.signer == member for entry in entries)
+        return records_of(entries) if is_listed else ()
 
     def introduce(self, digest: Digest, sender: bytes) -> Message:
         """Names two members to a peer that was given no first contact, so that it can take part in gossip.
@@ -204,27 +238,33 @@ class PeerDiscovery:
         One is the first member that the learner heard of, which connects all such peers. The other is random, in case
         the first is gone. Only a member of the cluster gets these addresses, and it gets no records.
         """
-        known = self._records.of(digest.cluster)
-        if known is None or sender not in known or (other := known.any_but(sender, self._rng)) is None:
+        records = self._records.of(digest.cluster)
+        if records is None or sender not in records:
             return Refusal("not_yet", retry=True)
-        first = next(entry for entry in known if entry.signer != sender)
-        return Offer((), b"", tuple(map(contact_of, dict.fromkeys((first, other)))))
+        random_member = records.any_but(sender, self._rng)
+        if random_member is None:
+            return Refusal("not_yet", retry=True)
+        first_member = next(entry for entry in records if entry.signer != sender)
+        members = dict.fromkeys((first_member, random_member))  # they can be the same
+        return Offer((), b"", tuple(contact_of(member) for member in members))
 
     def _pull(self, to: Address, cluster: int | None, now: float) -> None:
         """Requests the records of ``cluster`` from a peer. With None, the peer's cluster is unknown, and it sends its
         own record. Such a peer is asked again if it is silent, because it can be the only known member of its
         cluster."""
-        known = self._records.of(cluster or 0)
+        records = self._records.of(cluster or 0)
         salt = draw_salt(self._rng)
-        have = b"" if known is None else known.have(salt)
+        have = b"" if records is None else records.have(salt)
         digest = Digest(self._opened.round_id[:ROUND_START_BYTES], Topic.DIRECTORY, cluster or 0, have, (), salt)
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
-            if reply is None and cluster is None and not self._contacts.unheard(to):
-                self._expected.discard(to.peer_id)  # it is gone
-            if isinstance(reply, Refusal) and not reply.retry:
+            if reply is None and cluster is None:
+                is_tried_again = self._contacts.unheard(to)
+                if not is_tried_again:
+                    self._expected.discard(to.peer_id)  # it is gone
+            elif isinstance(reply, Refusal) and not reply.retry:
                 self._expected.discard(to.peer_id)  # it takes no part
-            if isinstance(reply, Offer) and not self._over:
+            elif isinstance(reply, Offer) and not self._is_over:
                 self._absorb(reply.records, cluster, now)
                 self.end_early(now)
 
@@ -236,15 +276,17 @@ class PeerDiscovery:
             return Refusal("another_round")
         if len(message.records) != 1:  # each costs a verification
             return self._machine.refusal_with("malformed", f"Push.records has {len(message.records)} records, not one")
-        if self._over:
+        if self._is_over:
             return Done()
-        refused = self._absorb(message.records, None, now)
+        reasons = self._absorb(message.records, None, now)
         self.end_early(now)
-        if refused == [_FULL]:
+        if reasons == [_CLUSTER_IS_FULL]:
             return Refusal("cluster_full")
-        if refused == [_GROUP_IS_FULL]:  # after any other reply, a peer with a port would show its record to members
+        if reasons == [_GROUP_IS_FULL]:  # after any other reply, a peer with a port would show its record to members
             return Refusal("too_late")
-        return self._machine.refusal_with("bad_record", refused[0]) if refused else Done()
+        if reasons:
+            return self._machine.refusal_with("bad_record", reasons[0])
+        return Done()
 
     def is_group_full(self, cluster: int) -> bool:
         """Whether this is a masked sum whose members would all refuse their roster if it had one more."""
@@ -252,41 +294,51 @@ class PeerDiscovery:
 
     def has_new_key(self, message: Push, member: bytes, cluster: int, now: float) -> bool:
         """Whether a rostered member has joined anew, and so has lost the key for which the others write their calls."""
-        known = self._records.get(member, cluster)
+        old_entry = self._records.get(member, cluster)
         has_round_keys = self._manifest.mail or self._manifest.masking is not None  # otherwise a peer's key lasts
-        if not has_round_keys or known is None or not message.records:
+        if not has_round_keys or old_entry is None or not message.records:
             return False
         try:
-            entry = self._open(message.records[0], now)
+            new_entry = self._open_record(message.records[0], now)
         except ProtocolError:
             return False
-        old, new = known.content, entry.content
-        return entry.signer == member and new.sequence >= old.sequence and new.sealing_key != old.sealing_key
+        old = old_entry.content
+        new = new_entry.content
+        return new_entry.signer == member and new.sequence >= old.sequence and new.sealing_key != old.sealing_key
 
     def take_new_address(self, message: Push, member: bytes, cluster: int, now: float) -> None:
         """Replaces the record of a rostered member by a later one, if that changes only its address.
 
         Any other record is ignored. It could exclude the member, and nobody could accept the roster without its record.
         """
-        known = self._records.get(member, cluster)
+        if not message.records:
+            return
+        old_entry = self._records.get(member, cluster)  # None after an upgrade
         with suppress(ProtocolError):
-            for entry in (self._open(envelope, now) for envelope in message.records[:1]):
-                new = entry.content
-                old = structs.replace(new, sequence=-1) if known is None else known.content  # None after an upgrade
-                moved = structs.replace(old, host=new.host, port=new.port, sequence=new.sequence)
-                if (entry.signer, new.cluster, new) == (member, cluster, moved) and new.sequence > old.sequence:
-                    self._absorb((entry.envelope,), None, now)
+            new_entry = self._open_record(message.records[0], now)
+            new = new_entry.content
+            old = structs.replace(new, sequence=-1) if old_entry is None else old_entry.content
+            is_own_record = new_entry.signer == member and new.cluster == cluster
+            has_only_moved = new == structs.replace(old, host=new.host, port=new.port, sequence=new.sequence)
+            if is_own_record and has_only_moved and new.sequence > old.sequence:
+                self._absorb((new_entry.envelope,), None, now)
 
     def end_early(self, now: float) -> None:
         """Ends the join phase if the learner has the records of ``quorum`` peers, and waits for no other record.
 
         Without gossip, the records of every cluster must also fit into one message.
         """
-        present = self._records.present - self._late(now)
-        if self._expected or not (0 < self._manifest.quorum <= present or self._rest_is_gone(now)):
+        present = self._records.present - self._count_late(now)
+        if self._expected:
             return
-        if self._awaits_gossip or all(len(self._records.members(one)) <= MAX_EARLY_MEMBERS for one in self._records):
-            self._all_there(now)
+        has_quorum = 0 < self._manifest.quorum <= present
+        if not has_quorum and not self._rest_is_gone(now):
+            return
+        if self._awaits_gossip or self._records_fit_into_messages():
+            self._on_all_there(now)
+
+    def _records_fit_into_messages(self) -> bool:
+        return all(len(self._records.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._records)
 
     def _rest_is_gone(self, now: float) -> bool:
         """Whether to go on without the quorum. The members of a single cluster would refuse such a roster."""
@@ -296,39 +348,54 @@ class PeerDiscovery:
         grouping = merging.group(self._records.by_cluster(), self._opened.clustering, self._manifest.minimum_size)
         return bool(grouping.usable_sizes)
 
-    def _absorb(self, envelopes: tuple[bytes, ...], pulled: int | None, now: float) -> list[str]:
+    def _absorb(self, envelopes: tuple[bytes, ...], pulled_cluster: int | None, now: float) -> list[str]:
         """Adds received records. Returns the reasons for refused ones."""
-        news, refused, to_store = 0, [], []
+        has_news = False
+        reasons = []
+        to_store = []
         for envelope in envelopes:
             try:
-                entry = self._open(envelope, now)
+                entry = self._open_record(envelope, now)
                 if self._records.knows(entry):
                     continue
-                if entry.content.cluster >= self._opened.clustering.count:
-                    raise MalformedMessage(f"the record is for cluster {entry.content.cluster}, which does not exist")
-                if not self._records.has_room_for(entry):
-                    raise MalformedMessage(_FULL)
-                if self.is_group_full(entry.content.cluster) and not self._records.has(entry.signer):
-                    self._stop_expecting(entry.signer)
-                    raise MalformedMessage(_GROUP_IS_FULL)
+                self._check_room_for(entry)
                 try:
-                    news += self._add(entry)
+                    has_news |= self._add_record(entry)
                 finally:  # a contradictory record is needed too, as the proof of why its signer is left out
-                    if self._records.has(entry.signer) and self._stored_records[entry.signer] < MAX_STORED_RECORDS:
-                        self._stored_records[entry.signer] += 1
+                    if self._records.has(entry.signer) and self._stored_counts[entry.signer] < MAX_STORED_RECORDS:
+                        self._stored_counts[entry.signer] += 1
                         to_store.append(envelope)
             except ProtocolError as exc:
-                refused.append(cause(exc))
-                self._machine.reject(refused[-1], now)
+                reason = cause(exc)
+                reasons.append(reason)
+                self._machine.reject(reason, now)
+
         if to_store and self._manifest.patience:
             self._machine.persist(Recorded(peer=self._machine.name, at=now, records=tuple(to_store)))
-        if news:
+        if has_news:
             self._news_at = now
-        if pulled is not None:
-            self._quiet[pulled] = 0 if news else min(self._quiet.get(pulled, 0) + 1, 16)
-        return refused
+        if pulled_cluster is not None:
+            self._count_pull(pulled_cluster, has_news=has_news)
+        return reasons
 
-    def _open(self, envelope: bytes, now: float) -> PeerEntry:
+    def _check_room_for(self, entry: PeerEntry) -> None:
+        """Raises ``MalformedMessage`` if the record's cluster does not exist, or is full."""
+        cluster = entry.content.cluster
+        if cluster >= self._opened.clustering.count:
+            raise MalformedMessage(f"the record is for cluster {cluster}, which does not exist")
+        if not self._records.has_room_for(entry):
+            raise MalformedMessage(_CLUSTER_IS_FULL)
+        if self.is_group_full(cluster) and not self._records.has(entry.signer):
+            self._stop_expecting(entry.signer)
+            raise MalformedMessage(_GROUP_IS_FULL)
+
+    def _count_pull(self, cluster: int, *, has_news: bool) -> None:
+        if has_news:
+            self._pulls_without_news[cluster] = 0
+        else:
+            self._pulls_without_news[cluster] = min(self._pulls_without_news.get(cluster, 0) + 1, 16)
+
+    def _open_record(self, envelope: bytes, now: float) -> PeerEntry:
         return open_record(
             envelope,
             keys=self._keys,
@@ -338,10 +405,10 @@ class PeerDiscovery:
             enrolment_key=self._manifest.enrolment_key,
         )
 
-    def _add(self, entry: PeerEntry) -> bool:
-        added = self._records.add(entry)
+    def _add_record(self, entry: PeerEntry) -> bool:
+        is_new = self._records.add(entry)
         self._stop_expecting(entry.signer)
-        return added
+        return is_new
 
     def _stop_expecting(self, peer_id: bytes) -> None:
         self._contacts.remove(peer_id)
@@ -360,7 +427,8 @@ class PeerDiscovery:
         """
         for cluster in self._records:
             size = len(self._records.members(cluster))
-            if self._quiet.get(cluster, 0) and size not in self._planned and size >= self._manifest.minimum_size:
-                self._planned.add(size)
+            seems_complete = self._pulls_without_news.get(cluster, 0) > 0
+            if seems_complete and size not in self._planned_sizes and size >= self._manifest.minimum_size:
+                self._planned_sizes.add(size)
                 roster.plan_for(size, self._manifest, rule=self._rule)
                 return

@@ -26,7 +26,7 @@ class PeerRecords:
         self.gone: set[bytes] = set()  # peers that have said that they leave
         self.left_out: set[bytes] = set()  # peers without a port that no roster lists
         self._clusters: dict[int, GossipSet[PeerRecord]] = {}
-        self._cluster_named: dict[bytes, int] = {}  # signer -> cluster of its first record
+        self._first_cluster_of: dict[bytes, int] = {}  # the cluster in each signer's first record
         self._proofs: dict[int, tuple[bytes, ...]] = {}
         self._unions: dict[int, Sequence[bytes]] = {}
         self.union_of: dict[bytes, int] = {}
@@ -64,10 +64,12 @@ class PeerRecords:
     def without_port(self, cluster: int) -> list[PeerEntry]:
         """Returns the records of a cluster's members without a port, in the order of their arrival."""
         if cluster in self._unions:
-            return [entry for member in self._unions[cluster] if (entry := self.get(member, cluster)) is not None]
-        known = None if self._without_port is None else self._without_port.of(cluster)
-        staying = (entry for entry in known or () if entry.signer not in self.union_of)
-        return [entry for entry in staying if entry.signer not in self.left_out]
+            entries = [self.get(member, cluster) for member in self._unions[cluster]]
+            return [entry for entry in entries if entry is not None]
+        if self._without_port is None:
+            return []
+        records = self._without_port.of(cluster) or ()
+        return [entry for entry in records if entry.signer not in self.union_of and entry.signer not in self.left_out]
 
     def ids_without_port(self) -> set[bytes]:
         """Returns the ids of the members without a port in all clusters."""
@@ -84,7 +86,8 @@ class PeerRecords:
         because the others know them from gossip and would refuse the roster.
         """
         with_port = list(self.of(cluster) or ())
-        return with_port + self.without_port(cluster)[: max(MAX_MEMBERS - len(with_port), 0)]
+        room = max(MAX_MEMBERS - len(with_port), 0)
+        return with_port + self.without_port(cluster)[:room]
 
     def by_cluster(self) -> dict[int, list[PeerEntry]]:
         """Returns ``listed`` for every cluster."""
@@ -94,9 +97,10 @@ class PeerRecords:
         """Returns the record of a member of this cluster, or None."""
         if self._without_port is not None and self._without_port.has(peer_id):
             is_in_union = self.union_of.get(peer_id) == cluster
-            named = self._without_port._cluster_named[peer_id] if is_in_union else cluster
-            return self._without_port.get(peer_id, named)
-        return None if (known := self.of(cluster)) is None else known.get(peer_id)
+            own_cluster = self._without_port._first_cluster_of[peer_id] if is_in_union else cluster
+            return self._without_port.get(peer_id, own_cluster)
+        records = self.of(cluster)
+        return None if records is None else records.get(peer_id)
 
     def has_room_for(self, entry: PeerEntry) -> bool:
         """Whether a record can be added. Only a new peer without a port is turned away from a full cluster."""
@@ -110,14 +114,14 @@ class PeerRecords:
 
     def has(self, peer_id: bytes) -> bool:
         """Whether there was a record of this peer, even if the peer is excluded now."""
-        return peer_id in self._cluster_named or self.has_no_port(peer_id)
+        return peer_id in self._first_cluster_of or self.has_no_port(peer_id)
 
     def knows(self, entry: PeerEntry) -> bool:
         """Whether exactly this record is known."""
         if self._without_port is not None and not has_port(entry.content.host):
             return self._without_port.knows(entry)
-        known = self._clusters.get(entry.content.cluster)
-        return known is not None and known.knows(entry)
+        records = self._clusters.get(entry.content.cluster)
+        return records is not None and records.knows(entry)
 
     def add(self, entry: PeerEntry) -> bool:
         """Adds a record. Returns False if it is known already.
@@ -127,25 +131,33 @@ class PeerRecords:
                 proof for members that know only one of them.
             MalformedMessage: The peer has gained or lost its port.
         """
-        signer, cluster = entry.signer, entry.content.cluster
+        signer = entry.signer
+        cluster = entry.content.cluster
         if self._without_port is not None:
-            if self.has(signer) and has_port(entry.content.host) != (signer in self._cluster_named):
+            had_port = signer in self._first_cluster_of
+            if self.has(signer) and has_port(entry.content.host) != had_port:
                 raise MalformedMessage("a peer cannot gain or lose its port during a round")
             if not has_port(entry.content.host):
                 return self._without_port.add(entry)
-        named = self._cluster_named.get(signer, cluster)
-        known = self._clusters[named].counterpart(entry) if named in self._clusters else None
+
+        first_cluster = self._first_cluster_of.get(signer, cluster)
+        earlier_entry = None
+        if first_cluster in self._clusters:
+            earlier_entry = self._clusters[first_cluster].counterpart(entry)
         try:
-            if named != cluster:
-                self._clusters[named].strike(signer)
+            if first_cluster != cluster:
+                self._clusters[first_cluster].strike(signer)
                 raise AuthenticationFailed("the peer signed records for two clusters")
-            added = self._clusters.setdefault(cluster, GossipSet()).add(entry)
+            is_new = self._clusters.setdefault(cluster, GossipSet()).add(entry)
         except AuthenticationFailed:
-            if known is not None:
-                for affected in {named, cluster}:
-                    proofs = self._proofs.setdefault(affected, ())
-                    if len(proofs) < 2 * MAX_PROOFS:  # the proofs are sent with every roster
-                        self._proofs[affected] = (*proofs, known.envelope, entry.envelope)
+            if earlier_entry is not None:
+                for affected_cluster in {first_cluster, cluster}:
+                    self._keep_proof(affected_cluster, earlier_entry, entry)
             raise
-        self._cluster_named[signer] = cluster
-        return added
+        self._first_cluster_of[signer] = cluster
+        return is_new
+
+    def _keep_proof(self, cluster: int, first: PeerEntry, second: PeerEntry) -> None:
+        proofs = self.proofs(cluster)
+        if len(proofs) < 2 * MAX_PROOFS:  # the proofs are sent with every roster
+            self._proofs[cluster] = (*proofs, first.envelope, second.envelope)

@@ -16,6 +16,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from p2p_labeldp.protocol import pool
 
@@ -37,21 +38,35 @@ def best_pool(reaches: Mapping[int, int], *, size: int, minimum: int) -> Choice 
     # Members mostly miss the same few others, so each different reach is one row, with its number of voters.
     voters = Counter(reaches.values())
     row_of = {reach: row for row, reach in enumerate(voters)}
-    bits = np.frombuffer(b"".join(pool.bitmap(reach, size) for reach in voters), np.uint8).reshape(len(voters), -1)
-    gaps = 1 - np.unpackbits(bits, axis=1, count=size, bitorder="little").astype(np.float32)
-    weights, missed = np.array(list(voters.values()), np.float32), gaps.sum(axis=1)
-    members, best, best_score = pool.everyone(size), None, 0
-    for left in range(size, minimum - 1, -1):
-        reporters = int(weights[missed == 0].sum())
-        if reporters * left > best_score:
-            best, best_score = Choice(members, reporters), reporters * left
-        votes = (weights / np.maximum(missed, 1)) @ gaps
+    gaps = _gap_matrix(list(voters), size)
+    weights = np.array(list(voters.values()), np.float32)
+    gap_counts = gaps.sum(axis=1)
+
+    members = pool.everyone(size)
+    best = None
+    best_score = 0
+    for pool_size in range(size, minimum - 1, -1):
+        reporters = int(weights[gap_counts == 0].sum())
+        score = reporters * pool_size
+        if score > best_score:
+            best = Choice(members, reporters)
+            best_score = score
+
+        votes = (weights / np.maximum(gap_counts, 1)) @ gaps
         if not votes.any():
             break
         removed = int(votes.argmax())
         members &= ~(1 << removed)
-        missed -= gaps[:, removed]
+        gap_counts -= gaps[:, removed]
         gaps[:, removed] = 0
         if removed in reaches:
             weights[row_of[reaches[removed]]] -= 1
     return best
+
+
+def _gap_matrix(reaches: list[int], size: int) -> NDArray[np.float32]:
+    """Returns a row for each reach and a column for each member, with a 1 where the reach lacks that member."""
+    bitmaps = b"".join(pool.bitmap(reach, size) for reach in reaches)
+    packed_rows = np.frombuffer(bitmaps, np.uint8).reshape(len(reaches), -1)
+    reached = np.unpackbits(packed_rows, axis=1, count=size, bitorder="little")
+    return 1 - reached.astype(np.float32)

@@ -2,14 +2,15 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
-from functools import partial
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.events import Settled
+from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, Manifest
+from p2p_labeldp.protocol.messages import GetPool, Message, Post, Refusal
+from p2p_labeldp.protocol.stored_events import Abstained, Certified, GaveUp, Posted, Waited
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.outbox import Outbox
 
@@ -22,82 +23,144 @@ class Pools:
     """Has a ``ClusterPool`` for each roster that names an adversary, by cluster."""
 
     def __init__(self, *, machine: Outbox, manifest: Manifest, keys: KeyRing) -> None:
+        self._out = machine
+        self._manifest = manifest
+        self._keys = keys
+
         self.of: dict[int, ClusterPool] = {}
-        self._out, self._manifest, self._keys = machine, manifest, keys
         self._curious: list[ClusterPool] = []
         self._expected: list[ClusterPool] = []  # without the clusters that are too small for their members
         # Members of those clusters that have not fetched their roster. Only it tells them why they cannot take part.
         self.uninformed: set[bytes] = set()
-        self._started = 0.0  # when it began to listen: its start, or the end of a pause of its process
+
+        self._listens_since = 0.0  # its start, or the end of a pause of its process
         self._next_tick = 0.0
         self.pause = 0.0  # seconds that peers are asked to wait between polls
 
     def add(self, roster: ClusterRoster, signed_at: float) -> None:
         """Begins the agreement for a roster that was signed at ``signed_at``."""
-        ends = self._manifest.deadlines
-        for_all = for_most = ends.closing
-        if roster.adversary == "malicious":  # calls begin with the roster, so its phases count from then
-            for_all = min(signed_at + ends.exchange - ends.join, ends.closing)
-            for_most = min(signed_at + ends.closing - ends.join, ends.closing)
-        times = Waiting(
-            for_all=for_all,
-            for_most=for_most,
-            latest=ends.closing,
-            quiet=min(waiting.PAUSE_SECONDS + 1, (ends.report - ends.closing) / 2),  # every peer polls in that time
-            for_reports=ends.report - ends.closing + GRACE_SECONDS,
-            signed_at=signed_at,
-            patience=self._manifest.patience,
-        )
-        kind = partial(MailPool, manifest=self._manifest) if self._manifest.mail else ClusterPool
-        self.of[roster.cluster] = one = kind(roster, times, machine=self._out, keys=self._keys)
+        times = self._waiting_times(roster, signed_at)
+        agreement: ClusterPool
+        if self._manifest.mail:
+            agreement = MailPool(roster, times, machine=self._out, keys=self._keys, manifest=self._manifest)
+        else:
+            agreement = ClusterPool(roster, times, machine=self._out, keys=self._keys)
+
+        self.of[roster.cluster] = agreement
         if roster.adversary == "curious":
-            self._curious.append(one)
+            self._curious.append(agreement)
         if len(roster.members) >= self._manifest.minimum_size:
-            self._expected.append(one)
+            self._expected.append(agreement)
         else:
             self.uninformed.update(roster.members)
 
+    def _waiting_times(self, roster: ClusterRoster, signed_at: float) -> Waiting:
+        deadlines = self._manifest.deadlines
+        if roster.adversary == "malicious":  # calls begin with the roster, so its phases count from then
+            for_all = min(signed_at + deadlines.exchange - deadlines.join, deadlines.closing)
+            for_most = min(signed_at + deadlines.closing - deadlines.join, deadlines.closing)
+        else:
+            for_all = deadlines.closing
+            for_most = deadlines.closing
+        report_seconds = deadlines.report - deadlines.closing
+        return Waiting(
+            for_all=for_all,
+            for_most=for_most,
+            latest=deadlines.closing,
+            quiet=min(waiting.PAUSE_SECONDS + 1, report_seconds / 2),  # every peer polls in that time
+            for_reports=report_seconds + GRACE_SECONDS,
+            signed_at=signed_at,
+            patience=self._manifest.patience,
+        )
+
+    def of_roster(self, roster: ClusterRoster | None) -> ClusterPool | None:
+        """Returns the agreement of a roster's cluster; None if there is no roster, or if it needs no pool."""
+        return None if roster is None else self.of.get(roster.cluster)
+
+    def recall(self, event: Pooled | Certified | GaveUp | Posted | Waited | Abstained) -> None:
+        """Passes a stored event to its cluster after a restart."""
+        agreement = self.of[event.cluster]
+        if isinstance(event, Abstained):
+            agreement.finish(event.member, event.at)
+        elif isinstance(event, Posted | Waited):
+            if isinstance(agreement, MailPool):
+                agreement.recall(event)
+        else:
+            agreement.recall(event)
+
+    def reply(self, poll: GetPool, sender: bytes, now: float, *, roster: ClusterRoster | None) -> Message:
+        """Passes a poll to the cluster of its sender. ``roster`` is the one that lists the sender, if any does."""
+        if roster is None:
+            return Refusal("not_in_roster")
+        if isinstance(poll, Post) and not self._manifest.mail:
+            return Refusal("not_for_a_learner")
+        if roster.cluster not in self.of or poll.roster != roster.digest:
+            return Refusal("roster_mismatch")
+        if self._out.over:
+            return Refusal("too_late")
+        return self.of[roster.cluster].reply(poll, sender, now, pause=self.pause)
+
     def follow(self, timetable: Deadlines) -> None:
         """Applies the earlier deadlines of a timetable. Only the rosters against a curious learner have one."""
-        for one in self._curious:
-            one.waiting = replace(one.waiting, for_all=timetable.closing, for_most=timetable.closing)
+        for agreement in self._curious:
+            agreement.waiting = replace(agreement.waiting, for_all=timetable.closing, for_most=timetable.closing)
         self._out.hasten_alarm(ALARM, timetable.closing)
 
     def start(self, now: float) -> None:
         """Starts the timer, when the rosters are signed or after a restart."""
-        self._started = self._next_tick = now
+        self._listens_since = now
+        self._next_tick = now
         self._on_tick(now)
 
     def _on_tick(self, now: float) -> None:
-        unfinished = [one for one in self._expected if not one.done]
-        if self._manifest.patience and now > self._next_tick + waiting.PAUSE_SECONDS:
-            self._started = now  # the learner itself was frozen, so the silence says nothing about the members
+        unfinished = [agreement for agreement in self._expected if not agreement.done]
+        was_frozen = now > self._next_tick + waiting.PAUSE_SECONDS
+        if self._manifest.patience and was_frozen:
+            self._listens_since = now  # the silence says nothing about the members
         if not self._manifest.study:  # the peers of a local run wait for a core anyway, and its clock waits for them
-            left = max(self._manifest.deadlines.report + self._manifest.patience - now, 0.0)
-            self.pause = min(sum(one.unfinished for one in unfinished) / POLLS_A_SECOND, left / waiting.POLLS_LEFT)
-        for one in unfinished:
-            one.tick(now, started=self._started, pause=self.pause)
-        if unfinished:  # in a local run nothing is due earlier, and each step of its clock costs real time
-            due = min(one.waiting.for_all for one in unfinished) if self._manifest.study else now
-            quiet = now - max(self._started, *(one.news_at for one in unfinished))
-            rest = waiting.pause_after(quiet - waiting.SLOW_SECONDS, kinds=bool(self._manifest.patience))
-            self._next_tick = max(now + max(TICK_SECONDS, rest), due)
+            self.pause = self._pause_between_polls(unfinished, now)
+        for agreement in unfinished:
+            agreement.tick(now, started=self._listens_since, pause=self.pause)
+        if unfinished:
+            self._next_tick = self._time_of_next_tick(unfinished, now)
             self._out.set_alarm(ALARM, self._next_tick, self._on_tick)
+
+    def _pause_between_polls(self, unfinished: list[ClusterPool], now: float) -> float:
+        """Returns a pause that keeps the polls within the server's rate, but leaves each member enough of them."""
+        polling_members = sum(agreement.unfinished for agreement in unfinished)
+        seconds_left = max(self._manifest.deadlines.report + self._manifest.patience - now, 0.0)
+        return min(polling_members / POLLS_A_SECOND, seconds_left / waiting.POLLS_LEFT)
+
+    def _time_of_next_tick(self, unfinished: list[ClusterPool], now: float) -> float:
+        news_at = max(agreement.news_at for agreement in unfinished)
+        quiet_seconds = now - max(self._listens_since, news_at)
+        pause = waiting.pause_after(quiet_seconds - waiting.SLOW_SECONDS, kinds=bool(self._manifest.patience))
+        next_tick = now + max(TICK_SECONDS, pause)
+        if not self._manifest.study:
+            return next_tick
+        # In a local run nothing is due earlier, and each step of its clock costs real time.
+        first_due = min(agreement.waiting.for_all for agreement in unfinished)
+        return max(next_tick, first_due)
+
+    @property
+    def unfinished_members(self) -> list[bytes]:
+        """The members of all clusters that have neither reported nor said that they abstain."""
+        return [member for agreement in self.of.values() for member in agreement.unfinished_members]
 
     def awaited(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
-        stalled = now - waiting.QUIET_SECONDS
+        stalled_since = now - waiting.QUIET_SECONDS
         return {
-            cluster: one.missing
-            for cluster, one in self.of.items()
-            if one in self._expected and one.missing and one.news_at <= stalled
+            cluster: agreement.missing
+            for cluster, agreement in self.of.items()
+            if agreement in self._expected and agreement.missing and agreement.news_at <= stalled_since
         }
 
     @property
     def done(self) -> bool:
         """Whether the learner expects nothing more from any of these clusters."""
-        return all(one.done for one in self._expected)
+        return all(agreement.done for agreement in self._expected)
 
     def settled(self, now: float) -> Iterator[Settled]:
         """Yields what the learner knows about each cluster at the end of the round."""
-        return (one.settled(now) for one in self.of.values())
+        return (agreement.settled(now) for agreement in self.of.values())

@@ -72,7 +72,7 @@ class RosterSigner:
         on_deadline: Called when joining is over. The learner then calls ``sign``, ``enter``, ``publish``, ``deliver``.
         on_timetable: Called when ``early_endings`` has signed earlier deadlines for the rest of the round.
         on_refusal: Called when a member has refused its roster, or can no longer accept it.
-        without_roster: Returns the reply to a member that would spend its label in vain if it accepted its roster now.
+        refusal_of_roster: Returns the reply to a member that would spend its label in vain if it got its roster now.
     """
 
     def __init__(
@@ -91,17 +91,37 @@ class RosterSigner:
         on_deadline: Callable[[float], None],
         on_timetable: Callable[[bytes, Deadlines, float], None],
         on_refusal: Callable[[bytes, float], None],
-        without_roster: Callable[[bytes], Refusal | None],
+        refusal_of_roster: Callable[[bytes], Refusal | None],
     ) -> None:
-        self._out, self._envelope, self._opened, self._keys = out, envelope, opened, keys
-        self._is_gathering, self._on_deadline, self._without_roster = is_gathering, on_deadline, without_roster
-        self._deadlines, self._period = opened.manifest.deadlines, opened.manifest.gossip_period
+        self._out = out
+        self._envelope = envelope
+        self._opened = opened
+        self._keys = keys
+        self._is_gathering = is_gathering
+        self._on_deadline = on_deadline
+        self._on_refusal = on_refusal
+        self._refusal_of_roster = refusal_of_roster
+
+        # Settings
+        self._deadlines = opened.manifest.deadlines
+        self._period = opened.manifest.gossip_period
+        self._fan_out = fan_out
+        self._flawless_network = flawless_network
+
+        # Joining
+        self._join_due = self._deadlines.join
+        self.is_put_off = False  # whether joining would be over, if it were clear who is absent
+
+        # The rosters and their members
         self.rosters: dict[int, ClusterRoster] = {}
+        self.grouping = merging.Grouping()  # of the rosters, unless they were signed before a restart
+        self.addresses: dict[bytes, Address] = {}  # the last known address of each member
+        self.ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
+        self.cluster_of: dict[bytes, int] = {}
+
+        # Parts
         self.records = PeerRecords(mail=bool(opened.manifest.mail))
         self.attendance = Attendance(out, mail=opened.manifest.mail, absent=self.records.left_out)
-        self.is_put_off = False  # whether joining would be over, if it were clear who is absent
-        self.grouping = merging.Grouping()  # of the rosters, unless they were signed before a restart
-        self._on_refusal = on_refusal
         self.discovery = PeerDiscovery(
             machine=out,
             census=self.records,
@@ -114,8 +134,6 @@ class RosterSigner:
             awaits_gossip=bool(fan_out),
             late=lambda now: len(self.attendance.late(now)),
         )
-        self._fan_out, self._flawless_network = fan_out, flawless_network
-        self._join_due = self._deadlines.join
         self.survey = GossipSurvey(
             machine=out, records=self.records, opened=opened, rng=rng, finished=self._on_gossip_finished
         )
@@ -131,7 +149,7 @@ class RosterSigner:
             keys=keys,
             signed=on_timetable,
             refused=on_refusal,
-            is_wanted=lambda member: without_roster(member) is None,
+            is_wanted=lambda member: refusal_of_roster(member) is None,
             tried=self.survey.confirm,
         )
         self.early_start = EarlyStart(
@@ -141,9 +159,7 @@ class RosterSigner:
             is_joining=lambda: is_gathering() and self.survey.began is None,
             end_joining=self._on_all_there,
         )
-        self.addresses: dict[bytes, Address] = {}  # the last known address of each member
-        self.ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
-        self.cluster_of: dict[bytes, int] = {}
+
         out.on_alarm("pull", self.discovery.on_pull)
         out.on_alarm("final pull", self._on_final_pull)
         out.on_alarm("join", self._on_join_alarm)
@@ -152,6 +168,11 @@ class RosterSigner:
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""
         return self.ordinals[peer_id] if self._opened.manifest.study else peer_id.hex()
+
+    def roster_of(self, peer_id: bytes) -> ClusterRoster | None:
+        """Returns the roster that lists this peer, or None."""
+        cluster = self.cluster_of.get(peer_id)
+        return None if cluster is None else self.rosters[cluster]
 
     def knows(self, peer_id: bytes) -> bool:
         """Whether a roster lists this peer, or its record is there."""
@@ -162,7 +183,8 @@ class RosterSigner:
         match event:
             case Heard():
                 self.discovery.recall(event)
-                self.addresses |= {address[0]: Address(*address) for address in event.addresses}
+                for peer_id, host, port in event.addresses:
+                    self.addresses[peer_id] = Address(peer_id, host, port)
             case Recorded():
                 self.discovery.recall_records(event)
             case Introduced():
@@ -173,10 +195,11 @@ class RosterSigner:
     def resume(self, now: float, *, has_timetable: bool) -> None:
         """Continues after a restart with rosters. It sends them again if the members still need a timetable, instead of
         waiting for the join deadline."""
-        self.addresses |= {one.peer_id: one for one in self.recorded_addresses()}  # members may have moved
-        untimed = [roster for roster in self.rosters.values() if roster.adversary != "malicious"]
-        if self._opened.manifest.patience and untimed and not has_timetable and now < self._deadlines.join:
-            self.early.resume(untimed, self.addresses, now)
+        self.addresses |= {address.peer_id: address for address in self.recorded_addresses()}  # members may have moved
+        untimed_rosters = [roster for roster in self.rosters.values() if roster.adversary != "malicious"]
+        can_sign_timetable = not has_timetable and now < self._deadlines.join
+        if self._opened.manifest.patience and untimed_rosters and can_sign_timetable:
+            self.early.resume(untimed_rosters, self.addresses, now)
 
     def end(self) -> None:
         """Stops all requests, because the round is over."""
@@ -191,23 +214,33 @@ class RosterSigner:
         self._set_timers(now, restarted=restarted)
 
     def _set_timers(self, now: float, *, restarted: bool) -> None:
-        join = max(self._deadlines.join, now + RECOVERY_PERIODS * self._period) if restarted else self._deadlines.join
-        self._out.set_alarm("pull", now if restarted else now + self._period)
-        self._out.set_alarm("final pull", join - self._period / 2)
-        self._out.set_alarm("join", join)
-        self._join_due = join
+        if restarted:
+            first_pull = now
+            self._join_due = max(self._deadlines.join, now + RECOVERY_PERIODS * self._period)
+        else:
+            first_pull = now + self._period
+            self._join_due = self._deadlines.join
+        self._out.set_alarm("pull", first_pull)
+        self._out.set_alarm("final pull", self._join_due - self._period / 2)
+        self._out.set_alarm("join", self._join_due)
 
     def reply_with_manifest(self, message: GetManifest, sender: bytes, now: float) -> Message:
         """Admits a peer until the quorum is there. A later one is told a time at which joining is over."""
-        if not self._is_gathering():
-            late = sender not in self.cluster_of
-            if not late:  # it has restarted, perhaps at another address
-                self.addresses[sender] = Address(sender, message.host, message.port)
-        elif not (late := self.survey.began is not None and not self.records.has(sender)):
-            self._rules.note(message, sender, now)
-            self.discovery.note(Address(sender, message.host, message.port), now)
-        elapsed = max(now, self._deadlines.join) if late else now
-        return ManifestReply(self._envelope, elapsed, self._fan_out if message.state else 0)
+        address = Address(sender, message.host, message.port)
+        if self._is_gathering():
+            has_quorum = self.survey.began is not None
+            is_late = has_quorum and not self.records.has(sender)
+            if not is_late:
+                self._rules.note(message, sender, now)
+                self.discovery.note(address, now)
+        else:
+            is_late = sender not in self.cluster_of
+            if not is_late:  # it has restarted, perhaps at another address
+                self.addresses[sender] = address
+
+        elapsed = max(now, self._deadlines.join) if is_late else now
+        fan_out = self._fan_out if message.state else 0
+        return ManifestReply(self._envelope, elapsed, fan_out)
 
     def take_record(self, message: Push, sender: bytes, now: float) -> Message:
         """Takes a peer's own record. In a patient round, ``Done`` says that the learner has stored it."""
@@ -219,17 +252,21 @@ class RosterSigner:
             return reply
         if self._out.over or not self.knows(sender):
             return Refusal("too_late")
-        if (cluster := self.cluster_of.get(sender)) is not None:
-            if self.discovery.has_new_key(message, sender, cluster, now):
-                self._on_refusal(sender, now)
-                return Refusal("too_late")
-            if not self.records.has_no_port(sender):  # another placeholder would make the members refuse a union
-                self.discovery.take_new_address(message, sender, cluster, now)
+
+        cluster = self.cluster_of.get(sender)
+        if cluster is None:
+            return Done()
+        if self.discovery.has_new_key(message, sender, cluster, now):
+            self._on_refusal(sender, now)
+            return Refusal("too_late")
+        if not self.records.has_no_port(sender):  # another placeholder would make the members refuse a union
+            self.discovery.take_new_address(message, sender, cluster, now)
         return Done()
 
     def _note_presence(self, peer_id: bytes, now: float) -> None:
         """Notes that a peer waits for its roster. That can complete the quorum, or show who else is absent."""
-        if not (self._opened.manifest.mail and self._is_gathering() and self.records.has(peer_id)):
+        waits_for_roster = self._is_gathering() and self.records.has(peer_id)
+        if not (self._opened.manifest.mail and waits_for_roster):
             return
         if self.records.has_no_port(peer_id):
             self.attendance.note_visit(peer_id, now)
@@ -252,9 +289,9 @@ class RosterSigner:
             return
         if self._fan_out and list(self.records):  # there is no gossip if no peer has a port
             self.survey.begin(now)
-            latest = now + gossip_survey.MAX_PERIODS * self._period
-            self._out.hasten_alarm("final pull", latest - self._period / 2)
-            self._out.hasten_alarm("join", latest)
+            gossip_deadline = now + gossip_survey.MAX_PERIODS * self._period
+            self._out.hasten_alarm("final pull", gossip_deadline - self._period / 2)
+            self._out.hasten_alarm("join", gossip_deadline)
         else:
             self._out.clear_alarm("final pull")
             self._out.hasten_alarm("join", now)
@@ -270,13 +307,15 @@ class RosterSigner:
     def _on_join_alarm(self, now: float) -> None:
         """Ends joining. A learner that was frozen first catches up with the members, as it does after a restart."""
         manifest = self._opened.manifest
-        latest = manifest.last_roster - manifest.mail  # so that every member still comes by in time
-        if manifest.patience and now > self._join_due + waiting.PAUSE_SECONDS:
+        last_signing = manifest.last_roster - manifest.mail  # so that every member still comes by in time
+        was_frozen = now > self._join_due + waiting.PAUSE_SECONDS
+        if manifest.patience and was_frozen:
             self.is_put_off = False
             self._set_timers(now, restarted=True)
-        elif self._deadlines.join <= now < latest and self.attendance.is_in_doubt(now):
-            self.is_put_off, self._join_due = True, latest
-            self._out.set_alarm("join", latest)
+        elif self._deadlines.join <= now < last_signing and self.attendance.is_in_doubt(now):
+            self.is_put_off = True
+            self._join_due = last_signing
+            self._out.set_alarm("join", last_signing)
         else:
             self._on_deadline(now)
 
@@ -288,49 +327,65 @@ class RosterSigner:
         self.records.left_out |= self.records.gone & self.records.ids_without_port()
         self._store_addresses(now)
         self._merge_small_clusters()
-        signed = []
+
+        signed_rosters = []
         for cluster in sorted(self.records.clusters):
-            entries = sorted(self.records.listed(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
-            members = [entry.signer for entry in entries]
-            if not members and self.grouping.unions:
-                continue
-            adversary, states = self._rules.of(members)
-            try:
-                envelope, _ = rosters.make(
-                    self._opened,
-                    cluster=cluster,
-                    members=members,
-                    keys=self._keys,
-                    adversary=adversary,
-                    states=states,
-                    limits=self._rules.limits_of(members),
-                )
-            except LabelDPError as exc:  # too small for any privacy, or too large; its peers get no roster
-                self._out.reject(f"cluster {cluster}: {exc}", now)
-                continue
-            ordinals = tuple(entry.content.ordinal for entry in entries)
-            signed.append(SignedRoster(cluster, envelope, ordinals, self.records.proofs(cluster)))
-        self._out.persist(rostered := Rostered(peer=self._out.name, at=now, rosters=tuple(signed)))
+            signed = self._sign_roster(cluster, now)
+            if signed is not None:
+                signed_rosters.append(signed)
+        rostered = Rostered(peer=self._out.name, at=now, rosters=tuple(signed_rosters))
+        self._out.persist(rostered)
         return rostered
+
+    def _sign_roster(self, cluster: int, now: float) -> SignedRoster | None:
+        """Returns the roster of one cluster, or None if it gets none."""
+        entries = sorted(self.records.listed(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
+        members = [entry.signer for entry in entries]
+        if not members and self.grouping.unions:
+            return None
+        adversary, states = self._rules.of(members)
+        try:
+            envelope, _ = rosters.make(
+                self._opened,
+                cluster=cluster,
+                members=members,
+                keys=self._keys,
+                adversary=adversary,
+                states=states,
+                limits=self._rules.limits_of(members),
+            )
+        except LabelDPError as exc:  # too small for any privacy, or too large
+            self._out.reject(f"cluster {cluster}: {exc}", now)
+            return None
+        ordinals = tuple(entry.content.ordinal for entry in entries)
+        return SignedRoster(cluster, envelope, ordinals, self.records.proofs(cluster))
 
     def _merge_small_clusters(self) -> None:
         """Numbers the unions after the clusters of the manifest, by which a restarted learner recognises them."""
         clustering = self._opened.clustering
-        minimum = self._opened.manifest.minimum_size
-        self.grouping = merging.group_with_advice(self.records.by_cluster(), clustering, minimum)
+        minimum_size = self._opened.manifest.minimum_size
+        self.grouping = merging.group_with_advice(self.records.by_cluster(), clustering, minimum_size)
         for union, members in enumerate(self.grouping.unions, start=clustering.count):
             self.records.unite(union, members)
 
     def deliver(self, now: float) -> None:
         """Sends the members their rosters, if they would not fetch them at once."""
-        if now < self._deadlines.join or self._sends_late_rosters:
-            known = self.records
-            clusters = [(self.rosters.get(cluster), known.listed(cluster)) for cluster in known.clusters]
-            complete = self.survey.complete if self._fan_out else set()
-            for cluster in filter(known.without_port, known):  # gossip has not brought these members all records
-                complete -= {entry.signer for entry in known.members(cluster)}
-            at_once = self._flawless_network and bool(self._fan_out) and self.survey.is_undisturbed
-            self.early.begin(clusters, now, have_records=complete, with_timetable=at_once)
+        if now >= self._deadlines.join and not self._sends_late_rosters:
+            return
+        clusters = [(self.rosters.get(cluster), self.records.listed(cluster)) for cluster in self.records.clusters]
+        have_records = self._members_with_all_records()
+        with_timetable = self._flawless_network and bool(self._fan_out) and self.survey.is_undisturbed
+        self.early.begin(clusters, now, have_records=have_records, with_timetable=with_timetable)
+
+    def _members_with_all_records(self) -> set[bytes]:
+        """Returns the members to which gossip has brought the records of their whole cluster."""
+        if not self._fan_out:
+            return set()
+        members = self.survey.complete
+        for cluster in self.records:
+            if self.records.without_port(cluster):  # these records are in nobody's gossip
+                members -= {entry.signer for entry in self.records.members(cluster)}
+        return members
 
     @property
     def _sends_late_rosters(self) -> bool:
@@ -357,8 +412,10 @@ class RosterSigner:
         """Takes note of the stored rosters, when they are signed and again after a restart."""
         self.discovery.end()
         for signed in rostered.rosters:
-            self.rosters[signed.cluster] = roster = ClusterRoster.of(signed, keys=self._keys)
-            if signed.cluster >= self._opened.clustering.count:
+            roster = ClusterRoster.of(signed, keys=self._keys)
+            self.rosters[signed.cluster] = roster
+            is_union = signed.cluster >= self._opened.clustering.count
+            if is_union:
                 self.records.unite(signed.cluster, roster.members)
             self.cluster_of.update(dict.fromkeys(roster.members, signed.cluster))
             self.ordinals.update(zip(roster.members, signed.ordinals, strict=True))
@@ -382,9 +439,13 @@ class RosterSigner:
             return Refusal("not_yet", retry=True)
         if sender in self.records.left_out:
             return Refusal("too_late")
-        roster = self.rosters.get(self.records.union_of.get(sender, message.cluster))
+
+        cluster = self.records.union_of.get(sender, message.cluster)
+        roster = self.rosters.get(cluster)
         if roster is None:
             return Refusal("no_roster")
-        if (refusal := self._without_roster(sender)) is not None:  # its label stays free
+        refusal = self._refusal_of_roster(sender)
+        if refusal is not None:  # its label stays free
             return refusal
-        return RosterReply(roster.envelope, roster.proofs, records=self.discovery.records_for(sender, roster.cluster))
+        records = self.discovery.records_for(sender, roster.cluster)
+        return RosterReply(roster.envelope, roster.proofs, records=records)

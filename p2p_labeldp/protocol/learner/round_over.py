@@ -69,15 +69,21 @@ class RoundOver(StateMachine):
         self.name = "learner"
         self.missing = None if missing is None else set(missing)
         self.until = until
-        self._manifest, self._keys, self._join_deadline, self._is_sum = manifest, keys, join_deadline, is_sum
-        self._members, self._receipts = frozenset(members), receipts or {}
+
+        self._manifest = manifest
+        self._keys = keys
+        self._join_deadline = join_deadline
+        self._is_sum = is_sum
+        self._members = frozenset(members)
+        self._receipts = receipts or {}
+
         self._notices = Retries(self, "notices", beat=waiting.FIRST_PAUSE_SECONDS)
         self._notify_at: dict[bytes, Address] = {}
-        self._over = False
+        self._is_over = False
 
     @property
     def over(self) -> bool:
-        return self._over
+        return self._is_over
 
     def start(self, now: float) -> None:
         """Begins to answer."""
@@ -86,7 +92,7 @@ class RoundOver(StateMachine):
 
     def close(self, now: float) -> None:
         """Stops answering."""
-        self._over = True
+        self._is_over = True
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
@@ -107,22 +113,24 @@ class RoundOver(StateMachine):
             case _:
                 return Refusal("too_late")
 
-    def _has_accepted(self, sent: Report, sender: bytes) -> bool:
+    def _has_accepted(self, message: Report, sender: bytes) -> bool:
         if sender not in self._receipts:
             return False
-        return report.open_receipt(self._receipts[sender], keys=self._keys)[1].report == report.digest(sent)
+        _, content = report.open_receipt(self._receipts[sender], keys=self._keys)
+        return content.report == report.digest(message)
 
     def _notify(self, member: Address, now: float) -> None:
         """Sends a member one notice, and repeats it until the member has started and takes it."""
-        receipt, is_new = self._receipts.get(member.peer_id), member.peer_id not in self._notify_at
+        receipt = self._receipts.get(member.peer_id)
+        is_new = member.peer_id not in self._notify_at
         if receipt is not None and not self._is_sum:
             return  # it sends its report again, and a notice would make it give up the receipt
         self._notify_at[member.peer_id] = member
         if is_new:
             notice = Refusal("too_late") if receipt is None else Receipt(receipt)
-            self._notices.add(partial(self._try, member.peer_id, notice), now)
+            self._notices.add(partial(self._make_notice_try, member.peer_id, notice), now)
 
-    def _try(self, member: bytes, notice: Message) -> Try:
+    def _make_notice_try(self, member: bytes, notice: Message) -> Try:
         return self._notify_at[member], notice, lambda *_: None
 
     def _end_soon_if_all_know(self, now: float) -> None:
@@ -151,7 +159,8 @@ class MissingVisitors:
 
     def round_over(self, keys: KeyRing) -> RoundOver | None:
         """Returns the machine that tells them, once the round is over; None if nobody is missing."""
-        collector, manifest = self._collector, self._collector.opened.manifest
+        collector = self._collector
+        manifest = collector.opened.manifest
         missing = {peer.peer_id for peer in collector.unfinished if not has_port(peer.host)} - self._dismissed
         for roster in collector.rosters.values():
             if len(roster.members) < manifest.minimum_size:  # its members end when they see it, and send no notice

@@ -34,26 +34,42 @@ class RuleChoice:
     ) -> None:
         self.adversary = adversary
         self._out = machine
-        self._tolerated_loss, self._mail = tolerated_loss, mail
-        self._known: dict[bytes, tuple[bytes, bool]] = {}
+        self._tolerated_loss = tolerated_loss
+        self._mail = mail
+
+        self._states: dict[bytes, bytes] = {}  # of the peers that know the agreed pool
+        self._insists: dict[bytes, bool] = {}
         self._limits: dict[bytes, FlipLimits | None] = {}
-        self._stored = 0
+        self._stored_count = 0
 
     def note(self, request: GetManifest, sender: bytes, now: float) -> None:
         """Stores what a peer says, before it gets the manifest. It does not ask again after the learner's restart."""
-        if self.adversary is None or len(request.state) != STATE_BYTES or self._stored >= CAPACITY:
+        if self.adversary is None or len(request.state) != STATE_BYTES or self._stored_count >= CAPACITY:
             return
-        state, insist, limits = request.state, request.insist, request.limits
-        if self._known.get(sender) != (state, insist) or self._limits.get(sender) != limits:
-            event = Introduced(peer=self._out.name, at=now, peer_id=sender, state=state, insist=insist, limits=limits)
-            self._out.persist(event)
-            self.recall(event)
+        is_repetition = (
+            self._states.get(sender) == request.state
+            and self._insists[sender] == request.insist
+            and self._limits[sender] == request.limits
+        )
+        if is_repetition:
+            return
+        event = Introduced(
+            peer=self._out.name,
+            at=now,
+            peer_id=sender,
+            state=request.state,
+            insist=request.insist,
+            limits=request.limits,
+        )
+        self._out.persist(event)
+        self.recall(event)
 
     def recall(self, event: Introduced) -> None:
         """Applies a stored event, now or after a restart."""
-        self._known[event.peer_id] = event.state, event.insist
+        self._states[event.peer_id] = event.state
+        self._insists[event.peer_id] = event.insist
         self._limits[event.peer_id] = event.limits
-        self._stored += 1
+        self._stored_count += 1
 
     def limits_of(self, members: Sequence[bytes]) -> set[FlipLimits | None]:
         """Returns the limits on flips that these members have sent, and None if one of them has sent none."""
@@ -61,9 +77,15 @@ class RuleChoice:
 
     def of(self, members: Sequence[bytes]) -> tuple[Adversary | None, bytes]:
         """Returns the fields ``adversary`` and ``states`` of the roster of these members."""
-        insist = [self._known[member][1] for member in members if member in self._known]
+        introduced = [member for member in members if member in self._states]
+        all_know_pools = len(introduced) == len(members)
+        one_insists = any(self._insists[member] for member in introduced)
         size = max(len(members), 1)
-        enough = len(insist) >= max(holding_minimum(size, self._tolerated_loss), pool.majority(size))
-        if self.adversary == "malicious" and (self._mail or len(insist) == len(members) or (enough and any(insist))):
-            return "malicious", b"".join(self._known.get(member, (bytes(STATE_BYTES),))[0] for member in members)
-        return "curious" if self.adversary == "curious" and len(insist) == len(members) else None, b""
+        can_certify = len(introduced) >= max(holding_minimum(size, self._tolerated_loss), pool.majority(size))
+
+        if self.adversary == "malicious" and (self._mail or all_know_pools or (one_insists and can_certify)):
+            unknown_state = bytes(STATE_BYTES)
+            return "malicious", b"".join(self._states.get(member, unknown_state) for member in members)
+        if self.adversary == "curious" and all_know_pools:
+            return "curious", b""
+        return None, b""

@@ -16,20 +16,31 @@ class Silence:
     """The silence of one cluster. The learner mostly waits for ``usual`` seconds, and at most for ``longest``."""
 
     def __init__(self, out: Outbox, *, cluster: int, usual: float, longest: float) -> None:
-        self._out, self._cluster, self._step, self._longest = out, cluster, usual / STEPS, longest
-        self._seconds = self._stored = self._measured_at = 0.0
+        self._out = out
+        self._cluster = cluster
+        self._step = usual / STEPS
+        self._longest = longest
+        self._seconds = 0.0
+        self._stored_seconds = 0.0
+        self._measured_at = 0.0
 
     def recall(self, event: Waited) -> None:
         """Continues from a stored event after a restart."""
-        self._seconds, self._stored, self._measured_at = event.seconds, event.seconds, event.at
+        self._seconds = event.seconds
+        self._stored_seconds = event.seconds
+        self._measured_at = event.at
 
     def measure(self, now: float, *, news_at: float, started: float) -> float:
         """Returns the seconds of silence. ``started`` is the time since which the learner has run without a break."""
         if news_at >= self._measured_at:
-            self._seconds = self._stored = 0.0
-        self._seconds += max(now - max(self._measured_at, news_at, started), 0.0)
+            self._seconds = 0.0
+            self._stored_seconds = 0.0
+        counts_from = max(self._measured_at, news_at, started)
+        self._seconds += max(now - counts_from, 0.0)
         self._measured_at = now
-        if self._stored < self._longest and self._seconds >= self._stored + self._step:
-            self._stored = self._seconds
+
+        has_grown_a_step = self._seconds >= self._stored_seconds + self._step
+        if has_grown_a_step and self._stored_seconds < self._longest:
+            self._stored_seconds = self._seconds
             self._out.persist(Waited(peer=self._out.name, at=now, cluster=self._cluster, seconds=self._seconds))
         return self._seconds

@@ -6,7 +6,7 @@
     ACCEPTING   report deadline   the same, and Report in a cluster under the rule of 0.2.0
     ENDED
 
-``roster_signer`` has the work of the first state, and ``collector`` that of the others.
+``roster_signer`` has the work of the first state, and ``pools`` and ``report_intake`` have that of the next two.
 """
 
 from enum import Enum, auto
@@ -26,5 +26,7 @@ TRANSITIONS: dict[tuple[CollectorState, str], CollectorState] = {
     (CollectorState.GATHERING, "closing deadline"): CollectorState.GATHERING,  # restarted so late that no peer waits
     (CollectorState.ROSTERED, "closing deadline"): CollectorState.ACCEPTING,
     (CollectorState.ACCEPTING, "closing deadline"): CollectorState.ACCEPTING,  # restarted after the first report
-    **{(state, "end"): CollectorState.ENDED for state in CollectorState if state is not CollectorState.ENDED},
+    (CollectorState.GATHERING, "end"): CollectorState.ENDED,
+    (CollectorState.ROSTERED, "end"): CollectorState.ENDED,
+    (CollectorState.ACCEPTING, "end"): CollectorState.ENDED,
 }

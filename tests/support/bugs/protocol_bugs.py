@@ -111,7 +111,7 @@ def duplicates_counted(patch):
     take = Collector._take_report
 
     def forgetful(self, message, sender, now):
-        self._receipts.pop(sender, None)
+        self._intake._receipts.pop(sender, None)
         return take(self, message, sender, now)
 
     patch.setattr(Collector, "_take_report", forgetful)
