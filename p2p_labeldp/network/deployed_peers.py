@@ -61,7 +61,7 @@ def opened(
             an option does not fit whether the peer has a port.
     """
     _check_port(place, contacts=contacts, bind=bind, once=once)
-    secret_or_id.check_apart(secret, [policy.enrolment_key, *(one.peer_id for one in (learner, *contacts))])
+    secret_or_id.check_apart(secret, [policy.enrolment_key, *(party.peer_id for party in (learner, *contacts))])
     # A merged roster is larger, and so flips less. A peer that might refuse it would endanger the other members' pool.
     limits_local_epsilon = policy.local_epsilon is not None or label_budget is not None
     host, port = place or (NOWHERE if limits_local_epsilon else MERGEABLE)

@@ -33,8 +33,8 @@ _LOOK_SECONDS = 1.0  # between two readings of the clock
 
 def is_doubtful(manifest: Manifest, stored_at: float) -> bool:
     """Whether a peer should confirm the clock. ``stored_at`` is the round's time at its last stored event."""
-    believed = min(manifest.limit, stored_at + GONE_SECONDS) if manifest.mail else manifest.limit
-    return bool(manifest.patience) and time.time() - manifest.opened >= believed
+    believable_seconds = min(manifest.limit, stored_at + GONE_SECONDS) if manifest.mail else manifest.limit
+    return bool(manifest.patience) and time.time() - manifest.opened >= believable_seconds
 
 
 async def confirmed_time(host: Host, copy: Collector, stored_at: float, stopped: asyncio.Event) -> float:
@@ -42,9 +42,12 @@ async def confirmed_time(host: Host, copy: Collector, stored_at: float, stopped:
 
     ``copy`` is a restored learner that only shows who is still expected. None of its effects is carried out.
     """
-    manifest, confirmed = copy.opened.manifest, asyncio.Event()
+    manifest = copy.opened.manifest
+    confirmed = asyncio.Event()
     copy.start(stored_at)
-    members = {peer.peer_id for peer in copy.unfinished}.union(*(roster.members for roster in copy.rosters.values()))
+    members = {peer.peer_id for peer in copy.unfinished}
+    for roster in copy.rosters.values():
+        members.update(roster.members)
 
     def elapsed() -> float:
         return max(time.time() - manifest.opened, stored_at)
@@ -53,7 +56,7 @@ async def confirmed_time(host: Host, copy: Collector, stored_at: float, stopped:
         if sender in members or elapsed() < manifest.limit:  # a newcomer may continue the round, but not end it
             confirmed.set()
 
-    async def corrected() -> None:
+    async def wait_for_correct_clock() -> None:
         while is_doubtful(manifest, stored_at):  # noqa: ASYNC110  no event says that the clock was set
             await asyncio.sleep(_LOOK_SECONDS)
 
@@ -69,5 +72,5 @@ async def confirmed_time(host: Host, copy: Collector, stored_at: float, stopped:
     host.on_reply = on_reply
     with suppress(TimeoutError):
         async with asyncio.timeout(manifest.limit - stored_at):
-            await first_of(confirmed.wait(), corrected(), stopped.wait())
+            await first_of(confirmed.wait(), wait_for_correct_clock(), stopped.wait())
     return stored_at if stopped.is_set() else elapsed()

@@ -17,7 +17,8 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.remedies import with_options
 
-STATE_SUFFIX, USED_SUFFIX = ".state", ".used"
+STATE_SUFFIX = ".state"
+USED_SUFFIX = ".used"
 
 
 def open_beside(
@@ -77,7 +78,8 @@ def _owner_of_state(key: Path) -> Path:
 def _state_of(mark: Path, peer_id: str) -> str | None:
     try:
         content = json.loads(mark.read_text(encoding="ascii"))
-        owner, state_id = content["peer"], content["state"]
+        owner = content["peer"]
+        state_id = content["state"]
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError) as exc:

@@ -56,7 +56,8 @@ async def leave(setup: PeerSetup, client: HttpClient, key: SigningKey, sink: Sin
 
 async def _tell(client: HttpClient, key: SigningKey, learner: Address) -> bool:
     """Returns whether the learner has taken the notice, or has said that the round is over."""
-    loop, post = asyncio.get_running_loop(), partial(client.post, key, learner, wire.encode(Refusal("left")))
+    loop = asyncio.get_running_loop()
+    post = partial(client.post, key, learner, wire.encode(Refusal("left")))
     end = loop.time() + visits.FIRST_ANSWER_SECONDS
     while loop.time() < end:
         with suppress(TransportError, ProtocolError):

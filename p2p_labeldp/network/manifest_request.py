@@ -49,26 +49,29 @@ async def first_reply(post: Callable[..., Coroutine[Any, Any, bytes]], end: floa
     Returns the first reply, or raises the first error. A timeout counts only if no other try is open. No try leaves
     after ``end``, by the loop's clock.
     """
-    loop, tries, count = asyncio.get_running_loop(), set[asyncio.Task[bytes]](), 0
-    due = loop.time()
+    loop = asyncio.get_running_loop()
+    tries: set[asyncio.Task[bytes]] = set()
+    try_count = 0
+    next_try_at = loop.time()
     try:
         while True:
-            if loop.time() >= due:
-                if count:
+            if loop.time() >= next_try_at:
+                if try_count:
                     silent()
-                    if due >= end:
+                    if next_try_at >= end:
                         raise DeadlineExceeded("it did not answer")
-                count += 1
-                due = loop.time() + retries.silence(count)
-                tries.add(loop.create_task(post(timeout=retries.timeout(retries.silence(count)))))
-            done, _ = await asyncio.wait(tries, timeout=due - loop.time(), return_when=asyncio.FIRST_COMPLETED)
-            for one in done:
-                tries.remove(one)
-                if not tries or not isinstance(one.exception(), DeadlineExceeded):
-                    return one.result()
+                try_count += 1
+                pause = retries.silence(try_count)
+                next_try_at = loop.time() + pause
+                tries.add(loop.create_task(post(timeout=retries.timeout(pause))))
+            done, _ = await asyncio.wait(tries, timeout=next_try_at - loop.time(), return_when=asyncio.FIRST_COMPLETED)
+            for task in done:
+                tries.remove(task)
+                if not tries or not isinstance(task.exception(), DeadlineExceeded):
+                    return task.result()
     finally:
-        for one in tries:
-            one.cancel()
+        for task in tries:
+            task.cancel()
         await asyncio.gather(*tries, return_exceptions=True)
 
 
@@ -99,8 +102,9 @@ async def fetch_manifest(
     """
     loop = asyncio.get_running_loop()
     began = loop.time()
+    end = began + patience
     # A peer that has no round yet keeps asking every few seconds for a while, because joining can be short.
-    end, slow_from = began + patience, began + (QUIET_SECONDS if resuming else GONE_SECONDS)
+    slow_from = began + (QUIET_SECONDS if resuming else GONE_SECONDS)
     forms = (state, insist, limits), (state, insist), ()
     request, *earlier_requests = dict.fromkeys(wire.encode(GetManifest(host, port, *fields)) for fields in forms)
     last_error: Exception | None = None
@@ -116,7 +120,8 @@ async def fetch_manifest(
     while loop.time() < end:
         try:
             last_try = min(end, max(loop.time(), slow_from))  # from then on, the pause below follows every try
-            reply = wire.decode(await first_reply(partial(client.post, key, learner, request), last_try, silent))
+            post = partial(client.post, key, learner, request)
+            reply = wire.decode(await first_reply(post, last_try, silent))
         except (ClockSkew, LocalProtocolError):
             raise
         except (TransportError, ProtocolError) as exc:
@@ -152,12 +157,17 @@ async def fetch_reading(client: HttpClient, key: SigningKey, learner: Address) -
     It raises what ``fetch_columns`` does, and ``MalformedMessage`` for a description that is too long.
     """
     reply = await _final_reply(client, key, learner, GetReading())
-    return reply.columns if isinstance(reply, Reading) else None if reply == Refusal("too_late") else b""
+    if isinstance(reply, Reading):
+        return reply.columns
+    if reply == Refusal("too_late"):
+        return None
+    return b""
 
 
 async def _final_reply(client: HttpClient, key: SigningKey, learner: Address, request: Message) -> Message | None:
     """Repeats a request until the learner has answered it. Returns None if its version does not know the request."""
-    loop, post = asyncio.get_running_loop(), partial(client.post, key, learner, wire.encode(request))
+    loop = asyncio.get_running_loop()
+    post = partial(client.post, key, learner, wire.encode(request))
     began = loop.time()
     end = began + GONE_SECONDS  # the learner has just sent its manifest
     while loop.time() < end:

@@ -32,10 +32,10 @@ _FLAGS = {
 def bytes_of(text: str) -> bytes | None:
     """Returns the secret or id that a text of 64 hexadecimal digits stands for; None for any other text."""
     try:
-        found = bytes.fromhex(text)
+        decoded = bytes.fromhex(text)
     except ValueError:
         return None
-    return found if len(found) == SECRET_BYTES else None
+    return decoded if len(decoded) == SECRET_BYTES else None
 
 
 def keys_of(file: str) -> tuple[bytes, str]:
@@ -153,11 +153,11 @@ def peer_tls_of(
         from p2p_labeldp.runtime.sockets import tls
 
         return tls.for_requests(authority)
-    found = tls_of(certificate, key, authority)
-    if is_secure and found is None:
+    tls_settings = tls_of(certificate, key, authority)
+    if is_secure and tls_settings is None:
         problem = "missing; with an https:// learner, a peer with a port needs its own certificate; or leave out {}"
         raise ConfigurationError(with_options(problem, "--listen"), field="--tls-certificate")
-    return found
+    return tls_settings
 
 
 def bind_of(address: str | None) -> str | None:
@@ -175,11 +175,11 @@ def peer_id(text: str, *, field: str) -> bytes:
     from p2p_labeldp.network import secret_or_id
 
     text = as_typed(text)
-    found = bytes_of(text.partition("@")[0])
-    if found is None:
+    peer_id = bytes_of(text.partition("@")[0])
+    if peer_id is None:
         raise ConfigurationError(f"{text[:200]!r} given; an id of 64 hexadecimal digits is needed", field=field)
-    secret_or_id.check_id(found, field=field)
-    return found
+    secret_or_id.check_id(peer_id, field=field)
+    return peer_id
 
 
 def address_of(text: str, field: str) -> Address:

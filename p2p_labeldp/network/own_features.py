@@ -39,7 +39,10 @@ from p2p_labeldp.runtime.sockets.http import HttpClient
 
 # The time that a secret conversion is given. It grows with the description, because a learner could otherwise make the
 # conversion outlast it. It is about ten times what the slowest descriptions that we know need on one core.
-_LEAST_SECONDS, _SECONDS_A_COLUMN, _SECONDS_A_TEXT, _SECONDS_A_CHARACTER = 0.25, 0.01, 0.001, 0.0002
+_BASE_SECONDS = 0.25
+_SECONDS_A_COLUMN = 0.01
+_SECONDS_A_TEXT = 0.001
+_SECONDS_A_CHARACTER = 0.0002
 _MOST_NAMED = 3  # mistakes in one line
 _NEEDS_THE_LIST = (
     "the learner does not describe its columns, because its version is 0.5.0 or older or its table is too wide; give"
@@ -82,20 +85,23 @@ def replies(columns: Columns | None) -> dict[type[messages.Message], bytes]:
 
     Without ``columns``, the learner's state machine refuses ``GetReading``, and so says whether its round is over.
     """
-    found: dict[type[messages.Message], bytes] = {messages.GetColumns: wire.encode(messages.Columns(()))}
+    encoded_replies: dict[type[messages.Message], bytes] = {messages.GetColumns: wire.encode(messages.Columns(()))}
     if columns is None:
-        return found
+        return encoded_replies
     names = messages.Columns(own_row.real_names(column_description.features_of(columns)))
     with suppress(MalformedMessage, UnicodeError):
-        wire.decode(encoded := wire.encode(names))
-        found[messages.GetColumns] = encoded
-    return found | {messages.GetReading: wire.encode(messages.Reading(description_of(columns)))}
+        encoded_names = wire.encode(names)
+        wire.decode(encoded_names)  # as a peer would
+        encoded_replies[messages.GetColumns] = encoded_names
+    encoded_replies[messages.GetReading] = wire.encode(messages.Reading(description_of(columns)))
+    return encoded_replies
 
 
 def description_of(columns: Columns) -> bytes:
     """Returns the description that a learner sends; empty if it exceeds the limits of a peer."""
     with suppress(MalformedMessage, UnicodeError):
-        if len(description := column_description.encoded(columns)) <= messages.MAX_READING_BYTES:
+        description = column_description.encoded(columns)
+        if len(description) <= messages.MAX_READING_BYTES:
             column_description.decoded(description)
             return description
     return b""
@@ -112,23 +118,24 @@ async def settled(
         RoundIsOver: The row needs a description, and the round is over.
         TransportError: The learner did not answer.
     """
-    row, round_id = given.row, hashlib.sha256(manifest).digest()
-    stored = () if peer.store is None else peer.store.facts()
-    past = next((one for one in stored if isinstance(one, Described) and one.round_id == round_id), None)
+    row = given.row
+    round_id = hashlib.sha256(manifest).digest()
+    log = () if peer.store is None else peer.store.facts()
+    past = next((event for event in log if isinstance(event, Described) and event.round_id == round_id), None)
     if peer.has_joined(round_id):
         if past is not None:
-            return (
-                await _secretly(given, column_description.parsed(past.columns))
-                if is_secret
-                else _as_joined(given, past)
-            )
+            if is_secret:
+                return await _convert_with_fixed_delay(given, column_description.parsed(past.columns))
+            return _features_as_joined(given, past)
         if not row.names:
             return row.numbers
+
     columns = await _columns_for(given, peer.learner, client, key, is_secret=is_secret)
-    features = await _secretly(given, columns) if is_secret else _openly(given, columns)
+    features = await _convert_with_fixed_delay(given, columns) if is_secret else _convert_or_refuse(given, columns)
     if peer.store is not None and (row.names or past is not None):  # a list replaces what an earlier start has stored
-        description, public = column_description.encoded(columns), () if is_secret else features
-        peer.store(Described(peer=peer.name, round_id=round_id, columns=description, features=public))
+        description = column_description.encoded(columns)
+        public_features = () if is_secret else features
+        peer.store(Described(peer=peer.name, round_id=round_id, columns=description, features=public_features))
     return features
 
 
@@ -156,54 +163,55 @@ async def _columns_for(
     return tuple(NumberColumn(name=name) for name in await fetch_columns(client, key, learner))
 
 
-def _openly(given: GivenRow, columns: Columns) -> tuple[float, ...]:
-    found = own_row.converted(given.row, columns)
-    if found.mistakes:
-        named = [one.sentence(with_value=True) for one in found.mistakes[:_MOST_NAMED]]
-        more = len(found.mistakes) - len(named)
-        ending = [f"{more} more do not fit"] * bool(more) + ["The peer has not joined, and has released nothing"]
-        raise ConfigurationError(joined(". ", [*named, *ending]), field="features")
-    _warn_of_doubts(given, found, with_values=True)
-    return found.features
+def _convert_or_refuse(given: GivenRow, columns: Columns) -> tuple[float, ...]:
+    converted = own_row.converted(given.row, columns)
+    if converted.mistakes:
+        sentences = [mistake.sentence(with_value=True) for mistake in converted.mistakes[:_MOST_NAMED]]
+        if len(converted.mistakes) > _MOST_NAMED:
+            sentences.append(f"{len(converted.mistakes) - _MOST_NAMED} more do not fit")
+        sentences.append("The peer has not joined, and has released nothing")
+        raise ConfigurationError(joined(". ", sentences), field="features")
+    _warn_of_doubts(given, converted, with_values=True)
+    return converted.features
 
 
-async def _secretly(given: GivenRow, columns: Columns) -> tuple[float, ...]:
+async def _convert_with_fixed_delay(given: GivenRow, columns: Columns) -> tuple[float, ...]:
     """Converts a secret row. Whether it returns, and when, depends only on the columns and on the row's names."""
     texts = [text for column in columns for text in column_description.texts_of(column)]
-    seconds = _LEAST_SECONDS + _SECONDS_A_COLUMN * len(columns)
+    seconds = _BASE_SECONDS + _SECONDS_A_COLUMN * len(columns)
     seconds += _SECONDS_A_TEXT * len(texts) + _SECONDS_A_CHARACTER * sum(map(len, texts))
     loop = asyncio.get_running_loop()
     began = loop.time()
-    found = own_row.converted(given.row, columns)
-    for mistake in found.mistakes:
+    converted = own_row.converted(given.row, columns)
+    for mistake in converted.mistakes:
         given.warn(mistake.sentence(with_value=False) + _GOES_ON)
-    _warn_of_doubts(given, found, with_values=False)
+    _warn_of_doubts(given, converted, with_values=False)
     if columns or given.row.names:  # otherwise nothing was examined
         await asyncio.sleep(seconds - (loop.time() - began) % seconds)
-    return found.features
+    return converted.features
 
 
-def _warn_of_doubts(given: GivenRow, found: Converted, *, with_values: bool) -> None:
+def _warn_of_doubts(given: GivenRow, converted: Converted, *, with_values: bool) -> None:
     caution = "" if with_values else _IS_PRIVATE
-    for note in found.notes:
+    for note in converted.notes:
         given.warn(note)
-    if found.doubts:
-        named = [one.sentence(with_value=with_values) for one in found.doubts[:_MOST_NAMED]]
-        more = [f"{len(found.doubts) - len(named)} more are unlikely"] * (len(found.doubts) > len(named))
-        given.warn(joined("; ", [*named, *more]) + ". The peer uses its numbers as they are" + caution)
-    for guess in found.guesses:
+    if converted.doubts:
+        sentences = [doubt.sentence(with_value=with_values) for doubt in converted.doubts[:_MOST_NAMED]]
+        if len(converted.doubts) > _MOST_NAMED:
+            sentences.append(f"{len(converted.doubts) - _MOST_NAMED} more are unlikely")
+        given.warn(joined("; ", sentences) + ". The peer uses its numbers as they are" + caution)
+    for guess in converted.guesses:
         advice = ". Next time, write it without a separator of thousands, or with a fourth decimal"
         given.warn(guess.sentence(with_value=with_values) + advice + caution)
 
 
-def _as_joined(given: GivenRow, past: Described) -> tuple[float, ...]:
+def _features_as_joined(given: GivenRow, past: Described) -> tuple[float, ...]:
     columns = column_description.parsed(past.columns)
-    kept = replace(
-        given.row, keep=tuple(column.name for column in columns)
-    )  # an unusual value has been accepted before
+    names = tuple(column.name for column in columns)
+    row = replace(given.row, keep=names)  # an unusual value has been accepted before
     with suppress(OtherNames):
-        found = own_row.converted(kept, columns)
-        if found.features == past.features and not found.mistakes:
+        converted = own_row.converted(row, columns)
+        if converted.features == past.features and not converted.mistakes:
             return past.features
     given.warn(_KEEPS)
     return past.features

@@ -117,8 +117,10 @@ class PeerSetup:
         """With two classes, all versions plan the same flips, so the learner needs no limits."""
         if len(self.label_space) == 2:
             return None
-        policy, ledger = self.policy or Policy(), Ledger() if self.store is None else self.store.ledger()
-        policy = replace(policy, trust_learner=True) if self.study else policy
+        policy = self.policy or Policy()
+        if self.study:
+            policy = replace(policy, trust_learner=True)
+        ledger = Ledger() if self.store is None else self.store.ledger()
         return flip_limits.of_peer(policy, ledger, self.example.label_id, num_classes=len(self.label_space))
 
     @property
@@ -153,16 +155,19 @@ class PeerSetup:
     @property
     def over_by(self) -> float | None:
         """Unix time at which the unfinished round is over at the latest; None without such a round."""
-        return None if (past := self._unfinished_round()) is None else past.joined.over_by
+        past = self._unfinished_round()
+        return None if past is None else past.joined.over_by
 
     @property
     def lacks_receipt(self) -> bool:
         """Whether the peer has sent a report in its unfinished round."""
-        return (past := self._unfinished_round()) is not None and past.reported is not None
+        past = self._unfinished_round()
+        return past is not None and past.reported is not None
 
     def is_over_at(self, now: float) -> bool:
         """Whether the peer has an unfinished round that has certainly ended at Unix time ``now``."""
-        return (past := self._unfinished_round()) is not None and _is_over(past, now)
+        past = self._unfinished_round()
+        return past is not None and _is_over(past, now)
 
     def check_learner(self, now: float) -> None:
         """Checks that the peer has not spent its label in a round of another learner that goes on at Unix time ``now``.
@@ -197,8 +202,10 @@ class PeerSetup:
         if past is None:
             return [Ended(peer=self.name, outcome=outcome, reason=reason)]
         if past.reported is not None:
-            outcome, reason = Outcome.FAILED, Reason.NO_RECEIPT
-        at, round_id = past.joined.at, past.joined.round_id
+            outcome = Outcome.FAILED
+            reason = Reason.NO_RECEIPT
+        at = past.joined.at
+        round_id = past.joined.round_id
         if past.committed is None and reason is Reason.NOT_READY:
             return [SteppedOut(peer=self.name, at=at, outcome=outcome, reason=reason)]
         return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
@@ -208,10 +215,14 @@ class PeerSetup:
         past = self._unfinished_round() or restart.read(() if self.store is None else self.store.facts())
         if past is None or past.ended is not None:
             return []
-        outcome, reason = (
-            (Outcome.FAILED, Reason.NO_RECEIPT) if past.reported else (Outcome.ABSTAINED, Reason.NOT_READY)
-        )
-        at, round_id = past.joined.at, past.joined.round_id
+        if past.reported:
+            outcome = Outcome.FAILED
+            reason = Reason.NO_RECEIPT
+        else:
+            outcome = Outcome.ABSTAINED
+            reason = Reason.NOT_READY
+        at = past.joined.at
+        round_id = past.joined.round_id
         return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
 
     def patience(self, now: float, *, usual: float) -> float:

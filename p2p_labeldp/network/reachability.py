@@ -38,9 +38,11 @@ async def is_reached(
         PeerUnreachable: The learner never replied.
     """
     loop = asyncio.get_running_loop()
-    began, request = loop.time(), wire.encode(CallBack(own.host, own.port))
+    began = loop.time()
+    request = wire.encode(CallBack(own.host, own.port))
     pause, longest = PAUSE_SECONDS
-    promised = warned = False
+    promised = False
+    warned = False
     faults = LimitedLog(_log.warning)
     host.awaited = learner.peer_id  # other peers can have a contact with another address than ``own``
     while not host.reached.is_set():
@@ -49,7 +51,8 @@ async def is_reached(
                 break
             raise PeerUnreachable("the learner did not reply until joining ended")
         try:
-            if not isinstance(wire.decode(await client.post(key, learner, request, timeout=REPLY_SECONDS)), Done):
+            reply = wire.decode(await client.post(key, learner, request, timeout=REPLY_SECONDS))
+            if not isinstance(reply, Done):
                 break
             promised = True
         except Refused:

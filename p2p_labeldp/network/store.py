@@ -142,7 +142,7 @@ class Store:
                 os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o600))
             self._db = sqlite3.connect(path, isolation_level=None, timeout=0.0)
         except (OSError, sqlite3.Error) as exc:
-            raise _unusable(path, _why_not_opened(exc)) from exc
+            raise _unusable_file_error(path, _why_not_opened(exc)) from exc
         try:
             self.state_id = self._open(peer_id)
         except sqlite3.Error as exc:
@@ -150,7 +150,7 @@ class Store:
             self._db.close()
             if "locked" in str(exc):
                 raise InUse(f"{str(path)!r} is in use by another instance of this peer", field="--state") from exc
-            raise _unusable(path, why) from exc
+            raise _unusable_file_error(path, why) from exc
         except ConfigurationError:
             self._db.close()
             raise
@@ -163,7 +163,7 @@ class Store:
         [tables] = db.execute("SELECT count(*) FROM sqlite_master").fetchone()
         empty = not tables  # the file is new, or its creation was interrupted
         if db.execute("PRAGMA application_id").fetchone()[0] != (0 if empty else APPLICATION_ID):
-            raise _unusable(self.path, "is a database of another program; choose another file")
+            raise _unusable_file_error(self.path, "is a database of another program; choose another file")
         db.execute("PRAGMA fullfsync=ON")  # otherwise macOS leaves a release in the drive's cache
         db.execute("PRAGMA journal_mode=WAL")
         db.execute("PRAGMA synchronous=FULL")
@@ -172,7 +172,7 @@ class Store:
             version = db.execute("PRAGMA user_version").fetchone()[0]
             if version > SCHEMA_VERSION:
                 readable = f"this program reads versions up to {SCHEMA_VERSION}"
-                raise _unusable(self.path, f"has version {version}; {readable}; update p2p-labeldp")
+                raise _unusable_file_error(self.path, f"has version {version}; {readable}; update p2p-labeldp")
             scripts = [] if version else [_SCHEMA]
             if 0 < version < SCHEMA_VERSION:
                 from p2p_labeldp.legacy.state_files import MIGRATIONS  # legacy: upgrades an older file
@@ -187,7 +187,9 @@ class Store:
                 db.execute(f"PRAGMA application_id={APPLICATION_ID}")
             owner, state_id = db.execute("SELECT peer_id, state_id FROM owner").fetchone()
             if owner != peer_id:
-                raise _unusable(self.path, f"is the state file of peer {owner[:16]}; each key needs its own state file")
+                raise _unusable_file_error(
+                    self.path, f"is the state file of peer {owner[:16]}; each key needs its own state file"
+                )
         db.execute("PRAGMA wal_checkpoint(TRUNCATE)")  # ``read_receipt`` cannot see the write-ahead log
         return str(state_id)
 
@@ -212,8 +214,9 @@ class Store:
 
     def _insert(self, entry: Event) -> None:
         row = msgspec.structs.asdict(entry) | {"peer": str(entry.peer)}
-        names, marks = ", ".join(row), ", ".join("?" * len(row))
-        self._db.execute(f"INSERT INTO {_LEDGERS[type(entry)]} ({names}) VALUES ({marks})", list(row.values()))  # noqa: S608  constants
+        columns = ", ".join(row)
+        placeholders = ", ".join("?" * len(row))
+        self._db.execute(f"INSERT INTO {_LEDGERS[type(entry)]} ({columns}) VALUES ({placeholders})", list(row.values()))  # noqa: S608  constants
 
     def facts(self) -> list[Event]:
         """The events of the log, the oldest first.
@@ -224,7 +227,7 @@ class Store:
         try:
             return [stored_events.decode(row[0]) for row in self._db.execute("SELECT fact FROM log ORDER BY n")]
         except (msgspec.DecodeError, sqlite3.Error) as exc:
-            raise _unusable(self.path, f"can't be read: {exc}") from exc
+            raise _unusable_file_error(self.path, f"can't be read: {exc}") from exc
 
     def __call__(self, fact: Event) -> None:
         """Writes an event to disk before it returns, if a restart needs the event.
@@ -268,9 +271,10 @@ class Store:
         match event:
             case Described():  # the peer may yet refuse the new round, and continue the one that it has joined
                 self._erase(
-                    "WHERE kind = 'Described'", keeping=self._joined() if self._joined() != event.round_id else None
+                    "WHERE kind = 'Described'",
+                    keeping=self._last_joined_round() if self._last_joined_round() != event.round_id else None,
                 )
-            case JoinedAs() if self._joined() != event.round_id:
+            case JoinedAs() if self._last_joined_round() != event.round_id:
                 self._erase("", keeping=event.round_id)
             case OpenedWith() | RunOpened():
                 self._erase("")
@@ -279,7 +283,7 @@ class Store:
             case RunClosed():
                 self._erase("WHERE kind = 'RunOpened'")
             case EndedIn() | Abandoned():
-                if self._joined() != event.round_id:
+                if self._last_joined_round() != event.round_id:
                     return  # the peer never joined this round, so it has released nothing and can try again
                 rows = self._db.execute("SELECT fact FROM log WHERE kind = 'JoinedAs' ORDER BY n").fetchall()
                 # This overwrites whole pages; a page that stays in use can keep old copies of moved rows.
@@ -306,7 +310,7 @@ class Store:
             if isinstance(event, Described) and event.round_id == keeping:
                 self._log(event)
 
-    def _joined(self) -> bytes | None:
+    def _last_joined_round(self) -> bytes | None:
         """Returns the id of the last round that the peer joined, or None."""
         joined = _latest(self._db, JoinedAs)
         return None if joined is None else joined.round_id
@@ -343,7 +347,7 @@ class Store:
         self._db.close()
 
 
-def _unusable(path: Path, why: str, option: str = "--state") -> ConfigurationError:
+def _unusable_file_error(path: Path, why: str, option: str = "--state") -> ConfigurationError:
     return ConfigurationError(f"{str(path)!r} {why}", field=option)
 
 
@@ -405,19 +409,19 @@ def read_receipt(path: Path) -> KeptReceipt:
     try:
         with closing(sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro&immutable=1", uri=True)) as db:
             if db.execute("PRAGMA application_id").fetchone()[0] != APPLICATION_ID:
-                raise _unusable(path, "is not a state file", "--receipt")
+                raise _unusable_file_error(path, "is not a state file", "--receipt")
             [peer_id] = db.execute("SELECT peer_id FROM owner").fetchone()
             ended = _latest(db, EndedIn)
             if ended is None:
-                raise _unusable(path, "contains no receipt: the peer has not finished a round", "--receipt")
+                raise _unusable_file_error(path, "contains no receipt: the peer has not finished a round", "--receipt")
             if not ended.receipt:
                 why = f"the peer's last round ended as {ended.outcome.value!r}"
-                raise _unusable(path, f"contains no receipt: {why}", "--receipt")
+                raise _unusable_file_error(path, f"contains no receipt: {why}", "--receipt")
             joined = _latest(db, JoinedAs)
             void = {round_id.hex() for round_id in (() if joined is None else joined.void)}
             releases = [release for release in _releases(db) if release.round_id not in void]
     except (sqlite3.Error, ValueError, TypeError) as exc:  # a null character in the path; an unknown event or column
-        raise _unusable(path, f"is not a state file: {exc}", "--receipt") from exc
+        raise _unusable_file_error(path, f"is not a state file: {exc}", "--receipt") from exc
     last = [release for release in releases if release.round_id == ended.round_id.hex()]
     return KeptReceipt(
         peer_id=peer_id,

@@ -31,7 +31,8 @@ class Visit:
     """Passes on the events of the peer ``name`` to ``sink``, and notices when the peer has nothing left to do."""
 
     def __init__(self, name: Name, sink: Sink) -> None:
-        self._name, self._sink = name, sink
+        self._name = name
+        self._sink = sink
         self._away = asyncio.Event()
         self.has_outcome = False
 
@@ -52,7 +53,12 @@ class Visit:
 
     def conclude(self, setup: PeerSetup, host: Host, failure: Ended | None, *, in_time: bool) -> None:
         """Publishes how a peer has stopped that has no outcome of its round. ``failure`` has kept it from the round."""
-        cause = _with_failure(cause_of(failure) if failure else TIMED_OUT, host) if failure or not in_time else ""
+        cause = ""
+        if failure:
+            cause = _with_failure(cause_of(failure), host)
+        elif not in_time:
+            cause = _with_failure(TIMED_OUT, host)
+
         if setup.is_in_a_round:
             self.pause(host, cause=cause, over_by=setup.over_by if cause else None)
         elif not cause:  # it was stopped before it could join
@@ -61,22 +67,27 @@ class Visit:
             failure = failure or Ended(peer=self._name, outcome=Outcome.UNREACHABLE)
             has_no_news = failure.outcome is Outcome.UNREACHABLE or failure.reason is Reason.CLOCK_SKEW
             is_done = setup.once and setup.spent and not setup.has_changed_learner
-            last = setup.last_outcome() if is_done and has_no_news else None  # its learner can be gone by now
-            if last is not None:
+            earlier_outcome = None
+            if is_done and has_no_news:  # its learner can be gone by now
+                earlier_outcome = setup.last_outcome()
+            if earlier_outcome is not None:
                 self(Explained(peer=self._name, is_earlier=True))
             elif failure.outcome is Outcome.UNREACHABLE:
                 self(Explained(peer=self._name, cause=cause))
-            self(last or failure)
+            self(earlier_outcome or failure)
 
     def pause(self, host: Host, *, cause: str = "", over_by: float | None = None) -> None:
         """Publishes that the peer has to come back, and when. After a failure, that is as soon as possible."""
         if not self._away.is_set():
-            seconds, at = 0.0, 0.0
-            if isinstance(peer := host.machine, Peer):
-                manifest, at = peer.opened.manifest, host.now
-                unseen = 2 * waiting.QUIET_SECONDS  # there can have been news since its last poll
-                last = manifest.last_roster if peer.part is None else manifest.limit
-                seconds = 0.0 if cause else max(min(manifest.mail - unseen, last - at), 0.0)
+            seconds = 0.0
+            at = 0.0
+            peer = host.machine
+            if isinstance(peer, Peer):
+                manifest = peer.opened.manifest
+                at = host.now
+                unseen_seconds = 2 * waiting.QUIET_SECONDS  # there can have been news since its last poll
+                return_by = manifest.last_roster if peer.part is None else manifest.limit
+                seconds = 0.0 if cause else max(min(manifest.mail - unseen_seconds, return_by - at), 0.0)
             self(Away(peer=self._name, at=at, seconds=seconds, cause=cause, over_by=over_by))
         self(Ended(peer=self._name, outcome=Outcome.WAITING))
 

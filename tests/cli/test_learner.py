@@ -177,7 +177,7 @@ def test_learner_without_a_key_keeps_its_result_on_a_full_disk(monkeypatch, tmp_
     async def at_once(*_):
         pass
 
-    monkeypatch.setattr("p2p_labeldp.network.learner._end_of_round", at_once)
+    monkeypatch.setattr("p2p_labeldp.network.learner._wait_for_end_of_round", at_once)
     monkeypatch.setattr(run_directory.RunDirectory, "write", full)
     monkeypatch.setattr(deployed_learner, "_RETRY_SECONDS", 0.01)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
