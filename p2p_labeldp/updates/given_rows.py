@@ -40,24 +40,26 @@ def split(
         ConfigurationError: The shapes do not match, or the unprotected rows are ambiguous or too few.
     """
     is_frame = hasattr(given, "columns")
-    table, labels = _checked(given, y, is_frame, "X")
+    table, labels = _convert_features_and_labels(given, y, is_frame, "X")
     held_out, order = divided_rows.positions(np.arange(len(labels)), share=share, words=table_split.words_of(seed))
     source: Source = "held-out rows" if public is None else "public rows"
     if public is None:
-        known, known_labels = _taken(table, held_out), labels[held_out]
+        public_table = _select_rows(table, held_out)
+        public_labels = labels[held_out]
     else:
-        known, known_labels = _checked(*public, is_frame, "public")
+        public_table, public_labels = _convert_features_and_labels(*public, is_frame, "public")
     names = None if classes is None else tuple(map(text_of, classes))
     choices = Choices(classes=names, decimal=".", read=category_options(given) if is_frame else ())
     if is_frame:
         label = unique([*table.names, "y"])[0][-1]  # a feature can be called y
-        rows = _labelled(known, known_labels, label), _labelled(table.taken(order), labels[order], label)
-        found = table_split.of_rows(*rows, label=label, choices=choices, source=source)
+        public_rows = _add_label_column(public_table, public_labels, label)
+        private_rows = _add_label_column(table.taken(order), labels[order], label)
+        divided = table_split.of_rows(public_rows, private_rows, label=label, choices=choices, source=source)
     else:
-        found = _of_arrays(known, known_labels, table[order], labels[order], choices, source)
-    own = map(_without_type, known_labels.tolist()) if classes is None else classes
-    values = {normalised(text_of(one)): one for one in own}
-    return found, [values[normalised(name)] for name in found.public.reading.classes]
+        divided = _of_arrays(public_table, public_labels, table[order], labels[order], choices, source)
+    class_values = map(_without_type, public_labels.tolist()) if classes is None else classes
+    values_by_name = {normalised(text_of(value)): value for value in class_values}
+    return divided, [values_by_name[normalised(name)] for name in divided.public.reading.classes]
 
 
 def text_of(value: object) -> str:
@@ -72,25 +74,26 @@ def _without_type(value: Any) -> Any:
     return int(value) if is_whole else value
 
 
-def _checked(given: Any, y: Any, is_frame: bool, field: str) -> tuple[Any, Any]:
+def _convert_features_and_labels(features: Any, y: Any, is_frame: bool, field: str) -> tuple[Any, Any]:
     """Returns features as ``Rows`` or as numbers, and labels as objects, so that no label changes another's type."""
-    if is_frame and not hasattr(given, "columns"):
+    if is_frame and not hasattr(features, "columns"):
         raise ConfigurationError("a data frame is needed, because X is one", field=field)
-    table, labels = rows_of(given, text_of) if is_frame else numbers(given, field), np.asarray(y, dtype=object).ravel()
-    if (is_frame and not len(given.columns)) or len(table) != len(labels):
+    table = rows_of(features, text_of) if is_frame else numbers(features, field)
+    labels = np.asarray(y, dtype=object).ravel()
+    if (is_frame and not len(features.columns)) or len(table) != len(labels):
         raise ConfigurationError(
-            f"{len(given)} rows and {len(labels)} labels given; each row needs a label", field=field
+            f"{len(features)} rows and {len(labels)} labels given; each row needs a label", field=field
         )
     return table, labels
 
 
-def _taken(table: Any, rows: Any) -> Any:
-    return (
-        replace(divided_rows.alone(table, rows), lines=(rows + 1).tolist()) if isinstance(table, Rows) else table[rows]
-    )
+def _select_rows(table: Any, rows: Any) -> Any:
+    if isinstance(table, Rows):
+        return replace(divided_rows.alone(table, rows), lines=(rows + 1).tolist())
+    return table[rows]
 
 
-def _labelled(rows: Rows, labels: Any, name: str) -> Rows:
+def _add_label_column(rows: Rows, labels: Any, name: str) -> Rows:
     return replace(rows, names=[*rows.names, name], columns=[*rows.columns, Cells.of(map(text_of, labels))])
 
 

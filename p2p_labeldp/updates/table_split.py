@@ -95,7 +95,8 @@ def words_of(seed: int | None) -> Words:
 
 def share_of(config: Config, *, has_public: bool) -> float:
     """Returns the share of rows to hold out. With a public table it is 0, and every row is protected."""
-    share, field = config.data.test_share, "data.test_share"
+    share = config.data.test_share
+    field = "data.test_share"
     if has_public and share not in (0, type(config.data)(name="any").test_share):
         raise ConfigurationError(
             f"{share:g} given, but a public table replaces held-out rows; leave it out", field=field
@@ -115,31 +116,35 @@ def of_config(config: Config, *, seed: int | None) -> TableSplit:
     Raises:
         ConfigurationError: A file is no table, or the unprotected rows are ambiguous or too few.
     """
-    data, public = config.data, config.updates.public_table
+    data = config.data
+    public_file = config.updates.public_table
     assert data.csv is not None
     assert data.label is not None
     choices = Choices(**{option.name: getattr(data, option.name) for option in fields(Choices)})
-    share = share_of(config, has_public=public is not None)
-    if public is not None:
-        pair = table_pairs.read(data.csv, public, label=data.label, choices=choices, words=words_of(seed))
+    share = share_of(config, has_public=public_file is not None)
+    if public_file is not None:
+        pair = table_pairs.read(data.csv, public_file, label=data.label, choices=choices, words=words_of(seed))
         return of_pair(pair, label=data.label)[0]
     rows = divided_rows.read(data.csv, label=data.label, choices=choices, share=share, words=words_of(seed))
     assert rows.held_out is not None
     with naming("held-out rows", len(rows.held_out)):
         table = protected_rows.examined(rows.held_out, label=data.label, choices=choices)
     unused_readings.warn(choices.read, rows.held_out, table.columns, table.findings)
-    return _encoded(table, rows.protected, choices=choices, source="held-out rows", form=None)
+    return _encode_rows(table, rows.protected, choices=choices, source="held-out rows", form=None)
 
 
 def of_pair(pair: table_pairs.Pair, *, label: str) -> tuple[TableSplit, UserTable]:
     """Takes the encoding from the public table of a pair. Also returns that table, as it was examined."""
-    own, public = pair.protected, pair.public
+    protected = pair.protected
+    public = pair.public
     with table_pairs.named(public.name, field=PUBLIC_TABLE):
         table = protected_rows.examined(public.rows, label=label, choices=public.choices, recoded=pair.recoded)
     unused_readings.warn(public.choices.read, public.rows, table.columns, table.findings)
     assert table.reading is not None
-    found = _encoded(table, own.rows, choices=own.choices, source="public rows", form=pair.number_form(table.reading))
-    return replace(found, remarks=(*pair.notes, *found.remarks)), table
+    split = _encode_rows(
+        table, protected.rows, choices=protected.choices, source="public rows", form=pair.number_form(table.reading)
+    )
+    return replace(split, remarks=(*pair.notes, *split.remarks)), table
 
 
 def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, source: Source) -> TableSplit:
@@ -147,18 +152,18 @@ def of_rows(public: Rows, protected: Rows, *, label: str, choices: Choices, sour
     with naming(source, len(public)):
         table = protected_rows.examined(public, label=label, choices=choices)
     form = NumberForm(sign=choices.decimal or ".", doubtful=",") if source == "public rows" else None
-    return _encoded(table, protected, choices=choices, source=source, form=form)
+    return _encode_rows(table, protected, choices=choices, source=source, form=form)
 
 
-def _encoded(
+def _encode_rows(
     table: UserTable, protected: Rows, *, choices: Choices, source: Source, form: NumberForm | None
 ) -> TableSplit:
-    found = PublicRows.of_examined(table, source)
-    protected = protected_rows.taking_part(protected, label=found.reading.label, choices=choices)
+    public = PublicRows.of_examined(table, source)
+    protected = protected_rows.taking_part(protected, label=public.reading.label, choices=choices)
     return TableSplit(
-        public=found,
-        features=protected_rows.features_of(protected, found.reading, form),
-        labels=protected_rows.labels_of(protected, found.reading, choices=choices, otherwise=found.commonest),
+        public=public,
+        features=protected_rows.features_of(protected, public.reading, form),
+        labels=protected_rows.labels_of(protected, public.reading, choices=choices, otherwise=public.commonest),
         remarks=tuple(f"in the {source}: " + finding.wording for finding in table.findings),
         left_out=tuple(left_out_warnings(table.findings)),
     )
@@ -171,7 +176,7 @@ def naming(source: Source, count: int) -> Iterator[None]:
     try:
         yield
     except UnsettledTable as exc:
-        raise UnsettledTable(replace(one, text=f"{where}: " + one.wording) for one in exc.findings) from exc
+        raise UnsettledTable(replace(finding, text=f"{where}: " + finding.wording) for finding in exc.findings) from exc
     except ConfigurationError as exc:
         if exc.field not in ("data.csv", "data.label") or exc.code == "no column":
             raise
