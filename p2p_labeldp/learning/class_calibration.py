@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -220,7 +221,7 @@ def _most_likely(folds: list[_Fold], expected: Floats) -> Floats:
         return loss, gradient
 
     bounds = [_LOG_SLOPES] + [(None, None)] * (len(expected) - 1)
-    options = {"maxiter": _MOST_STEPS, "ftol": _TOLERANCE}
+    options: Any = {"maxiter": _MOST_STEPS, "ftol": _TOLERANCE}
     best = minimize(loss_and_gradient, expected, jac=True, method="L-BFGS-B", bounds=bounds, options=options)
     if best.nit >= _MOST_STEPS:
         convergence.report()
