@@ -143,11 +143,14 @@ def compose(
     (secret if plan.updates else public)[composing.learner_path(plan)] = settings
     write(out, public=public, secret=secret)
     scored = _note_files(out, chosen, held_out)
-    typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored)}")
+    _note(
+        f"{Path(out, 'secrets')} has the keys and true labels of all peers, so this suits a trial or a single owner;"
+        " deploying the same examples again releases their labels again"
+    )
+    _note_guarantee(plan, chosen)
     if image == IMAGE:
         _note(next_commands.for_building_images())
-    _note(f"{Path(out, 'secrets')} has the keys and true labels of all peers")
-    _note_guarantee(plan, chosen)
+    typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored)}")
     _note(next_commands.for_ending(out, kubernetes=False))
     _note_losses(plan, chosen)
     _warn_about_machine(plan, this_one=memory is None)

@@ -81,6 +81,7 @@ def _notes(rows: Sequence[Row]) -> Iterator[str]:
         yield "epsilon is that of one label against the learner"
         if rows[0].classes == 2:
             yield "'paper' is the paper's rate, (flip x size)^(-1/2); without its constants it can be below 'exact'"
+            yield "'paper' is inf where that rate is 1 or more, because the paper states nothing there"
         yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
     if any(row.pool for row in rows):
         yield f"pool: the members that stay; {measurements.POOL}"

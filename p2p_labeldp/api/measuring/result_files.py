@@ -39,6 +39,10 @@ def figure(rows: Sequence[Row]) -> Any:
     if first.classes > 2:
         title = rf"$\varepsilon$ at $\delta = 1/s^2$: upper bounds, and {percent(first.confidence)} lower bounds"
         stated = "resampling, upper bound"
+    flips = {row.flip_probability for row in rows}
+    if len(rows) > 1 and len(flips) == 1 and first.flip_probability is not None:
+        title += "\n" if computed else "; "  # the longest title leaves no room
+        title += f"flip probability $f = {first.flip_probability:g}$"
     if any(row.pool for row in rows):
         title += "\nin the pool: " + ", ".join(str(row.pool or row.cluster_size) for row in ordered) + " members"
     return plots.bands_against_size(bands, title=title, stated=stated)
