@@ -48,8 +48,9 @@ def start(
     keys = keys_in(key, role="learner", ids=[invited.learner])
     host, port, tls = listener(invited.study.learner, listen, serving.tls_certificate, serving.tls_key)
     with closing(open_store(key)) as store:
-        place = bind_of(serving.bind) or host, port, tls
-        return lines.end(run(invited, keys=keys, store=store, at=place, out=out, lines=lines))
+        bind_host = bind_of(serving.bind) or host
+        ending = run(invited, keys=keys, store=store, at=(bind_host, port, tls), out=out, lines=lines)
+        return lines.end(ending)
 
 
 def run(
@@ -59,7 +60,9 @@ def run(
     progress = progress_of(invited, store)
     evidence = evidence_checks.read(Path(out)) if progress.now.decision else None
     last_round = progress.now.opening
-    if evidence is not None and last_round is not None and evidence.manifest == last_round.manifest:
+    has_already_ended = evidence is not None and last_round is not None and evidence.manifest == last_round.manifest
+    if has_already_ended:  # `out` has the result of its last round
+        assert evidence is not None
         if stored_round(store) == hashlib.sha256(evidence.manifest).hexdigest():
             store.forget()  # the learner was stopped before it erased the round
         return _after_the_end(EndedStudy(invited, keys, progress, evidence), at, out=out, lines=lines)
@@ -67,8 +70,9 @@ def run(
     for sentence in guarantee.sentences(invited) if invited.adversary is None else ():
         lines.say(sentence)
 
-    async def serve() -> AnyRound | None:
-        await learner.server.start(at[0], at[1], tls=at[2])
+    async def serve(stopping: Stopping) -> AnyRound | None:
+        host, port, tls = at
+        await learner.server.start(host, port, tls=tls)
         try:
             return await first_of(learner.run(), stopping.event().wait())
         finally:
@@ -93,7 +97,8 @@ def run(
 
     with Stopping() as stopping, run_directory.claimed(out, resumed_round=stored_round(store)) as directory:
         try:
-            if (last := event_loop.run(serve())) is not None:
+            last = event_loop.run(serve(stopping))
+            if last is not None:
                 return save(last, directory)
         except OSError as exc:
             safe = f"Accepted reports are safe in {str(store.path)!r}"
@@ -108,8 +113,9 @@ def run(
 def _after_the_end(ended: EndedStudy, at: tuple[str, int, ssl.SSLContext | None], *, out: str, lines: Lines) -> Ending:
     """Answers the sites that have missed the end of the study, if there are any."""
 
-    async def serve() -> None:
-        await ended.server.start(at[0], at[1], tls=at[2])
+    async def serve(stopping: Stopping) -> None:
+        host, port, tls = at
+        await ended.server.start(host, port, tls=tls)
         try:
             await first_of(ended.run(), stopping.event().wait())
         finally:
@@ -118,5 +124,5 @@ def _after_the_end(ended: EndedStudy, at: tuple[str, int, ssl.SSLContext | None]
     if ended.missing:
         lines.say(f"the study has ended; the learner waits to tell {ended.missing}, or until you stop it")
         with Stopping() as stopping:
-            event_loop.run(serve())
+            event_loop.run(serve(stopping))
     return Ending(Exit.REPORTED, f"this study has ended; its result is in {out}")

@@ -6,11 +6,14 @@ thing, and groups peers whose public features are similar. Larger clusters hide 
 more accurate reports.
 
 ``clustered`` standardises the features, runs k-means, and merges each cluster that is too small into its nearest
-neighbour. The result is a ``Clustering``, which consists of plain numbers. The learner signs these numbers in the
+neighbour. That gives a ``Clustering``, which consists of plain numbers. The learner signs these numbers in the
 manifest, and each peer computes its own cluster from them. For example, with the age as the only feature:
 
     fitted = fit([[20], [22], [24], [70], [72], [74]], count=2, minimum_size=3, seed=0)
     fitted.assign([[21], [30], [69]])  # the first two get one cluster, and the third gets the other
+
+``fit`` returns only the ``Clustering``, which is the rule for any row. The function ``clustered`` returns the pair
+``Clustered``: that rule as ``clustering``, and the cluster ids of the rows that it was fitted to as ``clusters``.
 
 A peer computes its cluster for one row, while a simulation computes it for all rows at once. Both must get the same
 answer, even for a row that lies almost exactly between two centroids. Matrix products cannot ensure that, because their
@@ -161,6 +164,8 @@ class Clustering:
                     size += counts[neighbour]
             if size < minimum_size:
                 continue
+            # The centres have the weighted mean 0, so the sums of the two groups are s and -s. The sum of squares
+            # between the groups is then |s|^2 / size + |s|^2 / (total_size - size), which is total_size * separation.
             weighted_sum = counts[inside] @ centres[inside]
             separation = (weighted_sum**2).sum() / (size * (total_size - size))
             if separation > best_separation:
@@ -358,7 +363,11 @@ def _nearest_centroids(rows: Floats, centroids: Floats) -> Ids:
 def _estimate_nearest_centroids(
     rows: Floats, centroids: Floats, dtype: type[np.float32] | type[np.float64]
 ) -> tuple[Ids, npt.NDArray[np.bool_]]:
-    """Returns each row's nearest centroid by estimated distances, and whether it is certain despite rounding errors."""
+    """Returns each row's nearest centroid by estimated distances, and whether it is certain despite rounding errors.
+
+    The squared distance of a row x from a centroid c is |x|^2 - 2 x.c + |c|^2. The estimates omit |x|^2, which is the
+    same for all centroids. So they can be negative, and only their differences within a row have a meaning.
+    """
     nearest = np.empty(len(rows), dtype=np.int64)
     is_certain = np.empty(len(rows), dtype=np.bool_)
     block_size = max(1, _DISTANCES_PER_BLOCK // len(centroids))
@@ -367,8 +376,8 @@ def _estimate_nearest_centroids(
         squared_lengths = (centroids * centroids).sum(axis=1)
         longest_centroid = math.sqrt(float(squared_lengths.max()))
         offsets = squared_lengths.astype(dtype)
-        # An estimate and the exact distance differ by at most (d + 7) eps/2 (|x| + |c|)^2. Two estimates are compared,
-        # and a safety margin is added. The last term is for values whose squares underflow.
+        # An estimate plus |x|^2 differs from the exact distance by at most (d + 7) eps/2 (|x| + |c|)^2. Two estimates
+        # are compared, and a safety margin is added. The last term is for values whose squares underflow.
         relative_error = 4 * (centroids.shape[1] + 8) * float(np.finfo(dtype).eps)
         for start in range(0, len(rows), block_size):
             block = rows[start : start + block_size]

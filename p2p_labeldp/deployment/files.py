@@ -30,11 +30,7 @@ def secrets_owner() -> tuple[int, int]:
 
 
 def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> None:
-    """Writes texts into the new or empty directory ``out``, by relative path. ``secret`` is for the owner only.
-
-    A secret in a subdirectory is protected by that directory, and the file itself is readable. Docker mounts it with
-    its owner and mode, and under rootless Docker the container's user is never that owner.
-    """
+    """Writes texts into the new or empty directory ``out``, by relative path. ``secret`` is for the owner only."""
     directory = Path(out)
     with refusing_path(out, "written", field="--out"):
         directory.mkdir(parents=True, exist_ok=True)
@@ -46,6 +42,8 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
             with os.fdopen(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as opened:
                 opened.write(text.encode())
             if file.parent != directory:
+                # The subdirectory (0o700) protects this secret, and the file itself must be readable. Docker mounts it
+                # with its owner and mode, and under rootless Docker the container's user is never that owner.
                 file.chmod(0o644)
         for name, text in public.items():
             (directory / name).write_bytes(text.encode())
@@ -77,16 +75,21 @@ def held_out_csv(config: Config) -> str:
     assert table is not None
     assert source.label is not None
     assert source.labelled is not None
-    # The same split as that of the round, of a table whose only feature is the number of each row.
-    numbered = replace(table, features=np.flatnonzero(source.labelled)[:, None].astype(np.float64))
+
+    # A split does not say which rows it holds out. So the split of the round is repeated on a table whose only feature
+    # is the number of each row in the file. Features are floats, which hold these numbers exactly.
+    row_numbers = np.flatnonzero(source.labelled)
+    table_of_row_numbers = replace(table, features=row_numbers[:, None].astype(np.float64))
     order = row_order.sorted_rows(table)
-    share = config.data.test_share
-    split = numbered.split(seed=preparation.PUBLIC_SEED, test_share=share, rows=order)
+    split = table_of_row_numbers.split(seed=preparation.PUBLIC_SEED, test_share=config.data.test_share, rows=order)
+    held_out_rows = split.test_features[:, 0].astype(int).tolist()
+
     file = io.StringIO(newline="")
     writer = csv.writer(file, delimiter=rows.separator.strip(" ") or ",", lineterminator="\n")
     writer.writerow(as_texts(rows.names))
-    for row, label in sorted(zip(split.test_features[:, 0].astype(int), split.test_labels, strict=True)):
-        cells = {name: column[int(row)] for name, column in zip(rows.names, rows.columns, strict=True)}
-        writer.writerow(as_texts({**cells, source.label: table.label_space.classes[label]}.values()))
+    for row, label in sorted(zip(held_out_rows, split.test_labels, strict=True)):
+        cells = {name: column[row] for name, column in zip(rows.names, rows.columns, strict=True)}
+        cells[source.label] = table.label_space.classes[label]
+        writer.writerow(as_texts(cells.values()))
     text = file.getvalue()
     return text if text.isascii() else f"\ufeff{text}"  # without the mark, Excel reads a legacy encoding

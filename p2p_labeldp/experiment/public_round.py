@@ -90,7 +90,10 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
 
 
 def of(prepared: PreparedRun) -> PublicRound:
-    """Returns the public side of a round on labelled data, for a learner that must not have these data."""
+    """Returns the public side of a round on labelled data, for a learner that must not have these data.
+
+    ``of_table`` and ``of_features`` make a ``PublicRound`` from data without labels.
+    """
     # The default period depends on the number of cores, and a learner can resume its round on another computer.
     network = msgspec.structs.replace(prepared.config.network, gossip_period=prepared.pace.gossip_period)
     return PublicRound(
@@ -108,7 +111,10 @@ def reading_of(prepared: PreparedRun) -> TableReading:
 
 
 def numbers(names: Sequence[str] | int, label_space: LabelSpace) -> TableReading:
-    """Returns the reading of columns that are features as they are. A number of columns gives them the names x0, ..."""
+    """Returns the reading of a table in which every column holds numbers, and is a feature as it is.
+
+    ``names`` has the names of the columns, or only their number. They are then named x0, x1 and so on.
+    """
     names = [f"x{i}" for i in range(names)] if isinstance(names, int) else names
     return TableReading(label="label", classes=label_space.classes, columns=tuple(NumberColumn(name=n) for n in names))
 
@@ -146,9 +152,10 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label
         clusters = msgspec.structs.replace(config.clusters, count=count)
         return of_features(msgspec.structs.replace(config, clusters=clusters), rows, reading, suggest=False).sizes
 
-    has_margin = (config.exchange.quorum or len(rows)) != len(rows)
+    expected_peers = config.exchange.quorum or len(rows)
+    rows_are_sample = expected_peers != len(rows)  # `of_features` has then left a margin on the minimum size
     minimum_size = preparation.minimum_size(config)
-    if not has_margin:
+    if not rows_are_sample:
         note = low_turnout.note(public_round.sizes, minimum_size, sizes_with, merges=bool(config.exchange.mail))
         if note:
             say(f"note: {note}")
@@ -225,8 +232,12 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
             " which needs more noise",
             field="clusters.minimum_size",
         )
-    if peers != len(rows):
-        minimum_size = min(math.ceil(_MARGIN * minimum_size * len(rows) / peers), len(rows))
+
+    # The clusters are fitted to the rows, so their minimum size is converted from peers to rows.
+    minimum_rows = minimum_size
+    rows_are_sample = peers != len(rows)
+    if rows_are_sample:
+        minimum_rows = min(math.ceil(_MARGIN * minimum_size * len(rows) / peers), len(rows))
     if suggest:
         usual = suggested_clusters.count_for(
             peers,
@@ -236,12 +247,12 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
             target_epsilon=mechanism.target_epsilon or 1.0,
             most=manifest_size.most_clusters(rows.shape[1], reading.classes),
         )
-        clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // minimum_size))
+        clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // minimum_rows))
         config = msgspec.structs.replace(config, clusters=clusters)
     manifest_size.check_count(min(config.clusters.count, len(rows)), rows.shape[1], reading.classes)
     rows = rows[np.lexsort(rows.T)]  # tables are often sorted by their label, and the centres would depend on that
     clustered = clustering.clustered(
-        rows, count=config.clusters.count, minimum_size=minimum_size, seed=preparation.PUBLIC_SEED
+        rows, count=config.clusters.count, minimum_size=minimum_rows, seed=preparation.PUBLIC_SEED
     )
     sizes = np.ceil(np.bincount(clustered.clusters) * peers / len(rows)).astype(np.int64)
     return PublicRound(

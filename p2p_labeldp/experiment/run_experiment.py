@@ -20,8 +20,9 @@ from p2p_labeldp.engines.failed_rounds import missed_deadlines
 from p2p_labeldp.errors import warn_caller
 from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
 from p2p_labeldp.experiment import config_checks, preparation, run_round, single_cluster, training
-from p2p_labeldp.experiment.guarantees import guarantees_of
-from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
+from p2p_labeldp.experiment.guarantees import Guarantees, guarantees_of
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release, RoundResult
 from p2p_labeldp.learning import convergence
 from p2p_labeldp.mechanisms.kinds import OWN, Kind
 from p2p_labeldp.plain_values import plain_arguments
@@ -29,7 +30,7 @@ from p2p_labeldp.remedies import for_python
 from p2p_labeldp.results import gossip_spread, saved_model, statement
 from p2p_labeldp.results.adversaries import mechanism_code
 from p2p_labeldp.results.central_mechanisms import AnyMechanism
-from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
+from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports, Result
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import StatementInputs
 from p2p_labeldp.results.statement.event_summary import tells_who_asked_whom
@@ -132,8 +133,7 @@ def run(
         progress.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
         played = run_round.play(prepared, progress)
     config = prepared.config
-    kind = prepared.kind
-    is_own_mechanism = kind.key == OWN
+    is_own_mechanism = prepared.kind.key == OWN
 
     # Train the model and test it.
     progress.learning()
@@ -141,11 +141,11 @@ def run(
     with convergence.watched() as model_fits:
         model = training.fit(prepared, played.noisy)
     with convergence.watched() as baseline_fits:
-        accuracy = training.accuracy_of(prepared, model)
+        test_accuracy = training.accuracy_of(prepared, model)
     # A user's mechanism can fit models to the true labels, and their outcome must stay out of the result.
     converged = model_fits.converged and (round_fits.converged or is_own_mechanism)
     learner = training.described(model, config.learner.model, played.noisy, prepared.mechanism, converged=converged)
-    if learner is not None and accuracy.non_private is not None:  # only a seeded run has used the true labels
+    if learner is not None and test_accuracy.non_private is not None:  # only a seeded run has used the true labels
         learner = msgspec.structs.replace(learner, baseline_converged=baseline_fits.converged)
 
     # Calculate the guarantees.
@@ -154,28 +154,73 @@ def run(
     ended = time.monotonic()
 
     # Put the result together.
-    flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
+    seconds = {
+        "prepare": prepared.seconds,
+        **played.seconds,
+        "learn": accounting_began - training_began,
+        "account": ended - accounting_began,
+        "total": ended - began,
+    }
+    result = _build_result(
+        prepared,
+        played,
+        engine=engine,
+        seed=seed,
+        model=model,
+        learner=learner,
+        test_accuracy=test_accuracy,
+        guarantees=guarantees,
+        seconds=seconds,
+    )
+    training.report_convergence(learner)
+
+    shareable_events = played.facts if seed is not None else run_round.LazyEvents(partial(_shareable, played.facts))
+    compute_baselines = partial(training.baseline_accuracies, prepared) if test_accuracy.held_out else None
+    return Run(
+        result=result,
+        facts=shareable_events,
+        noisy=played.noisy,
+        config=config,
+        basis=run_round.basis_of(prepared, played),
+        model=model,
+        yardsticks=compute_baselines,
+        reading=prepared.reading,
+        mechanism=prepared.mechanism,
+        missed=_count_missed(prepared, played, engine),
+    )
+
+
+def _build_result(
+    prepared: PreparedRun,
+    played: RoundResult,
+    *,
+    engine: str,
+    seed: int | None,
+    model: Any,
+    learner: LearnerResult | None,
+    test_accuracy: Accuracy,
+    guarantees: Guarantees,
+    seconds: dict[str, float],
+) -> Result:
+    """Returns the summary of a round that has been played, and whose model has been trained and tested."""
+    config = prepared.config
+    events = played.facts
+    flip_probabilities = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
     engine_traits = engine_table.named(engine)
     has_peers = engine_traits.has_peers
-    pool_events = played.facts if has_peers else ()  # those of the population engine are many, and name no pool
+    pool_events = events if has_peers else ()  # those of the population engine are many, and name no pool
     classes = prepared.split.label_space.classes
     shares = single_cluster.shares(played.rosters, played.noisy, pool_events, classes) if config.resamples else []
     notes = list(prepared.notes)
-    if is_own_mechanism:
-        notes.append(kind.explanation)
-    result = Result(
+    if prepared.kind.key == OWN:
+        notes.append(prepared.kind.explanation)
+    return Result(
         peers=len(prepared.study),
         outcomes=played.outcomes,
         **guarantees,
         mechanism=mechanism_code(config.mechanism.kind, config.exchange.kind),
-        accuracy=accuracy,
-        seconds={
-            "prepare": prepared.seconds,
-            **played.seconds,
-            "learn": accounting_began - training_began,
-            "account": ended - accounting_began,
-            "total": ended - began,
-        },
+        accuracy=test_accuracy,
+        seconds=seconds,
         messages=played.messages,
         bytes=played.bytes,
         config_hash=config_hash(config),
@@ -187,28 +232,21 @@ def run(
         plain_notes=(prepared.plain_notes or {}) if notes else None,
         clock=config.network.clock if engine_traits.has_processes else None,
         conditions=played.conditions,
-        gossip=gossip_spread.of_events(played.facts, fan_out=prepared.study.terms.fan_out) if has_peers else None,
-        verdict=training.held_out_verdict(prepared, model, played.noisy, flips),
+        gossip=gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out) if has_peers else None,
+        verdict=training.held_out_verdict(prepared, model, played.noisy, flip_probabilities),
         learner=learner,
         shares=shares,
     )
-    training.report_convergence(learner)
 
+
+def _count_missed(prepared: PreparedRun, played: RoundResult, engine: str) -> int:
+    """Returns ``Run.missed``: the number of peers that missed a deadline or crashed, if the round has failed."""
+    can_fail = engine_table.named(engine).has_peers and not prepared.config.conditions.affect_round
+    if not can_fail:
+        return 0
     minimum_size = max(2, prepared.study.terms.minimum_size)
     peers_in_small_clusters = int(prepared.sizes[prepared.sizes < minimum_size].sum())
-    can_fail = has_peers and not config.conditions.affect_round
-    return Run(
-        result=result,
-        facts=played.facts if seed is not None else run_round.LazyEvents(partial(_shareable, played.facts)),
-        noisy=played.noisy,
-        config=config,
-        basis=run_round.basis_of(prepared, played),
-        model=model,
-        yardsticks=partial(training.baseline_accuracies, prepared) if accuracy.held_out else None,
-        reading=prepared.reading,
-        mechanism=prepared.mechanism,
-        missed=missed_deadlines(played.facts, too_small=peers_in_small_clusters) if can_fail else 0,
-    )
+    return missed_deadlines(played.facts, too_small=peers_in_small_clusters)
 
 
 def accuracy(

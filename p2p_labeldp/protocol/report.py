@@ -17,6 +17,9 @@ the round's classes, and that the features cannot break the training.
 
 A *receipt* is the learner's signature on the round, the roster, the reporting peer and the hash of the report. With it,
 a peer can prove that the learner accepted its report.
+
+A *box* is a sealed label. A field or argument ``roster`` holds the digest of the roster, as in the messages; only
+``make`` takes the roster itself.
 """
 
 from __future__ import annotations
@@ -53,9 +56,9 @@ class ReceiptContent(msgspec.Struct, frozen=True, array_like=True, forbid_unknow
     """Signed content of a receipt: the learner has accepted the report with this digest."""
 
     round_id: Hash
-    roster: Hash
+    roster: Hash  # its digest
     reporter: Hash
-    report: Hash
+    report: Hash  # its digest
 
 
 _content_decoder = msgspec.msgpack.Decoder(ReportContent)
@@ -84,13 +87,14 @@ class AcceptedReport:
 def answer_info(round_id: bytes, roster: bytes, asker: bytes) -> bytes:
     """Returns the HPKE context (``info``) for encrypting a flipped label: purpose, round, roster and requesting peer.
 
-    The context omits the answering peer, to hide from the learner whose label it opens.
+    ``roster`` is the roster's digest. The context omits the answering peer, to hide from the learner whose label it
+    opens.
     """
     return box_info("answer", round_id, roster, asker)
 
 
 def report_info(round_id: bytes, roster: bytes, reporter: bytes) -> bytes:
-    """Returns the HPKE context (``info``) that binds an encrypted report to its round, roster and sender."""
+    """Returns the HPKE context (``info``) that binds an encrypted report to its round, roster digest and sender."""
     return box_info("report", round_id, roster, reporter)
 
 
@@ -175,6 +179,9 @@ def open_receipt(receipt: bytes, *, keys: KeyRing) -> tuple[bytes, ReceiptConten
 
 
 def receipted(receipt: bytes, *, keys: KeyRing) -> bytes:
-    """Returns the digest of the report that a receipt confirms. Accepts any signer, and raises as ``open_receipt``."""
+    """Returns the digest of the report that a receipt confirms.
+
+    Unlike ``check_receipt``, it accepts any signer. It raises the errors of ``open_receipt``.
+    """
     _, content = open_receipt(receipt, keys=keys)
     return content.report

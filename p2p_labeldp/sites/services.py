@@ -34,6 +34,9 @@ class ServiceClient(HttpClient):
     If the service refuses this computer's time, requests are signed with the service's time from then on. So a site
     with a wrong clock can still reach the learner, which then reports the wrong clock.
 
+    The attribute ``ahead`` holds the seconds by which this computer's clock is ahead of the service's. It is negative
+    if the clock is behind, and 0 until the service has refused its time.
+
     Raises:
         ConfigurationError: The environment names a proxy that cannot be used.
     """
@@ -47,24 +50,28 @@ class ServiceClient(HttpClient):
             tls=trusting_the_system() if service.secure else None,
             proxy=None if proxy is None else str(proxy),
         )
-        self.ahead = 0.0  # seconds by which this computer's clock is known to be ahead of the service's
+        self.ahead = 0.0  # seconds; the service's time is `time.time() - self.ahead`
         self.route = service.address + ("" if proxy is None else f" through the proxy {proxy.host}:{proxy.port}")
         self._to = Address(peer_id, *service.place())
         self._keys = keys
 
     async def ask(self, message: Record, kind: type[R], *, timeout: float = ANSWER_SECONDS) -> R:
         """Sends a request and returns its reply, or raises one of ``FAILURES``."""
-        key = self._keys.signing_key
         body = messages.encode(message)
         try:
-            try:
-                reply = await self.post(key, self._to, body, timeout=timeout)
-            except ClockSkew as skew:
-                self.ahead = time.time() - skew.theirs - 0.5  # its time is rounded down to seconds
-                reply = await self.post(key, self._to, body, timeout=timeout)
+            reply = await self._post_and_correct_clock(body, timeout)
         except FAILURES as exc:
-            raise PeerUnreachable(f"{self.route}: {_why(exc)}") from exc
+            raise PeerUnreachable(f"{self.route}: {_explain_failure(exc)}") from exc
         return messages.expect(reply, kind)
+
+    async def _post_and_correct_clock(self, body: bytes, timeout: float) -> bytes:
+        """Posts a request. If the service refuses this computer's time, posts it once more with the service's time."""
+        key = self._keys.signing_key
+        try:
+            return await self.post(key, self._to, body, timeout=timeout)
+        except ClockSkew as skew:
+            self.ahead = time.time() - skew.theirs - 0.5  # its time is rounded down to seconds
+            return await self.post(key, self._to, body, timeout=timeout)
 
 
 def proxy_for(service: Service) -> URL | None:
@@ -73,12 +80,13 @@ def proxy_for(service: Service) -> URL | None:
     return proxies.proxy_for(host, port=port, secure=service.secure)
 
 
-def _why(error: Exception) -> str:
+def _explain_failure(error: Exception) -> str:
+    """Says why a call has failed. Unless the error itself tells, the exception that caused it does."""
+    if isinstance(error, DeadlineExceeded):
+        return "no answer (firewall? set HTTPS_PROXY if this network needs a proxy)"
+    if isinstance(error, Refused) and error.word == "authentication_failed":
+        return "the request was changed on its way; a proxy must keep the field Host"
     match error.__cause__:
-        case _ if isinstance(error, DeadlineExceeded):
-            return "no answer (firewall? set HTTPS_PROXY if this network needs a proxy)"
-        case _ if isinstance(error, Refused) and error.word == "authentication_failed":
-            return "the request was changed on its way; a proxy must keep the field Host"
         case aiohttp.ClientConnectorCertificateError() as cause:
             about = getattr(cause.certificate_error, "verify_message", "invalid")
             return f"certificate: {about} (SSL_CERT_FILE names other authorities)"

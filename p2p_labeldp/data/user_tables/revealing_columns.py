@@ -17,7 +17,7 @@ if no other row is among them and the class is rare, or if the column is named l
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import numpy as np
 import numpy.typing as npt
@@ -34,6 +34,7 @@ _CUTS = np.arange(1, 50) / 50  # quantiles at which a number is cut into low and
 _CHANCE = 1e-6  # a group counts only if random labels would give one like it less often than this
 _CERTAIN = 0.03  # rows of other classes in a group, as a share of the number that random labels would put there
 _MOSTLY = 0.3  # the same for the shortest follow-up times, among which are also the people who were lost early
+_PREVAILS = 0.7  # least share of the rows of a value that a class needs to prevail in it
 _COMMON = 2 / 3  # share of the rows above which a class is common
 _RARE = 0.2  # share of the rows up to which a class is rare
 _COPY = 0.2  # errors of a column that is almost a copy, as a share of those of guessing the most frequent class
@@ -96,19 +97,33 @@ def revealing_categories(features: _Floats, names: tuple[str, ...], labels: _Lab
     for column, places in columns.items():
         values = [place for place in places if names[place] != column]
         if len(values) > 1:
-            groups = np.zeros(len(labels), dtype=np.int64)
-            for place in values:
-                groups = np.unique(2 * groups + (features[:, place] != features[0, place]), return_inverse=True)[1]
+            differs_from_first_row = (features[:, place] != features[0, place] for place in values)
+            groups = _group_by_flags(differs_from_first_row, len(labels))
             counts = _class_counts_by_group(groups, labels)
             if everything := _by_all_values(counts, totals, _ROWS_A_CATEGORY):
                 yield column, everything, True
             elif some := _by_pure_values(counts, totals):
                 yield column, some, False
-        elif not values and (numbers := features[:, places[0]]).round().tobytes() == numbers.tobytes():
-            counts = _class_counts_by_group(np.unique(numbers, return_inverse=True)[1], labels)
+        elif not values and _has_only_whole_numbers(features[:, places[0]]):
+            _, groups = np.unique(features[:, places[0]], return_inverse=True)
+            counts = _class_counts_by_group(groups, labels)
             is_exact = len(counts) > 2 and counts.max(axis=1).sum() >= (1 - _EXACT) * len(labels)
             if is_exact and (everything := _by_all_values(counts, totals, _ROWS_A_CODE)):
                 yield column, everything, True
+
+
+def _has_only_whole_numbers(column: _Floats) -> bool:
+    """Whether rounding changes no value, so that the column can hold codes. As bytes, even NaN equals itself."""
+    return column.round().tobytes() == column.tobytes()
+
+
+def _group_by_flags(flags: Iterable[npt.NDArray[np.bool_]], row_count: int) -> npt.NDArray[np.int64]:
+    """Returns the group of each row, numbered from 0. Rows share a group if they agree in each array of ``flags``."""
+    groups = np.zeros(row_count, dtype=np.int64)
+    for flag in flags:
+        split_groups = 2 * groups + flag  # group g becomes 2g for the rows without the flag, and 2g + 1 for the others
+        _, groups = np.unique(split_groups, return_inverse=True)  # closes the gaps, so that the numbers stay small
+    return groups
 
 
 def _by_all_values(counts: _Counts, totals: _Counts, rows_a_value: int) -> str:
@@ -124,8 +139,11 @@ def _by_all_values(counts: _Counts, totals: _Counts, rows_a_value: int) -> str:
         return ""
     share = np.maximum(totals / rows, 1e-12)
     others = repeated.sum(axis=1, keepdims=True) - repeated
-    ratios = np.log(share) + repeated * np.log((1 - _CERTAIN) / share + _CERTAIN) + others * np.log(_CERTAIN)
-    is_no_chance = np.logaddexp.reduce(ratios, axis=1).sum() > -np.log(_CHANCE)
+    # A value gets its class with the probability `share`. Each of its rows has that class, except that it has a random
+    # label with the probability _CERTAIN. The ratios are added over the classes, and multiplied over the values.
+    log_ratios = np.log(share) + repeated * np.log((1 - _CERTAIN) / share + _CERTAIN) + others * np.log(_CERTAIN)
+    evidence = np.logaddexp.reduce(log_ratios, axis=1).sum()
+    is_no_chance = evidence > -np.log(_CHANCE)
     return f"the label of {1 - errors / rows:.0%} of the rows" if is_no_chance else ""
 
 
@@ -137,11 +155,19 @@ def _by_pure_values(counts: _Counts, totals: _Counts) -> str:
     """
     sizes = counts.sum(axis=1, keepdims=True)
     share = np.clip(totals / totals.sum(), 1e-12, 1 - 1e-12)
-    pooled = (sizes > 1) & (counts >= sizes * np.maximum(0.7, (1 + share) / 2))
+    is_repeated = sizes > 1
+    prevailing_share = np.maximum(_PREVAILS, (1 + share) / 2)  # at least halfway from its share of all rows to 1
+    pooled = is_repeated & (counts >= sizes * prevailing_share)
     in_pool = (counts * pooled).sum(axis=0)
     others = ((sizes - counts) * pooled).sum(axis=0)
-    ratios = np.logaddexp(0, np.where(counts == sizes, -sizes * np.log(share), -np.inf)) - np.log(2)
-    is_certain = ((ratios * (sizes > 1)).sum(axis=0) > -np.log(_CHANCE)) & (others <= _CERTAIN * in_pool * (1 - share))
+
+    # The ratio of a value is (1 + share ** -size) / 2 if it has only this class, and otherwise 1 / 2.
+    log_ratios_if_pure = np.where(counts == sizes, -sizes * np.log(share), -np.inf)
+    log_ratios = np.logaddexp(0, log_ratios_if_pure) - np.log(2)
+    evidence = (log_ratios * is_repeated).sum(axis=0)
+    is_no_chance = evidence > -np.log(_CHANCE)
+    has_few_others = others <= _CERTAIN * in_pool * (1 - share)
+    is_certain = is_no_chance & has_few_others
     alone = (counts * _set_apart(counts, totals, _CERTAIN)).sum(axis=0)
     return _of_one_class(np.maximum(in_pool * is_certain, alone), totals, "values that other classes almost never have")
 
@@ -161,9 +187,9 @@ def revealing_checkboxes(features: _Floats, names: tuple[str, ...], labels: _Lab
             continue
         ticks = {name: place for name, place in checkboxes.items() if len(np.unique(features[:, place])) == 2}
         if len(ticks) > 1:
-            chosen = features[:, list(ticks.values())]
-            patterns = np.unique((chosen == chosen[0]) @ 2 ** np.arange(len(ticks)), return_inverse=True)[1]
-            counts = _class_counts_by_group(patterns, labels)
+            equals_first_row = (features[:, place] == features[0, place] for place in reversed(ticks.values()))
+            groups = _group_by_flags(equals_first_row, len(labels))
+            counts = _class_counts_by_group(groups, labels)
             totals = np.bincount(labels)
             if description := _by_all_values(counts, totals, _ROWS_A_CODE) or _by_value(counts, totals):
                 yield list(ticks), description

@@ -30,7 +30,7 @@ from p2p_labeldp.runtime.outbox import Outbox
 ABSENT_AFTER = 1.5  # times the interval; with 90 minutes for hourly visits, a peer can miss one visit
 # If all peers come too rarely, each gap looks like an outage. A peer that has missed the ends of so many is absent.
 MISSED_RETURNS = 3
-STORED_AN_INTERVAL = 4  # most visits of one peer that are stored in an interval
+MAX_STORED_VISITS = 4  # of one peer in one interval
 # With a shorter interval, the polls of peers that stay online would fill the disk. The learner then stores no visits,
 # and takes its own restart for an outage, which delays the rosters by less than 45 minutes.
 SHORTEST_STORED_INTERVAL = 1800.0
@@ -55,23 +55,27 @@ class Attendance:
         self._polled_at: dict[bytes, float] = {}  # when each peer last asked for its roster
         self._silent_at: dict[bytes, float] = {}  # for the peers whose next request is known to be due soon
         self._outages = Outages(self._interval)
-        self._outages_ended = deque([-math.inf] * MISSED_RETURNS, maxlen=MISSED_RETURNS)
+        self._outages_ended = deque([-math.inf] * MISSED_RETURNS, maxlen=MISSED_RETURNS)  # oldest first
 
     def note_request(self, peer_id: bytes, now: float) -> None:
         """Notes that some peer has got through, which can show that others are absent."""
         if self._outages.ends_with(peer_id, now):
             self._outages_ended.append(now)
         absent_before = now - ABSENT_AFTER * self._interval
-        if self._outages_ended[-1] >= absent_before:
-            absent_before = min(absent_before, self._outages_ended[0])
-        while _earliest(self.late(now)) < absent_before:
+        latest_outage_end = self._outages_ended[-1]
+        if latest_outage_end >= absent_before:
+            # A recent outage can explain the silence. A peer is then absent only if it has also stayed away after each
+            # of the last MISSED_RETURNS outages. Until there have been so many, the oldest end is -inf, and nobody is.
+            oldest_outage_end = self._outages_ended[0]
+            absent_before = min(absent_before, oldest_outage_end)
+        while _earliest(self.update_late(now)) < absent_before:
             absentee, _ = self._late.popitem(last=False)
             self._absent.add(absentee)
 
     def note_visit(self, peer_id: bytes, now: float) -> None:
         """Notes a request of a peer without a port."""
         stored_at = self._stored_at.get(peer_id, -math.inf)
-        is_due = now >= stored_at + self._interval / STORED_AN_INTERVAL
+        is_due = now >= stored_at + self._interval / MAX_STORED_VISITS
         if is_due and self._interval >= SHORTEST_STORED_INTERVAL:
             self._out.persist(Visited(peer=self._out.name, at=now, member=peer_id))
             self._stored_at[peer_id] = now
@@ -93,7 +97,7 @@ class Attendance:
 
     def silent(self, now: float) -> set[bytes]:
         """Returns the peers that are late, or that stayed online and have stopped asking. Absent ones are not named."""
-        late = self.late(now)
+        late = self.update_late(now)
         stopped_asking = [peer_id for peer_id in self._in_time if self._silent_at.get(peer_id, now) < now]
         return {*late, *stopped_asking}
 
@@ -123,8 +127,11 @@ class Attendance:
         self._in_time.pop(peer_id, None)
         self._late.pop(peer_id, None)
 
-    def late(self, now: float) -> OrderedDict[bytes, float]:
-        """Returns the peers that are late but not yet absent, each with the time of its last request."""
+    def update_late(self, now: float) -> OrderedDict[bytes, float]:
+        """Marks the peers that have become late. Returns all late ones, each with the time of its last request.
+
+        Absent peers are not among them.
+        """
         while _earliest(self._in_time) < now - self._interval:
             peer_id, requested_at = self._in_time.popitem(last=False)
             self._late[peer_id] = requested_at
@@ -132,7 +139,7 @@ class Attendance:
 
     def is_in_doubt(self, now: float) -> bool:
         """Whether a peer has been away long enough to be absent, but an outage may be the reason."""
-        return _earliest(self.late(now)) < now - ABSENT_AFTER * self._interval
+        return _earliest(self.update_late(now)) < now - ABSENT_AFTER * self._interval
 
 
 def _earliest(times: OrderedDict[bytes, float]) -> float:

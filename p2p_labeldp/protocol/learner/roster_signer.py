@@ -132,7 +132,7 @@ class RosterSigner:
             rule=Rule.of(adversary),
             ends_joining=ends_joining,
             awaits_gossip=bool(fan_out),
-            late=lambda now: len(self.attendance.late(now)),
+            late=lambda now: len(self.attendance.update_late(now)),
         )
         self.survey = GossipSurvey(
             machine=out, records=self.records, opened=opened, rng=rng, finished=self._on_gossip_finished
@@ -259,7 +259,8 @@ class RosterSigner:
         if self.discovery.has_new_key(message, sender, cluster, now):
             self._on_refusal(sender, now)
             return Refusal("too_late")
-        if not self.records.has_no_port(sender):  # another placeholder would make the members refuse a union
+        # `take_new_address` would also accept another placeholder address, which would make the members refuse a union.
+        if not self.records.has_no_port(sender):
             self.discovery.take_new_address(message, sender, cluster, now)
         return Done()
 

@@ -100,7 +100,7 @@ class OwnRecord:
         If the record was lost, the learner also fetches it by itself.
         """
         began = now
-        silence = MAX_SECONDS_A_SEND
+        pause_if_silent = MAX_SECONDS_A_SEND
         self._on_registered = then
 
         def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
@@ -111,9 +111,9 @@ class OwnRecord:
                 self._peer.hasten_alarm(_REGISTER_ALARM, now + pause)
 
         def send(now: float) -> None:
-            nonlocal silence
-            self._peer.set_alarm(_REGISTER_ALARM, now + silence, send)
-            silence = min(2 * silence, waiting.SLOW_SECONDS)
+            nonlocal pause_if_silent
+            self._peer.set_alarm(_REGISTER_ALARM, now + pause_if_silent, send)
+            pause_if_silent = min(2 * pause_if_silent, waiting.SLOW_SECONDS)
             self._peer.send(self._context.learner, self._push, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
 
         send(now)
@@ -138,22 +138,29 @@ class OwnRecord:
                 self._announcements.add(partial(self._make_announcement_try, address), now)
 
     def _make_retries(self) -> Retries:
+        # In a patient round the beats become rarer, and the peer divides its requests between announcements and the
+        # others that it repeats. With 0, the beats stay frequent.
+        request_kinds = 2 if self._peer.schedule.is_patient else 0
         return Retries(
             self._peer,
             _ANNOUNCE_ALARM,
             beat=waiting.FIRST_PAUSE_SECONDS,
             patience=waiting.PAUSE_SECONDS,
             slowest=waiting.PAUSE_SECONDS,
-            kinds=2 if self._peer.schedule.is_patient else 0,
+            kinds=request_kinds,
         )
 
     def _make_announcement_try(self, to: Address) -> Try | None:
-        """Returns the next try, unless it is of no more use. The recipient can have moved too."""
+        """Returns recipient, message and result handler of the next try, or None if it is of no more use."""
         entry = self._context.record_of(to.peer_id)
         state = self._peer.phase.state
         awaits_roster = state in (PeerState.JOINING, PeerState.COMMITTING)
         exchanges_with_recipient = state is PeerState.EXCHANGING and entry is not None
         if not (awaits_roster or exchanges_with_recipient):
             return None
-        address = to if entry is None else address_of(entry)
-        return address, self._push, lambda *_: None
+        recipient = to if entry is None else address_of(entry)  # it can have moved too
+        return recipient, self._push, _ignore_result
+
+
+def _ignore_result(reply: AnyMessage | None, reason: str, now: float) -> None:
+    """Does nothing, because ``Retries`` itself stops repeating an announcement that has a final reply."""

@@ -20,7 +20,7 @@ def count_all_silence(monkeypatch):
 
 def list_everybody(monkeypatch):
     """Quorum and roster count a peer however long it has been silent."""
-    monkeypatch.setattr(Attendance, "late", lambda *_: {})
+    monkeypatch.setattr(Attendance, "update_late", lambda *_: {})
 
 
 def reserve_no_time(monkeypatch):
