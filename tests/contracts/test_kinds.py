@@ -166,7 +166,7 @@ def test_each_mechanism_of_the_table_works_at_each_entry_point(key, add_file, ca
     printed(capsys, "report", "run", "--out", "page.html")
     page = (tmp_path / "work" / "page.html").read_text()
     assert kind.explanation[-40:] in page
-    assert UNPROVED not in page
+    assert (UNPROVED in page) == (key == "masked_feature_sums")  # the proof of masked counts does not cover these
     if not kind.by_peers:
         assert "--engine population" in printed(capsys, "run", "--engine", "virtual", "--mechanism", key, status=2)
     if key == "masked_feature_sums":

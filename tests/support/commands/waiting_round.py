@@ -56,7 +56,7 @@ class WaitingRound:
         away.kill()
         present = [self.start(name) for name in "abc"]
         for peer in present:
-            peer.says("local epsilon")
+            peer.says(r"local epsilon \S+ at delta 0")
         return learner, *present
 
 
