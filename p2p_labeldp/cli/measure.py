@@ -81,11 +81,8 @@ def command(
     overrides: Overrides = None,
     out: Annotated[str, typer.Option(metavar="DIR", help="Directory for rows, table and figure.")] = ...,  # type: ignore[assignment]  # typer: required
     sizes: Annotated[
-        str | None,
-        typer.Option(
-            metavar="S,S,...", help=f"Cluster sizes. Default: {SIZES}; for cluster-sizes, {size_sweep.QUICK.sizes}."
-        ),
-    ] = None,
+        str, typer.Option(metavar="S,S,...", help=f"Cluster sizes. For cluster-sizes: {size_sweep.QUICK.sizes}.")
+    ] = SIZES,
     trials: Annotated[
         int | None,
         typer.Option(
@@ -106,13 +103,9 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print the rows as one JSON object.")] = False,
     quiet: answers.Quiet = False,
     steps: Annotated[
-        int | None,
-        typer.Option(
-            metavar="N",
-            help=f"{measuring.STEPS_HELP} Default: {size_sweep.USUAL.steps:,}; for cluster-sizes,"
-            f" {size_sweep.QUICK.steps:,}.",
-        ),
-    ] = None,
+        int, typer.Option(metavar="N", help=f"{measuring.STEPS_HELP} For cluster-sizes: {size_sweep.QUICK.steps:,}.")
+    ] = size_sweep.USUAL.steps,
+    context: typer.Context = None,  # type: ignore[assignment]  # typer passes it; other callers need not
     *,
     source: data_source.TableOptions,
 ) -> None:
@@ -120,7 +113,7 @@ def command(
     subject = source.subject(named, seed=seed, overrides=overrides)  # before slow imports: errors appear at once
     config = subject.config
     defaults = size_sweep.defaults_for(named)
-    cluster_sizes = _parse_sizes(defaults.sizes if sizes is None else sizes)
+    cluster_sizes = _parse_sizes(defaults.sizes if _is_default(context, "sizes") else sizes)
 
     from p2p_labeldp.api.measuring import MeasureSettings, check, printed_tables, result_files, saved_rows, sweep
     from p2p_labeldp.api.measuring.row import plain
@@ -142,7 +135,7 @@ def command(
             engine=engine,
             peers=PEERS if peers is None else peers,
             mechanism=mechanism,
-            steps=defaults.steps if steps is None else steps,
+            steps=defaults.steps if _is_default(context, "steps") else steps,
         )
         if mechanism is not None:  # the kind decides which other keys have an effect
             kind = {"mechanism.kind": ("--mechanism", settings.config.mechanism.kind)}
@@ -191,6 +184,12 @@ def command(
             f"{subject.title}, {runs}, {_trials_text(settings, cluster_sizes)}, confidence {confidence:g}, seed {seed}"
         )
         typer.echo(f"{about}\n\n{printed_tables.text(measured_rows, resamples=settings.resamples)}")
+
+
+def _is_default(context: typer.Context | None, option: str) -> bool:
+    """Returns whether an option was left out, and not given with the value of its default."""
+    source = None if context is None else context.get_parameter_source(option)
+    return source is not None and source.name == "DEFAULT"
 
 
 def _fixed_epsilon_note(subject: data_source.Subject) -> str:
