@@ -16,6 +16,7 @@ from p2p_labeldp.cli.options.exit_status import Once, locks_are_faults
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import NUMBERS, EnrolmentKey, Limits, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
+from p2p_labeldp.cli.running_peers import take_part as take_part  # programs import it from here
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.deployment import example_file
@@ -30,9 +31,6 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from p2p_labeldp.data.user_tables.own_row import OwnRow
-    from p2p_labeldp.network.peer_setup import PeerSetup
-    from p2p_labeldp.network.polling_peer import PollingPeer
-    from p2p_labeldp.runtime.sockets.stop_signals import Stopping
     from p2p_labeldp.runtime.sockets.tls import Tls
     from p2p_labeldp.sites.endings import Exit
     from p2p_labeldp.updates.peer import UpdatePeer
@@ -366,39 +364,6 @@ def _send_updates(
     if as_text:
         typer.echo(line, err=True)
     return status
-
-
-def take_part(
-    parties: Sequence[PeerSetup | PollingPeer],
-    *,
-    tell: Callable[[events.Event], None] | None,
-    ended: Callable[[events.Ended], None],
-    stopping: Stopping,
-    operator: tuple[str, int] | None,
-    tls: Tls | None,
-    resumable: bool = False,
-) -> None:
-    """Runs ``deployed_peers.run_to_outcomes`` in an event loop of its own, until a signal at the latest.
-
-    SIGTERM only interrupts peers with state files, and ``ended`` then gets their outcomes so far. After SIGUSR1 or
-    Ctrl-C they leave their round. If ``resumable``, Ctrl-C only interrupts them too, and ``ended`` gets only final
-    outcomes.
-    """
-    from p2p_labeldp.network import deployed_peers
-    from p2p_labeldp.runtime.sockets import event_loop
-
-    waiting = {party.name: party for party in parties}
-
-    def finished(outcome: events.Ended) -> None:
-        del waiting[outcome.peer]
-        ended(outcome)
-
-    work = partial(deployed_peers.run_to_outcomes, parties, tell=tell, ended=finished, operator=operator, tls=tls)
-    can_continue = resumable or all(party.store is not None for party in parties)
-    event_loop.run(stopping.around(work, cancel=can_continue, ctrl_c_ends=not resumable))
-    if not resumable:
-        for party in waiting.values():
-            ended(deployed_peers.outcome_so_far(party))
 
 
 def tell_outcome(outcome: events.Ended, *, as_json: bool, further: Mapping[str, object] | None = None) -> None:

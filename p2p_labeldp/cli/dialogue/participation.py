@@ -10,7 +10,7 @@ from p2p_labeldp import events
 from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
 from p2p_labeldp.cli.dialogue.quoting import quoted
 from p2p_labeldp.cli.dialogue.terminal import Terminal
-from p2p_labeldp.cli.peer import take_part
+from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.network.peer_causes import cause_of, objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
