@@ -114,7 +114,9 @@ def learn_from_sites(
     name = settings.learner.model
     method = training.method_for_table(settings.learner, len(classes))
     with convergence.watched() as fits:
-        model = training.fit_reports(noisy, name, label_space=classes, risks=method == "risk", means=method == "means")
+        model = training.fit_reports(
+            noisy, name, label_space=classes, risks=method == "risk", means=method == "means", with_many_classes=True
+        )
     result = _result(
         settings,
         collected,

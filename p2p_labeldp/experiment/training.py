@@ -76,6 +76,7 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
         risks=has_risks(prepared),
         means=chosen_method(prepared) == "means",
         seed=prepared.public_seed,
+        with_many_classes=True,
     )
     if model is not None and prepared.config.learner.method == "risk" and method_of(model) != "risk":
         raise config_checks.no_risks()  # the reports come from a user's function, which ``prepare`` has not seen
@@ -126,9 +127,10 @@ def fit_reports(
     *,
     label_space: LabelSpace,
     mechanism: object = None,
-    risks: bool | None = None,
+    risks: bool = True,
     seed: int = PUBLIC_SEED,
     means: bool = False,
+    with_many_classes: bool = False,
 ) -> Any:
     """Returns a model fitted to a mechanism's output; None if there are no reports. Every learner calls this function.
 
@@ -137,10 +139,10 @@ def fit_reports(
         model_name: A key of ``erm.MODELS``.
         label_space: The classes.
         mechanism: The mechanism; None for resampling.
-        risks: Whether to fit a ``RiskModel``. It also needs a mechanism whose noise is known here. Default: if there
-            are two classes.
+        risks: Whether to fit a ``RiskModel``. It also needs a mechanism whose noise is known here.
         seed: Public seed of the training.
         means: Whether to use the method ``means``, whatever ``risks`` says.
+        with_many_classes: Whether ``risks`` also applies to three or more classes. Earlier programs expect it not to.
     """
     if not len(noisy.labels):
         return None
@@ -150,14 +152,13 @@ def fit_reports(
             model_name, noisy.features, noisy.labels, noisy.clusters, label_space=label_space, seed=seed, shares=shares
         )
     classes = len(label_space)
-    if risks is None:
-        risks = classes == 2
     if risks and classes == 2 and (sums := _label_sums(noisy, mechanism)) is not None:
         from p2p_labeldp.learning import risk_model
 
         return risk_model.fit(model_name, noisy.features, noisy.labels, sums, label_space=label_space, seed=seed)
     noise = _label_noise(noisy, mechanism, classes)
-    if risks and classes > 2 and (flipped := _clusters_and_flips(noisy, mechanism)) is not None:
+    wants_class_risks = risks and with_many_classes and classes > 2
+    if wants_class_risks and (flipped := _clusters_and_flips(noisy, mechanism)) is not None:
         from p2p_labeldp.learning import risk_model
 
         clusters, flips = flipped

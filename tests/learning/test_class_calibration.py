@@ -48,7 +48,7 @@ def resampled(features, labels, clusters, flip):
 
 
 def fitted(noisy, model=erm.CORRECTED, **options):
-    return training.fit_reports(noisy, model, **{"label_space": CLASSES, "risks": True} | options)
+    return training.fit_reports(noisy, model, **{"label_space": CLASSES, "with_many_classes": True} | options)
 
 
 NEW = people(5000, 3)[0]
