@@ -13,6 +13,8 @@ that address is quoted, and the limits are the program's own. The peer's state m
     own_folder        the person's key, ledger, enrolments and receipts
     earlier_answers   the person's names for their questions, and the choice of a label id
     enrolment         the exchange with the enrolling party of a closed round
+    typed_choices     finds the choice that a hurried person means
+    class_keys        the number or letter that selects each class
     public_answers    asks for the features
     private_answer    asks for consent, and then for the label
     participation     runs the peer in the round that was shown, and says how it has ended

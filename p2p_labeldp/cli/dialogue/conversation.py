@@ -159,7 +159,7 @@ class _Interview:
             terminal.require("leave", "to leave that round for good, or press Enter to stop")
         label_id = earlier_answers.choose_label_id(terminal, folder)
         signed_enrolment = enrolment.obtain(terminal, folder, opened.manifest.enrolment_key)
-        answers = public_answers.ask_all(terminal, columns)
+        answers = public_answers.ask_all(terminal, columns, has_one_cluster=opened.clustering.count == 1)
         name = earlier_answers.ask_name(terminal)
         private_answer.ask_consent(terminal, opened.manifest, answers)
         label = private_answer.ask_label(terminal, opened.manifest.classes)

@@ -10,6 +10,7 @@ instead what an organiser with an ally can learn.
 from __future__ import annotations
 
 import math
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
@@ -55,7 +56,7 @@ def ask_to_loosen(terminal: Terminal, manifest: Manifest) -> None:
     assert epsilon is not None
     if epsilon > EPSILON:
         terminal.say(f"This round has epsilon {epsilon!r}, above your limit of {EPSILON:g}. {meaning_of(epsilon)}")
-        if not _ask_number(terminal, "the largest epsilon") >= epsilon:
+        if _ask_number(terminal, "the largest epsilon") < epsilon:
             raise Declined
     size = manifest.minimum_size
     if size < MINIMUM_SIZE:
@@ -63,7 +64,7 @@ def ask_to_loosen(terminal: Terminal, manifest: Manifest) -> None:
             f"This round may hide your answer among only {size} people, and your limit is {MINIMUM_SIZE}. The"
             f" protection may then fail with a chance of 1 in {size**2}, instead of 1 in {MINIMUM_SIZE**2}."
         )
-        if not _ask_number(terminal, "the fewest people") <= size:
+        if _ask_number(terminal, "the fewest people") > size:
             raise Declined
 
 
@@ -78,9 +79,10 @@ def agreed_policy(manifest: Manifest) -> Policy:
 
 
 def _ask_number(terminal: Terminal, what: str) -> float:
-    """Returns NaN, which meets no comparison, for anything but a finite number above 0."""
-    try:
-        number = float(terminal.ask(f"Press Enter to stop, or type {what} that you accept: "))
-    except ValueError:
-        return math.nan
-    return number if 0 < number < math.inf else math.nan
+    """Asks until the person types a finite number above 0, or declines."""
+    while True:
+        reply = terminal.ask_or_stop(f"Press Enter to stop, or type {what} that you accept: ")
+        with suppress(ValueError):
+            number = float(reply.replace(",", "."))
+            if 0 < number < math.inf:
+                return number

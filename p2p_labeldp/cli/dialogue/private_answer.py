@@ -7,13 +7,15 @@ is as private as the right one.
 from collections.abc import Sequence
 
 from p2p_labeldp.accounting.planning import holding_minimum
-from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer, heading_of
-from p2p_labeldp.cli.dialogue.quoting import quoted, width_of
+from p2p_labeldp.cli.dialogue import class_keys
+from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer
+from p2p_labeldp.cli.dialogue.quoting import quoted_lines
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
+from p2p_labeldp.cli.dialogue.typed_choices import simplified
 from p2p_labeldp.cli.output.plain_epsilon import meaning_of
 from p2p_labeldp.protocol.manifest import Manifest
 
-_NUMBER_COLUMNS = len("  256 = ")
+_CONSENTS = ("yes", "y")
 
 
 def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence[PublicAnswer]) -> None:
@@ -28,10 +30,7 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
         " all your rounds, and these answers:"
     )
     for answer in public_answers:
-        heading = f"  {heading_of(answer.column, terminal.columns - 2)}: "
-        terminal.show(
-            heading + (quoted(answer.text, terminal.columns - width_of(heading)) if answer.text else "unknown")
-        )
+        terminal.show(answer.summary(terminal.columns))
     terminal.say("Your private answer will be one of these:")
     _list_classes(terminal, manifest.classes)
     terminal.say("If none of them fits you, choose any. Stopping for that reason could give your answer away.")
@@ -45,25 +44,28 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
         "But an organiser with one ally among the members can learn your private answer almost for certain, and this"
         " program cannot tell whether there is one."
     )
-    reply = terminal.ask("Type 'yes' to accept this (it is not your private answer yet): ").lower()
-    if reply == "yes":
-        return
+    reply = simplified(terminal.ask("Type 'yes' to accept this (it is not your private answer yet): "))
     if not reply:
         raise Declined
     # If people took this prompt for the private question, those whose answer is "no" would visibly stay away.
-    terminal.say("This only asks whether you take part. Your private answer comes afterwards, and is hidden.")
-    terminal.require("yes", "to take part, or press Enter to stop")
+    while reply not in _CONSENTS:
+        terminal.say("This only asks whether you take part. Your private answer comes afterwards, and is hidden.")
+        reply = terminal.ask_or_stop("Type 'yes' to take part, or press Enter to stop: ")
 
 
 def ask_label(terminal: Terminal, classes: Sequence[str]) -> int:
-    """Returns the index of the person's class. It is chosen by number, because two names can look alike."""
-    labels = {str(label + 1): label for label in range(len(classes))}
+    """Returns the index of the person's class. Its name is taken like its key, so that neither causes an error."""
+    kind = "letter" if class_keys.keys_of(classes)[0].isalpha() else "number"
+    prompt = f"{kind.capitalize()} of your private answer (hidden): "
     _list_classes(terminal, classes)
-    while (label := labels.get(terminal.ask_hidden("Number of your private answer (hidden): "))) is None:
-        terminal.say(f"Type a number from 1 to {len(classes)}, and press Enter. You will not see it.")
+    while (label := class_keys.label_of(terminal.ask_hidden(prompt), classes)) is None:
+        terminal.say(f"Type the {kind} before your answer, and press Enter. You will not see it.")
     return label
 
 
 def _list_classes(terminal: Terminal, classes: Sequence[str]) -> None:
-    for number, name in enumerate(classes, start=1):
-        terminal.show(f"  {number} = {quoted(name, terminal.columns - _NUMBER_COLUMNS)}")
+    for key, name in zip(class_keys.keys_of(classes), classes, strict=True):
+        margin = f"  {key} = "
+        for line in quoted_lines(name, terminal.columns - len(margin)):
+            terminal.show(margin + line)
+            margin = " " * len(margin)

@@ -1,19 +1,24 @@
 """Asks for the features, which the organiser will see.
 
-The organiser names the columns, and could call one "Your private answer". So each prompt begins with the program's own
-word "public", and is short enough to stay on one line with it.
+The organiser names the columns, and could call one "Your private answer". So each line begins with the program's own
+word "public", and is short enough that the terminal does not break it.
 """
 
+import re
 from dataclasses import dataclass
 
-from p2p_labeldp.cli.dialogue.quoting import quoted, width_of
+from p2p_labeldp.cli.dialogue.quoting import escaped, quoted, quoted_ends, quoted_lines, width_of
 from p2p_labeldp.cli.dialogue.terminal import Terminal
+from p2p_labeldp.cli.dialogue.typed_choices import likely_choice, named_choice
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.data.user_tables.column_description import Columns
-from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading
+from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, NumberColumn
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.wording import counted
 
+_QUESTION = "public "
+_HINT = "  public: "
+_FURTHER_LINE = "  public ... "
 _TYPING_COLUMNS = 10  # stay free behind a prompt
 _UNIT_COLUMNS = 16
 _MOST_CHOICES = 50  # more than a learner reads from a table; further ones would push the warning off the screen
@@ -27,33 +32,63 @@ class PublicAnswer:
     text: str
     features: tuple[float, ...]
 
+    def summary(self, columns: int) -> str:
+        """Returns question and answer on one line of at most so many ``columns``."""
+        room = columns - len(f"  {_QUESTION}: ")
+        short_question = quoted_ends(self.column.name, room // 2)
+        answer = quoted_ends(self.text, room - width_of(short_question)) if self.text else "unknown"
+        return f"  {_QUESTION}{quoted_ends(self.column.name, room - width_of(answer))}: {answer}"
 
-def ask_all(terminal: Terminal, columns: Columns) -> list[PublicAnswer]:
+
+def ask_all(terminal: Terminal, columns: Columns, *, has_one_cluster: bool = False) -> list[PublicAnswer]:
     """Asks for a value of each column, again and again until it fits."""
+    advice = "If no answer fits, only press Enter."
+    if has_one_cluster:
+        advice = "This round has one group, so it cannot use these answers: skip each question with Enter."
     terminal.say(
         f"The organiser asks {counted(len(columns), 'public question')}, will see your answers, and may recognise you"
-        " by them. Never give your private answer after the word 'public', whatever the question says."
-        " If no answer fits, only press Enter."
+        f" by them. Never give your private answer after the word 'public', whatever the question says. {advice}"
     )
-    return [_ask_one(terminal, column) for column in columns]
+    return [
+        _ask_choice(terminal, column) if isinstance(column, CategoryColumn) else _ask_number(terminal, column)
+        for column in columns
+    ]
 
 
-def heading_of(column: ColumnReading, columns: int) -> str:
-    """Returns the beginning of a line about a column. With a colon and some input, it fits into so many ``columns``."""
-    word = "public "
-    return word + quoted(column.name, columns - len(word) - _TYPING_COLUMNS)
+def _ask_choice(terminal: Terminal, column: CategoryColumn) -> PublicAnswer:
+    choices = column.categories[:-1] if column.gaps else column.categories
+    hints = [quoted_lines(choice, terminal.columns - len(_FURTHER_LINE)) for choice in choices[:_MOST_CHOICES]]
+    if len(choices) > _MOST_CHOICES:
+        hints.append([f"and {len(choices) - _MOST_CHOICES:,} more"])
+    prompt = _introduce(terminal, column.name, hints)
+    suggested: dict[str, str] = {}
+    while True:
+        typed = terminal.ask(prompt)
+        text = suggested.get(typed) or _in_full(typed, column, choices)
+        if (converted := _convert_answer(text, column, may_be_unusual=True)) is not None:
+            return PublicAnswer(column=column, text=text, features=converted.features)
+        if (choice := likely_choice(typed, choices)) is None:
+            terminal.say("Type one of the choices, or only press Enter if none fits.")
+        else:
+            suggested = {typed: choice}
+            terminal.say("If you mean this choice, type the same again:")
+            terminal.show(_HINT + quoted_ends(choice, terminal.columns - len(_HINT)))
 
 
-def _ask_one(terminal: Terminal, column: ColumnReading) -> PublicAnswer:
-    prompt = _introduce(terminal, column)
+def _ask_number(terminal: Terminal, column: NumberColumn) -> PublicAnswer:
+    hints = [[f"in {quoted(column.unit, _UNIT_COLUMNS)}"]] if column.unit else []
+    if column.extremes:
+        hints.append([f"usually {column.extremes[0]:.12g} to {column.extremes[1]:.12g}"])
+    prompt = _introduce(terminal, column.name, hints or [["a number"]])
     doubted_text = None
     while True:
-        text = _in_full(terminal.ask(prompt), column, terminal.columns)
+        text = _without_own_unit(terminal.ask(prompt), column)
         converted = _convert_answer(text, column, may_be_unusual=True)
-        if converted is None and isinstance(column, CategoryColumn):
-            terminal.say("Type one of the choices, or only press Enter if none fits.")
-        elif converted is None:
-            terminal.say("Type a number, or only press Enter if you do not know it.")
+        if converted is None:
+            terminal.say(
+                "Type a number without a unit, converted to the question's unit if it has one. Only press Enter if you"
+                " do not know it."
+            )
         elif text != doubted_text and _is_doubtful(text, column):
             doubted_text = text
             terminal.say(f"That is read as {converted.features[0]:.12g}. If this is right, type the same again.")
@@ -61,42 +96,38 @@ def _ask_one(terminal: Terminal, column: ColumnReading) -> PublicAnswer:
             return PublicAnswer(column=column, text=text, features=converted.features)
 
 
-def _introduce(terminal: Terminal, column: ColumnReading) -> str:
-    """Returns the prompt. If the allowed values do not fit into its line, it shows them before."""
-    heading = heading_of(column, terminal.columns)
-    hints = _hints(column, terminal.columns)
-    prompt = f"{heading} ({', '.join(hints)}): "
+def _introduce(terminal: Terminal, question: str, hints: list[list[str]]) -> str:
+    """Returns the prompt. If the question and the lines of its ``hints`` do not fit into it, it shows them before."""
+    question_lines = quoted_lines(question, terminal.columns - len(_QUESTION))
+    allowed = ", ".join(" ".join(hint) for hint in hints)
+    prompt = f"{_QUESTION}{' '.join(question_lines)} ({allowed}): "
     if width_of(prompt) + _TYPING_COLUMNS <= terminal.columns:
         return prompt
-    for hint in hints:
-        terminal.show(f"  public: {hint}")
-    return f"{heading}: "
+    for line in question_lines:
+        terminal.show(_QUESTION + line)
+    for first_line, *further_lines in hints:
+        terminal.show(_HINT + first_line)
+        for line in further_lines:
+            terminal.show(_FURTHER_LINE + line)
+    return f"{_QUESTION}answer: "
 
 
-def _hints(column: ColumnReading, columns: int) -> list[str]:
-    if isinstance(column, CategoryColumn):
-        choices = column.categories[:-1] if column.gaps else column.categories
-        hints = [_shown_choice(choice, columns) for choice in choices[:_MOST_CHOICES]]
-        if len(choices) > _MOST_CHOICES:
-            hints.append(f"and {len(choices) - _MOST_CHOICES:,} more")
-        return hints
-    hints = [f"in {quoted(column.unit, _UNIT_COLUMNS)}"] if column.unit else []
-    if column.extremes:
-        hints.append(f"usually {column.extremes[0]:.12g} to {column.extremes[1]:.12g}")
-    return hints or ["a number"]
+def _in_full(typed: str, column: CategoryColumn, choices: tuple[str, ...]) -> str:
+    """Returns the choice that was named, or typed with its escapes. The table's own spellings stay as they are."""
+    if typed in column.texts:
+        return typed
+    as_shown = {escaped(choice): choice for choice in choices}
+    return named_choice(typed, choices) or as_shown.get(typed.strip("'"), typed)
 
 
-def _shown_choice(choice: str, columns: int) -> str:
-    return quoted(choice, columns - len("  public: "))
-
-
-def _in_full(text: str, column: ColumnReading, columns: int) -> str:
-    """Returns the category that was typed as it was shown, which can be shortened or escaped; otherwise ``text``."""
-    if not isinstance(column, CategoryColumn) or text in column.categories:
+def _without_own_unit(text: str, column: NumberColumn) -> str:
+    """Returns 175 for "175 cm", if the question names this unit as in "Height (cm)" or "Height in cm"."""
+    given = re.fullmatch(r"(?P<number>[-+.,\d]+) ?(?P<unit>[^-+.,\d]+)", text)
+    if given is None or column.unit or text in column.texts:
         return text
-    choices = column.categories[:_MOST_CHOICES]
-    matches = [choice for choice in choices if _shown_choice(choice, columns) in (text, f"'{text}'")]
-    return matches[0] if len(matches) == 1 else text
+    unit = re.escape(given["unit"])
+    is_named = re.search(rf"(\({unit}\)|\[{unit}\]|\bin {unit}\)?)[?:. ]*$", column.name)
+    return given["number"] if is_named else text
 
 
 def _is_doubtful(text: str, column: ColumnReading) -> bool:

@@ -10,6 +10,7 @@ import unicodedata
 _BLANK_LETTERS = frozenset("\u115f\u1160\u2800\u3164\uffa0\ufffc\U0001d159")  # Python calls them printable
 _ELLIPSIS = "..."
 _QUOTES = 2
+_MOST_LINES = 8  # of one text; more would push the program's warnings off the screen
 
 
 def width_of(text: str) -> int:
@@ -20,17 +21,66 @@ def width_of(text: str) -> int:
     return sum(1 if _is_narrow(character) else 2 for character in text)
 
 
+def escaped(text: str) -> str:
+    """Returns the whole text as it is shown between its quotes."""
+    _, pieces = _quote_and_pieces(text)
+    return "".join(pieces)
+
+
 def quoted(text: str, columns: int) -> str:
     """Returns the text in quotes, on one line of at most so many ``columns``."""
+    quote, pieces = _quote_and_pieces(text[: columns + 1])
+    room = columns - _QUOTES
+    if _fitting(pieces, room) != pieces:
+        pieces = [*_fitting(pieces, room - len(_ELLIPSIS)), _ELLIPSIS]
+    return quote + "".join(pieces) + quote
+
+
+def quoted_ends(text: str, columns: int) -> str:
+    """Like ``quoted``, but leaves out the middle, because the questions of a grid differ only at the end."""
+    quote, pieces = _quote_and_pieces(text)
+    return quote + _without_middle(pieces, columns - _QUOTES) + quote
+
+
+def quoted_lines(text: str, columns: int) -> list[str]:
+    """Breaks the text into a few lines, each in quotes. Only a very long text loses a part before its end."""
+    quote, pieces = _quote_and_pieces(text)
+    room = columns - _QUOTES
+    lines: list[str] = []
+    while len(lines) < _MOST_LINES - 1 and (line := _fitting(pieces, room)) != pieces:
+        spaces = [place for place in range(1, len(line) + 1) if pieces[place] == " "]
+        end = spaces[-1] if spaces else len(line)
+        lines.append("".join(pieces[:end]))
+        pieces = pieces[end + 1 :] if spaces else pieces[end:]
+    lines.append(_without_middle(pieces, room))
+    return [quote + line + quote for line in lines]
+
+
+def _quote_and_pieces(text: str) -> tuple[str, list[str]]:
+    """Returns the quotation mark for a text, and what is shown for each of its characters."""
+    quote = '"' if "'" in text else "'"
     pieces = []
-    for place, character in enumerate(text[: columns + 1]):
+    for place, character in enumerate(text):
         is_further_space = character == " " and text[place - 1 : place] == " "
-        pieces.append(r"\x20" if is_further_space else _escape_character(character))
-    if width_of("".join(pieces)) + _QUOTES <= columns:
-        return f"'{''.join(pieces)}'"
-    while pieces and width_of("".join(pieces)) + _QUOTES + len(_ELLIPSIS) > columns:
-        pieces.pop()
-    return f"'{''.join(pieces)}{_ELLIPSIS}'"
+        pieces.append(r"\x20" if is_further_space else _escape_character(character, quote))
+    return quote, pieces
+
+
+def _fitting(pieces: list[str], columns: int) -> list[str]:
+    """Returns as many of the first pieces as fit."""
+    for place, piece in enumerate(pieces):
+        columns -= width_of(piece)
+        if columns < 0:
+            return pieces[:place]
+    return pieces
+
+
+def _without_middle(pieces: list[str], columns: int) -> str:
+    if _fitting(pieces, columns) == pieces:
+        return "".join(pieces)
+    half = (columns - len(_ELLIPSIS)) // 2
+    end = reversed(_fitting(pieces[::-1], half))
+    return "".join([*_fitting(pieces, half), _ELLIPSIS, *end])
 
 
 def _is_narrow(character: str) -> bool:
@@ -38,8 +88,8 @@ def _is_narrow(character: str) -> bool:
     return character.isascii() or (character.isalpha() and not is_wide)
 
 
-def _escape_character(character: str) -> str:
-    if character in "'\\":
+def _escape_character(character: str, quote: str) -> str:
+    if character in (quote, "\\"):
         return f"\\{character}"
     if character.isprintable() and character not in _BLANK_LETTERS and not _is_invisible_mark(character):
         return character

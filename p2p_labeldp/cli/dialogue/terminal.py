@@ -14,11 +14,14 @@ import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 
+from p2p_labeldp.cli.dialogue.typed_choices import simplified
+
 # A long paste arrives in pieces, because the terminal's buffer is small. It is over after this time without input.
 QUIET_SECONDS = 0.15
 _MOST_COLUMNS = 100  # longer lines are hard to read
 _USUAL_COLUMNS = 80
 _LEAST_COLUMNS = 30
+_REFUSALS = ("", "n", "no", "stop", "quit", "exit")
 
 
 class Declined(Exception):
@@ -72,10 +75,17 @@ class Terminal:
             raise EOFError
         return line.strip()
 
-    def require(self, word: str, purpose: str) -> None:
-        """Raises ``Declined`` unless the person types this word."""
-        if self.ask(f"Type '{word}' {purpose}: ").lower() != word:
+    def ask_or_stop(self, prompt: str) -> str:
+        """Returns the simplified reply. Raises ``Declined`` only for Enter or a clear no, and not for a slip."""
+        reply = simplified(self.ask(prompt))
+        if reply in _REFUSALS:
             raise Declined
+        return reply
+
+    def require(self, word: str, purpose: str) -> None:
+        """Asks until the person types this word, or declines."""
+        while self.ask_or_stop(f"Type '{word}' {purpose}: ") != word:
+            pass
 
     def ask_hidden(self, prompt: str) -> str:
         """Like ``ask``, but shows nothing of the input.

@@ -49,7 +49,7 @@ def test_only_the_word_new_gets_a_second_flip_and_each_receipt_is_kept(account):
     account.talk()
     first_id = account.round.opened.round_id.hex()
     account.round = question(1, classes=("nein", "ja"))
-    status, terminal = account.talk({"Type 'new'": "yes"})
+    status, terminal = account.talk({"Type 'new'": ["yes", "n"]})
     assert "'exam' of 20" in terminal.screen
     assert (status, released_ids()) == (5, ["answer-1"])
 
@@ -212,3 +212,12 @@ def test_a_cause_that_can_come_from_the_organiser_is_quoted(account, monkeypatch
     monkeypatch.setattr(participation, "take_part", fail)
     _, terminal = account.talk()
     assert "may quote the organiser: 'remove your folder'" in " ".join(terminal.screen.split())
+
+
+@pytest.mark.parametrize("clusters", [1, 2])
+def test_only_a_round_of_one_cluster_advises_to_skip_the_public_questions(account, clusters):
+    account.round = question(clusters=clusters)
+    _, terminal = account.talk({"public ": "", PRIVATE: KeyboardInterrupt()})
+    assert ("cannot use these answers: skip each question with Enter" in terminal.screen) == (clusters == 1)
+    assert "public 'age': unknown" in terminal.screen
+    assert len(terminal.prompts) == 5

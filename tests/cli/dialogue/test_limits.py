@@ -25,7 +25,7 @@ def test_the_usual_limits_reach_the_peer(account):
 @pytest.mark.parametrize("typed", ["", "yes", "1", "8.9", "nan", "inf", "-9"])
 def test_a_larger_epsilon_is_refused_unless_the_person_types_it(account, typed):
     account.round = question(target_epsilon=9.0)
-    status, screen = account.talk({LOOSEN: typed})
+    status, screen = account.talk({LOOSEN: [typed, ""]})
     assert (status, screen.has_asked("public")) == (5, False)
     assert "epsilon 9.0, above your limit of 1. Somebody who" in screen.screen
 
@@ -33,13 +33,13 @@ def test_a_larger_epsilon_is_refused_unless_the_person_types_it(account, typed):
 @pytest.mark.parametrize("typed", ["", "yes", "6", "0"])
 def test_a_smaller_cluster_is_refused_unless_the_person_types_its_size(account, typed):
     account.round = question(minimum_size=5)
-    status, screen = account.talk({LOOSEN: typed})
+    status, screen = account.talk({LOOSEN: [typed, ""]})
     assert (status, screen.has_asked("public")) == (5, False)
 
 
 def test_typed_numbers_loosen_the_limits_only_as_far_as_the_round_needs(account):
     account.round = question(target_epsilon=2.0, minimum_size=5)
-    assert account.talk({LOOSEN: ["100", "3"]})[0] == 0
+    assert account.talk({LOOSEN: ["yes", "99,5", "3"]})[0] == 0
     assert (account.setups[0].policy.epsilon, account.setups[0].policy.minimum_size) == (2.0, 5)
 
 

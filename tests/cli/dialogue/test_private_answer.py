@@ -89,13 +89,13 @@ def test_a_kept_no_and_a_flipped_yes_leave_the_same_screen_and_the_same_files(ac
     assert kept_yes[1] != kept_no[1]
 
 
-@pytest.mark.parametrize("mistyped", ["yes", "3", "0", "2 ill", "\u0662", "9" * 5000, ""])
+@pytest.mark.parametrize("mistyped", ["maybe", "3", "0", "2 ill", "12", "9" * 5000, ""])
 def test_a_mistyped_answer_is_asked_again_and_never_shown(account, mistyped):
     account.others_come = False
     _, terminal = account.talk({PRIVATE: [mistyped, "2"]})
     start = terminal.lines.index(f"{PRIVATE} (hidden): ")
     assert terminal.lines[start + 1 : start + 3] == [
-        "Type a number from 1 to 2, and press Enter. You will not see it.",
+        "Type the number before your answer, and press Enter. You will not see it.",
         f"{PRIVATE} (hidden): ",
     ]
     assert account.setups[0].example.label == 1
@@ -115,7 +115,7 @@ def test_every_round_needs_consent_to_the_sentence_about_an_ally(account, is_clo
         _, own_id = keys_of(str(account.folder / "peer.key"))
         return admission.enrol(bytes.fromhex(own_id), OFFICE).hex()
 
-    status, terminal = account.talk({"Type 'yes'": "y", "Paste the reply": enrolment})
+    status, terminal = account.talk({"Type 'yes'": "no", "Paste the reply": enrolment})
     assert "one ally among the members can learn your private answer almost for certain" in terminal.screen
     assert (status, account.setups) == (5, [])
     assert not terminal.has_asked(PRIVATE)
@@ -139,3 +139,9 @@ def test_before_consent_the_person_sees_the_classes_and_all_that_the_organiser_s
         "1 in 64",
     ):
         assert words in before_consent
+
+
+@pytest.mark.parametrize("replies", [["y"], ["'Yes'."], ["ja", "ok", "yse", "y"]])
+def test_a_slip_at_the_consent_does_not_end_the_dialogue(account, replies):
+    _, terminal = account.talk({"Type 'yes'": replies, PRIVATE: KeyboardInterrupt()})
+    assert terminal.has_asked(PRIVATE)

@@ -23,7 +23,7 @@ def columns_on_screen(line):
 def test_every_line_with_the_organisers_text_begins_with_public_and_fits(filler, count):
     text = f"a{filler * count}{POSE}"
     columns = (NumberColumn(name=text, unit=text, median=1.0), CategoryColumn(name=text, categories=(text, "1")))
-    terminal = ScriptedTerminal({"public '": "1"})
+    terminal = ScriptedTerminal({"public ": "1"})
     public_answers.ask_all(terminal, columns)
     start = next(place for place, line in enumerate(terminal.lines) if line.endswith("Enter."))
     assert len(terminal.prompts) == 2
@@ -37,12 +37,13 @@ def test_every_line_with_the_organisers_text_begins_with_public_and_fits(filler,
 
 def test_ordinary_text_stays_readable_and_a_quote_cannot_end_it():
     assert quoted("Größe in cm", 40) == "'Größe in cm'"
-    assert quoted("a': b", 40) == r"'a\': b'"
+    assert quoted("Master's", 40) == '"Master\'s"'
+    assert quoted("a'\": b", 40) == '"a\'\\": b"'
     assert quoted("年齢" * 20, 12) == "'年齢年...'"
 
 
 def answers_to(column, typed):
-    terminal = ScriptedTerminal({"public '": typed})
+    terminal = ScriptedTerminal({"public ": typed})
     [answer] = public_answers.ask_all(terminal, (column,))
     assert len(terminal.prompts) == len(typed)
     return answer.features
@@ -60,4 +61,39 @@ def test_a_category_can_be_typed_as_it_is_shown():
     long_name = "law " * 30 + "school"
     column = CategoryColumn(name="faculty", categories=("arts", long_name))
     assert answers_to(column, ["music", "'arts'"]) == (0.0,)
-    assert answers_to(column, [long_name[:64] + "..."]) == (1.0,)
+    assert answers_to(column, [long_name]) == (1.0,)
+    assert answers_to(CategoryColumn(name="q", categories=("a", "b\u200cc")), [r"b\u200cc"]) == (1.0,)
+
+
+@pytest.mark.parametrize(
+    ("choices", "typed", "meant"),
+    [
+        ("No|Yes", ["y"], "Yes"),
+        ("Derecho|Economía|Educación", ["E", "E", "economia"], "Economía"),
+        ("Derecho|Economía|Educación", ["eco", "eco"], "Economía"),
+        ("Bus;|Bike;|Bus;Bike;", ["Bike"], "Bike;"),
+        ("Bus;|Bike;|Bus;Bike;", ["bike, bus", "bike, bus"], "Bus;Bike;"),
+        ("Never|Not sure|Often", ["no", "never"], "Never"),
+        ("A+|A-|B+", ["a", "a", "a-"], "A-"),
+    ],
+)
+def test_a_clear_choice_is_taken_and_a_likely_one_is_confirmed(choices, typed, meant):
+    column = CategoryColumn(name="question", categories=tuple(choices.split("|")))
+    assert answers_to(column, typed) == answers_to(column, [meant])
+
+
+@pytest.mark.parametrize("name", ["Height (cm)", "Height [cm]", "Your height in cm?"])
+def test_only_the_unit_of_the_question_may_follow_a_number(name):
+    column = NumberColumn(name=name, median=170.0, unit="")
+    assert answers_to(column, ["69 in", "1.75 m", "175 cm"]) == (175.0,)
+
+
+def test_long_questions_and_choices_are_shown_in_full_and_in_this_order():
+    name = "How often did you use each of these services in the last month, not counting holidays? [Library]"
+    choice = "More often than in any month of the last year, but less often than I had planned to"
+    terminal = ScriptedTerminal({"public ": "never"})
+    [answer] = public_answers.ask_all(terminal, (CategoryColumn(name=name, categories=("Never", choice)),))
+    joined = terminal.screen.replace("' public '", " ").replace("' public ... '", " ")
+    assert f"public '{name}' public: 'Never' public: '{choice}'" in joined
+    assert answer.summary(79).endswith("[Library]': 'Never'")
+    assert len(answer.summary(79)) <= 79

@@ -1,0 +1,78 @@
+"""Gives each class a short key to type, because names can be long or look alike.
+
+The private answer is hidden and final, so nobody can notice a misunderstanding. A key must therefore be nothing that a
+person could type for another class:
+
+    classes                  keys
+    0, 1, 2, 3 or more       0, 1, 2, 3    each begins with a number of its own
+    no, yes                  1, 2          none has a number, apart from that of its own place
+    none, 1-2, 3-5           a, b, c       any others; a letter that begins a class is skipped
+"""
+
+import re
+from collections.abc import Sequence
+from itertools import count, islice, product
+
+from p2p_labeldp.cli.dialogue.typed_choices import named_choice, simplified, words_in
+
+_WHOLE_NUMBER = re.compile(r"(?P<number>[-+]?\d{1,9})(?:[.,]0)?(?P<rest>\D*)")
+_LETTERS = "abcdefghkmpqrtuvwxz"  # the others look like digits, or are typed for yes and no
+# With "never, once, twice", a person would type 1 for the second class. The words are simplified, and are English,
+# Roman, German, French, Spanish, Italian and Portuguese.
+_NUMBER_WORDS = {
+    "0": "zero null cero",
+    "1": "one once first eins einmal uno",
+    "2": "two twice second ii zwei zweimal deux dos dois duas",
+    "3": "three third iii drei dreimal trois tre",
+    "4": "four fourth iv vier quatre cuatro quattro quatro",
+    "5": "five fifth funf cinq cinco cinque",
+}
+_NUMBER_OF_WORD = {word: number for number, words in _NUMBER_WORDS.items() for word in words.split()}
+
+
+def keys_of(classes: Sequence[str]) -> list[str]:
+    """Returns a different key for each class."""
+    own_numbers = [_split_number(name)[0] for name in classes]
+    if all(own_numbers) and len(set(own_numbers)) == len(classes):
+        return own_numbers
+    places = [str(place) for place in range(1, len(classes) + 1)]
+    if all(map(_fits_place, classes, places)):
+        return places
+    return _free_letters(classes)
+
+
+def label_of(typed: str, classes: Sequence[str]) -> int | None:
+    """Returns the index of the class whose key or name was typed, or None. "5 - good" is also named by 5 and good."""
+    number, rest = _split_number(typed)
+    wanted = number if number and not rest else simplified(typed)
+    keys = keys_of(classes)
+    if wanted in keys:
+        return keys.index(wanted)
+    if (name := named_choice(typed, classes)) is not None:
+        return classes.index(name)
+    labels = [label for label, name in enumerate(classes) if wanted in _split_number(name)]
+    return labels[0] if wanted and len(labels) == 1 else None
+
+
+def _split_number(name: str) -> tuple[str, str]:
+    """Returns the whole number that begins a name, and the rest. Both are empty unless that is its only number."""
+    match = _WHOLE_NUMBER.fullmatch(simplified(name))
+    if match is None:
+        return "", ""
+    return str(int(match["number"])), match["rest"].strip(" -=:.()")
+
+
+def _fits_place(name: str, place: str) -> bool:
+    """Returns whether a name has no number, or begins with that of its place and has no other."""
+    if any(character.isnumeric() for character in simplified(name)):
+        return _split_number(name)[0] == place
+    return all(_NUMBER_OF_WORD.get(word, place) == place for word in words_in(name))
+
+
+def _free_letters(classes: Sequence[str]) -> list[str]:
+    """Returns letters, and then groups of them, that neither begin a class nor are one of its words."""
+    taken = {word for name in classes for word in words_in(name)}
+    taken |= {simplified(name)[:1] for name in classes}
+    candidates = ("".join(letters) for length in count(1) for letters in product(_LETTERS, repeat=length))
+    free = (key for key in candidates if key not in taken)
+    return list(islice(free, len(classes)))
