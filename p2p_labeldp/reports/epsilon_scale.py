@@ -1,6 +1,6 @@
 """The one scale by which every warning, page and dashboard calls a guarantee strong, moderate or weak.
 
-The scale is a convention. Its steps come from what a test of one label can achieve (see ``explanations``). Take a test
+The scale is a convention. Its steps come from what a test of one label can achieve (see ``chances``). Take a test
 with 5 % false positives. At epsilon 1 it has at most 14 % true positives, which is little more than guessing. At
 epsilon 3 it can have 95 %, so beyond that the guarantee excludes hardly anything.
 """
@@ -47,6 +47,6 @@ def delta_warning(delta: float, option: str) -> str:
     if not is_large_delta(delta):
         return ""
     return (
-        f"delta is {rounded_up(delta)}, above 1/{_STRONG_ONE_IN}, because the cluster is small, so epsilon says"
-        f" little about rare outcomes; {option}{1 / _STRONG_ONE_IN:g} refuses such a round"
+        f"delta is {rounded_up(delta)}, above 1/{_STRONG_ONE_IN}, because the cluster is small, so a result can"
+        f" reveal more than epsilon says; {option}{1 / _STRONG_ONE_IN:g} refuses such a round"
     )

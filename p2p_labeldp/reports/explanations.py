@@ -1,24 +1,13 @@
-"""Explains guarantees to readers who do not know differential privacy.
-
-The texts state what (epsilon, delta)-label differential privacy implies for every test of one label. Let a be the
-test's probability of a false positive. Its probability of a true positive is then at most
-
-    min(e^eps a + delta, 1 - e^-eps (1 - a - delta)).
-
-The bound holds even if the test knows all features and the labels of all other people (Wasserman and Zhou,
-arXiv 0811.2501; Kairouz, Oh and Viswanath, arXiv 1311.0776, section 2).
-"""
+"""Explains guarantees to readers who do not know differential privacy. ``chances`` computes the figures."""
 
 import math
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.mechanisms.log_odds import factor_of
+from p2p_labeldp.reports.chances import FALSE_ALARMS, found_in_100
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.adversaries import name_of
 from p2p_labeldp.results.result import ViewResult
 
-FALSE_ALARMS = 5
-"""False positives of the explained test, in percent. Random guessing would have as many true positives."""
 TEST = (
     "Imagine a test that uses everything the party sees to decide whether one person has a certain label. If the"
     f" person does not have it, the test wrongly says “yes” {FALSE_ALARMS} times in 100. If the person has it, the test"
@@ -52,20 +41,6 @@ SUMMING_LEARNER = {
 SHUFFLED_LEARNER = "A trusted third party mixes the labels of a cluster before the learner sees them."
 """Describes the learner's view with a trusted shuffler."""
 _SHUFFLED_ALL = "It knows whose changed label is whose. Then only the random change of the person's own label helps."
-
-
-def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:
-    """Returns the largest true positive rate that (epsilon, delta) allows at false positive rate ``false_alarms``."""
-    if math.isinf(epsilon):
-        return 1.0
-    rising = factor_of(epsilon) * false_alarms + delta
-    falling = 1.0 - math.exp(-epsilon) * max(0.0, 1.0 - false_alarms - delta)
-    return min(1.0, rising, falling)
-
-
-def found_in_100(epsilon: float, delta: float) -> int:
-    """Returns the largest true positive rate of the explained test, in percent and rounded up."""
-    return math.ceil(100 * right_alarms(epsilon, delta, FALSE_ALARMS / 100) - 1e-9)
 
 
 def promise(view: ViewResult) -> str:
@@ -104,5 +79,5 @@ def adversary(view: str, mechanism: str) -> tuple[str, str]:
 
 
 def one_in(delta: float) -> str:
-    """Formats a probability as ``1 in N``. N is rounded down, so the probability is never understated."""
+    """Formats a delta as ``1 in N``. N is rounded down, so that delta is never understated."""
     return "0" if delta == 0 else f"1\N{NO-BREAK SPACE}in\N{NO-BREAK SPACE}{math.floor(1 / delta + 1e-9):,}"

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.remedies import Wording
-from p2p_labeldp.reports import epsilon_scale, explanations, losses
+from p2p_labeldp.reports import chances, epsilon_scale, explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import masked_rounds, peer_guarantee
 from p2p_labeldp.results.adversaries import LEARNER, NAMES, RULES, RuleClaims, ordered
@@ -152,7 +152,7 @@ def protections(result: Result) -> list[Protection]:
 
 
 def privacy(result: Result) -> list[str]:
-    """States epsilon against the learner and the local epsilon, in one sentence each. Only a proved epsilon is rated.
+    """States epsilon against the learner and the local epsilon, in one line each. Only a proved epsilon is rated.
 
     A seeded run has no privacy, so its sentences are about the same run without a seed, and rate nothing.
     """
@@ -180,7 +180,10 @@ def privacy(result: Result) -> list[str]:
             "There is no local epsilon: with the help of others, the learner can learn the labels.",
         ]
     stated = _at_delta(claims.local, rated=rated)
-    return [against_learner, f"{the} local epsilon, which holds whatever all others do, {verb} {stated}."]
+    against_all = f"{the} local epsilon, which holds whatever all others do, {verb} {stated}."
+    if rated:
+        against_all += f" With it, {chances.about_guessing(claims.local.epsilon, claims.local.delta)}."
+    return [against_learner, against_all]
 
 
 def statements(result: Result) -> list[Statement]:
@@ -243,7 +246,10 @@ def _with_help(claims: Claims, local: ViewResult, verb: str, *, open_to_all: boo
     if math.isinf(local.epsilon):
         return Statement(f"There {verb} none if {case}", "the learner can then learn the labels")
     detections = _detections_in_100(local)
-    reason = f"the same test can then say “yes” up to {detections} times in 100 (local {_format_guarantee(local)})"
+    reason = (
+        f"the same test can then say “yes” up to {detections} times in 100, and"
+        f" {chances.about_guessing(local.epsilon, local.delta)} (local {_format_guarantee(local)})"
+    )
     return Statement(f"It {verb} {_rating(local)} if {case}", reason)
 
 
@@ -251,14 +257,14 @@ def _explain_by_test(view: ViewResult) -> str:
     """Explains a guarantee by a test of one person. It would be false for a test across people: their features differ,
     and a good model finds many cases from the features alone."""
     return (
-        f"take any test of whether one person has a certain label. If it says “yes” {explanations.FALSE_ALARMS} times"
+        f"take any test of whether one person has a certain label. If it says “yes” {chances.FALSE_ALARMS} times"
         f" in 100 when this person does not have the label, it says “yes” at most {_detections_in_100(view)} times in"
         f" 100 when the same person has it ({_format_guarantee(view)})"
     )
 
 
 def _detections_in_100(view: ViewResult) -> int:
-    return explanations.found_in_100(view.epsilon, view.delta)
+    return chances.found_in_100(view.epsilon, view.delta)
 
 
 def _rating(view: ViewResult) -> str:

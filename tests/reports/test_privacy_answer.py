@@ -140,3 +140,10 @@ def test_the_claim_follows_the_codes_of_a_result_and_not_the_words_of_its_method
     result = msgspec.structs.replace(resampled(), views=views, mechanism="resampling")
     assert privacy_answer.statements(result) == privacy_answer.statements(resampled())
     assert {one.method for one in privacy_answer.protections(result)} == {"upper bound"}
+
+
+def test_the_rating_of_the_local_epsilon_comes_with_the_share_of_right_guesses():
+    result = resampled(local=2.486)
+    guessing = "a guess between two equally likely answers is right at most 93 times in 100"
+    assert privacy_answer.privacy(result)[1].endswith(f"moderate protection. With it, {guessing}.")
+    assert guessing in page.render([kept(result)], [()])

@@ -14,10 +14,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
-from p2p_labeldp.cli.output.plain_epsilon import meaning_of
 from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
+from p2p_labeldp.reports.chances import about_guessing
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.manifest import Manifest
@@ -54,15 +54,16 @@ def ask_to_loosen(terminal: Terminal, manifest: Manifest) -> None:
     """Raises ``Declined`` unless the round meets each limit, or the person types a number that it meets."""
     epsilon = manifest.target_epsilon
     assert epsilon is not None
+    size = manifest.minimum_size
+    guessing = about_guessing(epsilon, 1 / size**2)
     if epsilon > EPSILON:
-        terminal.say(f"This round has epsilon {epsilon!r}, above your limit of {EPSILON:g}. {meaning_of(epsilon)}")
+        terminal.say(f"This round has epsilon {epsilon!r}, above your limit of {EPSILON:g}. With it, {guessing}.")
         if _ask_number(terminal, "the largest epsilon") < epsilon:
             raise Declined
-    size = manifest.minimum_size
     if size < MINIMUM_SIZE:
         terminal.say(
-            f"This round may hide your answer among only {size} people, and your limit is {MINIMUM_SIZE}. The"
-            f" protection may then fail with a chance of 1 in {size**2}, instead of 1 in {MINIMUM_SIZE**2}."
+            f"This round may hide your answer among only {size} people, and your limit is {MINIMUM_SIZE}. Among so"
+            f" few, {guessing}, but a single result can reveal much more."
         )
         if _ask_number(terminal, "the fewest people") > size:
             raise Declined

@@ -12,8 +12,8 @@ from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer
 from p2p_labeldp.cli.dialogue.quoting import quoted_lines
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.cli.dialogue.typed_choices import simplified
-from p2p_labeldp.cli.output.plain_epsilon import meaning_of
 from p2p_labeldp.protocol.manifest import Manifest
+from p2p_labeldp.reports.chances import about_guessing
 
 _CONSENTS = ("yes", "y")
 
@@ -36,13 +36,14 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
     terminal.say("If none of them fits you, choose any. Stopping for that reason could give your answer away.")
     terminal.say(
         f"Your answer is changed at random now and then, and hidden in a group of at least {size} people, of whom at"
-        f" least {staying} must stay. That gives epsilon {epsilon:g}. {meaning_of(epsilon)} This may fail with a chance"
-        f" of up to 1 in {size**2:,} (delta)."
+        f" least {staying} must stay. That gives epsilon {epsilon:g} at delta 1/{size**2}: on average,"
+        f" {about_guessing(epsilon, 1 / size**2)}. Some results reveal more."
     )
-    # A closed round gets this sentence too, because the organiser can own the enrolment key.
+    # A closed round is not safe either, because the organiser can own the enrolment key.
+    who = "Anyone may join, so the organiser alone" if manifest.enrolment_key is None else "Whoever enrols people"
     terminal.say(
-        "But an organiser with one ally among the members can learn your private answer almost for certain, and this"
-        " program cannot tell whether there is one."
+        "But an organiser with one ally among the members can learn your private answer almost for certain."
+        f" {who} can add one."
     )
     reply = simplified(terminal.ask("Type 'yes' to accept this (it is not your private answer yet): "))
     if not reply:

@@ -15,7 +15,6 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.cli.output.plain_epsilon import meaning_of
 from p2p_labeldp.data import class_lists
 from p2p_labeldp.data.user_tables.column_description import allowed, listed, shown
 from p2p_labeldp.data.user_tables.own_row import BLANK
@@ -23,6 +22,7 @@ from p2p_labeldp.experiment import tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.reports.chances import about_guessing
 from p2p_labeldp.reports.epsilon_scale import STRONG_UP_TO
 
 if TYPE_CHECKING:
@@ -80,8 +80,9 @@ def _explanations(options: list[str]) -> Iterator[str]:
     """Yields a line for each option that weakens the owner's protection. The learner has chosen it, not the owner."""
     for option, value in pairwise([*options, ""]):
         if option.startswith("--max-") and option.endswith("epsilon") and float(value) > STRONG_UP_TO:
+            guessing = about_guessing(float(value), _largest_delta(option, options))
             yield (
-                f"  {option} {value} is a weaker limit than {STRONG_UP_TO:g}. {meaning_of(float(value))} The limit is"
+                f"  {option} {value} is a weaker limit than {STRONG_UP_TO:g}. With it, {guessing}. The limit is"
                 " your choice: with a lower one, your peer refuses this round."
             )
         elif option == "--trust-learner":
@@ -89,6 +90,14 @@ def _explanations(options: list[str]) -> Iterator[str]:
                 "  --trust-learner says that you trust the learner to follow the protocol and not to watch the network."
                 " Otherwise it can learn much more about your answer than your limit allows."
             )
+
+
+def _largest_delta(limit: str, options: list[str]) -> float:
+    """Returns the delta that goes with a limit on epsilon, in the smallest cluster that the options accept."""
+    if limit == "--max-local-epsilon" or "--updates" in options or "masked_counts" in options:
+        return 0.0
+    size = dict(pairwise(options)).get("--minimum-size", Policy().minimum_size)
+    return 1 / int(size) ** 2
 
 
 def _quote_for_any_shell(argument: str) -> str:

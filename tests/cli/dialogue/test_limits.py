@@ -27,7 +27,7 @@ def test_a_larger_epsilon_is_refused_unless_the_person_types_it(account, typed):
     account.round = question(target_epsilon=9.0)
     status, screen = account.talk({LOOSEN: [typed, ""]})
     assert (status, screen.has_asked("public")) == (5, False)
-    assert "epsilon 9.0, above your limit of 1. Somebody who" in screen.screen
+    assert "epsilon 9.0, above your limit of 1. With it, a guess" in screen.screen
 
 
 @pytest.mark.parametrize("typed", ["", "yes", "6", "0"])
@@ -35,6 +35,8 @@ def test_a_smaller_cluster_is_refused_unless_the_person_types_its_size(account, 
     account.round = question(minimum_size=5)
     status, screen = account.talk({LOOSEN: [typed, ""]})
     assert (status, screen.has_asked("public")) == (5, False)
+    assert "right at most 75 times in 100" in screen.screen
+    assert "chance" not in screen.screen
 
 
 def test_typed_numbers_loosen_the_limits_only_as_far_as_the_round_needs(account):

@@ -117,6 +117,7 @@ def test_every_round_needs_consent_to_the_sentence_about_an_ally(account, is_clo
 
     status, terminal = account.talk({"Type 'yes'": "no", "Paste the reply": enrolment})
     assert "one ally among the members can learn your private answer almost for certain" in terminal.screen
+    assert ("Anyone may join, so the organiser alone can add one" in terminal.screen) != is_closed
     assert (status, account.setups) == (5, [])
     assert not terminal.has_asked(PRIVATE)
 
@@ -135,8 +136,8 @@ def test_before_consent_the_person_sees_the_classes_and_all_that_the_organiser_s
         "whether and when you take part, your network address, your id",
         "these answers: public 'age': '27'",
         "1 = 'no' 2 = 'yes' If none of them fits you, choose any",
-        "up to 73.2 % sure",
-        "1 in 64",
+        "epsilon 1 at delta 1/64",
+        "is right at most 74 times in 100. Some results reveal more",
     ):
         assert words in before_consent
 

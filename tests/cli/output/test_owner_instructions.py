@@ -28,9 +28,12 @@ def test_every_file_and_placeholder_of_the_command_is_explained_before(options):
 @pytest.mark.parametrize(
     ("options", "words"),
     [
-        ("--max-epsilon 9.0", "--max-epsilon 9.0 is a weaker limit than 1. Somebody who thought two answers equally"),
-        ("--max-epsilon 1e+300", "practically certain"),
-        ("--max-local-epsilon 2.2", "up to 90.1 % sure"),
+        ("--max-epsilon 9.0", "--max-epsilon 9.0 is a weaker limit than 1. With it, a guess between two equally"),
+        ("--max-epsilon 1e+300", "practically always"),
+        ("--max-local-epsilon 2.2", "at most 91 times in 100"),
+        ("--max-epsilon 1.1 --mechanism masked_counts", "at most 76 times in 100"),
+        ("--max-epsilon 1.1", "at most 78 times in 100"),
+        ("--max-epsilon 1.1 --minimum-size 2", "at most 82 times in 100"),
         ("--updates --max-epsilon 1 --max-local-epsilon 18", "--max-local-epsilon 18 is a weaker limit"),
         ("--max-epsilon 1.0 --trust-learner", "--trust-learner says that you trust the learner"),
     ],

@@ -12,7 +12,7 @@ from support.results.example_runs import IDS, PRIVATE, changed, cluster, kept, r
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
-from p2p_labeldp.reports import explanations, result_warnings
+from p2p_labeldp.reports import chances, explanations, result_warnings
 from p2p_labeldp.reports.html import figures, page
 from p2p_labeldp.reports.html.markup import STYLE
 from p2p_labeldp.reports.plots import Band
@@ -300,10 +300,10 @@ def test_the_page_and_the_terminal_have_the_same_interval():
 def test_the_explained_bound_is_at_least_what_randomized_response_reaches():
     # A test that says "yes" if the flipped label is 1 has f false positives and 1 - f true positives.
     epsilon, f = math.log(4), 0.2
-    assert explanations.right_alarms(epsilon, 0.0, f) == pytest.approx(1 - f)
-    assert explanations.right_alarms(0.99 * epsilon, 0.0, f) < 1 - f
-    assert explanations.right_alarms(0.0, 0.0, 0.05) == pytest.approx(0.05)
-    assert explanations.right_alarms(math.inf, 0.0, 0.05) == 1.0
+    assert chances.right_alarms(epsilon, 0.0, f) == pytest.approx(1 - f)
+    assert chances.right_alarms(0.99 * epsilon, 0.0, f) < 1 - f
+    assert chances.right_alarms(0.0, 0.0, 0.05) == pytest.approx(0.05)
+    assert chances.right_alarms(math.inf, 0.0, 0.05) == 1.0
     assert "at most 14 times in 100" in explanations.promise(view("learner", 1.0, 1 / 625))  # 5 e + 0.16 = 13.75
     assert explanations.one_in(1 / 625) == "1\N{NO-BREAK SPACE}in\N{NO-BREAK SPACE}625"
 
