@@ -20,7 +20,7 @@ COPY --from=build /opt/p2p /opt/p2p
 RUN echo 'p2p:x:10001:10001::/state:/usr/sbin/nologin' >> /etc/passwd && echo 'p2p:x:10001:' >> /etc/group \
     && mkdir -m 1777 /state
 ENV PATH=/opt/p2p/bin:$PATH PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1 OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 \
-    MPLCONFIGDIR=/tmp HOME=/tmp P2P_LABELDP_CONTAINER=1
+    MPLCONFIGDIR=/tmp HOME=/tmp XDG_STATE_HOME=/state P2P_LABELDP_CONTAINER=1
 USER 10001:10001
 WORKDIR /state
 VOLUME /state

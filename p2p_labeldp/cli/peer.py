@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
@@ -38,8 +39,8 @@ if TYPE_CHECKING:
 
 HELP = """\
 In a terminal and without EXAMPLE, the command asks for the learner's address and for your answers. It keeps your key
-and ledger itself, and has its own limits: epsilon 1, among at least 8 members. It then takes no options but --learner
-and --tls-authority. Everything below is for a peer with a file, which needs --key, --classes and --learner.
+and ledger itself, and has its own limits: epsilon 1, among at least 8 members. It then takes no options but --learner,
+--tls-authority and --leave. Everything below is for a peer with a file, which needs --key, --classes and --learner.
 
 EXAMPLE is a JSON file: {"features": {"age": 63, "sex": "male", "pressure": null}, "label": "no"}. The values are
 written as in the learner's table, and null means unknown. A value that does not fit stops the peer before it joins.
@@ -89,6 +90,7 @@ Example:
         --updates --learner ID@127.0.0.1:7800 --max-epsilon 6 --max-local-epsilon 18
 """
 _SEE_HELP = "; see p2p-labeldp peer --help"
+_LEARNER_ID = re.compile("[0-9a-fA-F]{64}@")
 
 
 @grouped("limits", Limits, after={"contact": NUMBERS, "exit_status": "trust_learner", "updates": "max_delta mechanism"})
@@ -179,7 +181,12 @@ def command(
     serving: Serving,
 ) -> int:
     if example is None:
-        return _hold_dialogue(context, learner=learner, tls_authority=serving.tls_authority)
+        return _hold_dialogue(context, learner=learner, tls_authority=serving.tls_authority, leave=leave)
+    if key is None and _LEARNER_ID.search(example):
+        raise ConfigurationError(
+            "an address is given; type only `p2p-labeldp peer`, press Enter, and paste it when the dialogue asks",
+            field="EXAMPLE",
+        )
     key = _require_option(key, "--key")
     classes = _require_option(classes, "--classes")
     learner = _require_option(learner, "--learner")
@@ -284,19 +291,22 @@ def command(
     return int(status) if exit_status or once else 0
 
 
-def _hold_dialogue(context: typer.Context | None, *, learner: str | None, tls_authority: str | None) -> int:
+def _hold_dialogue(
+    context: typer.Context | None, *, learner: str | None, tls_authority: str | None, leave: bool
+) -> int:
     from p2p_labeldp.cli.dialogue import options, terminal
 
     if context is None or not terminal.is_available():
         raise ConfigurationError(
-            f"Missing argument 'EXAMPLE'; only in a terminal can the command ask instead{_SEE_HELP}"
+            "Missing argument 'EXAMPLE'; only in a terminal can the command ask instead (in Git Bash, type"
+            f" `winpty p2p-labeldp peer`, or use PowerShell){_SEE_HELP}"
         )
     options.refuse_others(context)
 
     from p2p_labeldp.cli.dialogue import conversation
 
     with terminal.Terminal() as own_terminal:
-        return conversation.hold(own_terminal, address=learner, tls_authority=tls_authority)
+        return conversation.hold(own_terminal, address=learner, tls_authority=tls_authority, leave=leave)
 
 
 def _require_option(value: str | None, option: str) -> str:

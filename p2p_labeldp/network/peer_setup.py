@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Self
@@ -54,6 +55,7 @@ class PeerSetup:
         leave: Whether the peer only leaves the round in its state file.
         only_round: Id of the round whose question its owner has answered. None: it joins the learner's open round.
         is_attended: Whether a person waits for a peer without a port, so that it keeps asking every few seconds.
+        on_no_manifest: Gets the reason, in place of the log, if the learner sends no manifest for some seconds.
     """
 
     keys: KeyRing
@@ -76,6 +78,7 @@ class PeerSetup:
     leave: bool = False
     only_round: bytes | None = None
     is_attended: bool = False
+    on_no_manifest: Callable[[str], None] | None = None
     _start_id: bytes = field(default_factory=lambda: os.urandom(STATE_BYTES), compare=False, repr=False)
 
     @property

@@ -125,3 +125,9 @@ def test_deploy_names_the_build_script_the_secrets_and_the_guarantee(deploy):
     assert "build-image" in notes
     assert "has the keys and true labels of all peers" in notes
     assert "planned for epsilon 1 (--epsilon), at delta 1/1,600 in its smallest cluster" in notes
+
+
+def test_the_image_keeps_the_ledger_of_the_dialogue_on_its_volume():
+    dockerfile = (Path(__file__).parents[2] / "configs/deploy/Dockerfile").read_text()
+    assert " XDG_STATE_HOME=/state " in dockerfile
+    assert "VOLUME /state\n" in dockerfile

@@ -7,6 +7,7 @@ that address is quoted, and the limits are the program's own. The peer's state m
     options           the few options that the dialogue accepts
     terminal          prompts that a paste cannot answer, and hidden input
     quoting           shows the organiser's text so that it cannot pose as the program's
+    organiser         reads the pasted address
     preview           fetches the round with a key that is thrown away
     limits            which rounds a person can join, and how they loosen a limit
     offer             what the learner prints, if its round meets those limits
@@ -18,4 +19,5 @@ that address is quoted, and the limits are the program's own. The peer's state m
     public_answers    asks for the features
     private_answer    asks for consent, and then for the label
     participation     runs the peer in the round that was shown, and says how it has ended
+    withdrawal        leaves an unfinished round
 """

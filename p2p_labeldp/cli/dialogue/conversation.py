@@ -17,24 +17,22 @@ from p2p_labeldp.cli.dialogue import (
     preview,
     private_answer,
     public_answers,
+    withdrawal,
 )
+from p2p_labeldp.cli.dialogue.organiser import Organiser, ask_organiser, organiser_at
 from p2p_labeldp.cli.dialogue.quoting import quoted
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.data.user_tables import column_description
-from p2p_labeldp.errors import ConfigurationError, MalformedMessage, PeerUnreachable
+from p2p_labeldp.errors import MalformedMessage, PeerUnreachable
 from p2p_labeldp.events import Outcome
-from p2p_labeldp.network.options import learner_of, peer_tls_of
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer.policy import disagreement
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Described
-from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets import event_loop
-from p2p_labeldp.runtime.sockets.tls import Tls
 from p2p_labeldp.sites.endings import Exit
 
-_UNUSED_LABEL = 0  # stands in an example whose flipped label is in the ledger, or is never sent
 _REASON_COLUMNS = 300
 
 
@@ -42,21 +40,13 @@ class _Refused(Exception):
     """The person cannot join this round. The text says why, in a full sentence."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _Organiser:
-    """How to reach the learner. ``text`` is its address as it was typed."""
-
-    text: str
-    learner: Address
-    tls: Tls | None
-
-
-def hold(terminal: Terminal, *, address: str | None, tls_authority: str | None) -> int:
-    """Holds the whole dialogue, takes part in the round, and returns the exit status."""
+def hold(terminal: Terminal, *, address: str | None, tls_authority: str | None, leave: bool = False) -> int:
+    """Holds the whole dialogue, takes part in the round or leaves it, and returns the exit status."""
     try:
-        organiser = (
-            _ask_organiser(terminal, tls_authority) if address is None else _organiser_at(address, tls_authority)
-        )
+        if leave:
+            withdrawal.withdraw(terminal, address=address, tls_authority=tls_authority)
+            return 0
+        organiser = ask_organiser(terminal, tls_authority) if address is None else organiser_at(address, tls_authority)
         shown = _look_at(terminal, organiser)
         with own_folder.opened() as folder:
             folder.keep_receipt()  # the last dialogue can have been killed before it did so
@@ -74,31 +64,28 @@ def hold(terminal: Terminal, *, address: str | None, tls_authority: str | None) 
         return INTERRUPTED
 
 
-def _ask_organiser(terminal: Terminal, tls_authority: str | None) -> _Organiser:
-    while True:
-        text = terminal.ask("The organiser's address: ")
-        try:
-            learner_of(text, "address")
-        except ConfigurationError:
-            terminal.say("An address is ID@HOST:PORT or ID@https://HOST, with an ID of 64 letters and digits.")
-        else:
-            return _organiser_at(text, tls_authority)
-
-
-def _organiser_at(text: str, tls_authority: str | None) -> _Organiser:
-    learner, is_secure = learner_of(text, "--learner")
-    tls = peer_tls_of(None, None, tls_authority, has_port=False, is_secure=is_secure)
-    return _Organiser(text=text, learner=learner, tls=tls)
-
-
-def _look_at(terminal: Terminal, organiser: _Organiser) -> preview.Preview:
+def _look_at(terminal: Terminal, organiser: Organiser) -> preview.Preview:
     def say_why(reason: str) -> None:
         terminal.say(f"No answer yet, so trying for a minute: {quoted(reason, _REASON_COLUMNS)}")
+        _recall_last_answer(terminal, organiser)
 
     try:
         return event_loop.run(preview.fetch(organiser.learner, organiser.tls, waiting=say_why))
     except PeerUnreachable as exc:
         raise PeerUnreachable("the organiser's learner has no open round, or the address is wrong") from exc
+
+
+def _recall_last_answer(terminal: Terminal, organiser: Organiser) -> None:
+    """Tells a person who returns to a silent learner what has become of their answer."""
+    if not own_folder.exists():
+        return
+    with own_folder.opened() as folder:
+        past = folder.last_round()
+        if past is None or past.joined.learner != organiser.learner.peer_id:
+            return
+        terminal.say(earlier_answers.about_last_answer(folder, past))
+        if past.ended is None and past.committed is None:
+            terminal.say(f"Ctrl-C stops the waiting. {participation.TO_WITHDRAW}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +94,7 @@ class _Interview:
 
     terminal: Terminal
     folder: own_folder.OwnFolder
-    organiser: _Organiser
+    organiser: Organiser
     shown: preview.Preview
 
     def prepare_peer(self) -> PeerSetup:
@@ -141,8 +128,9 @@ class _Interview:
         features = next((event.features for event in stored if event.round_id == opened.round_id), ())
         self.terminal.say(f"You have joined this round with {earlier_answers.described(self.folder, label_id)}.")
         signed_enrolment = enrolment.obtain(self.terminal, self.folder, opened.manifest.enrolment_key)
-        label = _UNUSED_LABEL
+        label = participation.UNUSED_LABEL
         if not self.folder.is_released(label_id):
+            self.terminal.say(f"Ctrl-C stops here. {participation.TO_WITHDRAW}")
             self.terminal.say("Your private answer is never stored and has not been used yet, so give it again:")
             label = private_answer.ask_label(self.terminal, opened.manifest.classes)
         return self._peer_with(Example(features=features, label=label, label_id=label_id), signed_enrolment)
@@ -191,10 +179,10 @@ class _Interview:
         """Ends the earlier round. Its learner is told, unless that round is over or the learner has opened this one."""
         label_id = unfinished.joined.label_id
         question = earlier_answers.questions_in(self.folder).get(label_id)
-        earlier = self.organiser if question is None else _organiser_at(question.address, None)
+        earlier = self.organiser if question is None else organiser_at(question.address, None)
         setup = participation.setup_of(
             self.folder,
-            Example(features=(), label=_UNUSED_LABEL, label_id=label_id),
+            Example(features=(), label=participation.UNUSED_LABEL, label_id=label_id),
             label_space=self.shown.opened.label_space if question is None else LabelSpace(classes=question.classes),
             learner=earlier.learner,
             round_id=unfinished.joined.round_id,

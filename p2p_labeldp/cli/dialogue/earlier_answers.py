@@ -16,6 +16,7 @@ from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
 from p2p_labeldp.cli.dialogue.quoting import quoted
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.protocol.peer.restart import Past
 
 _FILE = "questions.json"
 _NAME_COLUMNS = 60
@@ -72,6 +73,19 @@ def spent_label_ids(folder: OwnFolder) -> list[str]:
             break
         label_ids.append(label_id)
     return label_ids
+
+
+def whether_used(folder: OwnFolder, label_id: str) -> str:
+    """Returns the sentence that tells the person whether an answer is spent."""
+    if label_id in spent_label_ids(folder):
+        return "Your answer counts as given, so do not answer this question in another round."
+    return "Your private answer has not been used."
+
+
+def about_last_answer(folder: OwnFolder, past: Past) -> str:
+    """Returns sentences that name the question of the person's last round, and say whether its answer is spent."""
+    label_id = past.joined.label_id
+    return f"Your last round was that of {described(folder, label_id)}. {whether_used(folder, label_id)}"
 
 
 def choose_label_id(terminal: Terminal, folder: OwnFolder) -> str:

@@ -7,7 +7,9 @@ from p2p_labeldp.cli.dialogue import limits
 from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.network import own_features
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.address import Address, is_loopback
+
+_EVERY_INTERFACE = ("0.0.0.0", "::")  # noqa: S104  they are only compared
 
 
 def lines(parameters: RoundParameters, columns: Columns, learner: Address, *, has_tls: bool) -> list[str]:
@@ -23,4 +25,9 @@ def lines(parameters: RoundParameters, columns: Columns, learner: Address, *, ha
     ]
     if has_tls:
         invitation.append("  Unless their computers know your certificate's authority, they need --tls-authority FILE.")
+    if is_loopback(learner.host) or learner.host in _EVERY_INTERFACE:
+        invitation.append(
+            f"note: other computers cannot reach {learner.host}; for them, give this computer's name or network address"
+            " in --listen"
+        )
     return invitation

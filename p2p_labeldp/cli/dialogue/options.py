@@ -8,8 +8,9 @@ import typer
 
 from p2p_labeldp.errors import ConfigurationError
 
-HARMLESS = frozenset(("learner", "tls_authority"))
-"""Both only say how to reach the learner, whose messages are signed and whom the peer does not trust anyway."""
+HARMLESS = frozenset(("learner", "tls_authority", "leave"))
+"""Two only say how to reach the learner, whose messages are signed and whom the peer does not trust anyway. Leaving
+must be confirmed, and frees no answer that is spent."""
 
 
 def refuse_others(context: typer.Context) -> None:

@@ -55,6 +55,11 @@ class OwnFolder:
         return file
 
 
+def exists() -> bool:
+    """Returns whether this account has used the dialogue."""
+    return (state_directory() / _NAME).exists()
+
+
 @contextmanager
 def opened() -> Iterator[OwnFolder]:
     """Opens the user's folder, and creates it at its first use.

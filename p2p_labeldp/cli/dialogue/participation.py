@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from p2p_labeldp import events
+from p2p_labeldp.cli.dialogue.earlier_answers import whether_used
 from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
 from p2p_labeldp.cli.dialogue.quoting import quoted
 from p2p_labeldp.cli.dialogue.terminal import Terminal
@@ -26,6 +27,15 @@ if TYPE_CHECKING:
 _SHORT_ID_DIGITS = 4  # as in the learner's list of those who have joined
 _CAUSE_COLUMNS = 300
 _TO_CONTINUE = "To continue, run `p2p-labeldp peer` again with the same address."
+TO_WITHDRAW = "To withdraw, run `p2p-labeldp peer --leave`."
+_ORDINARY_ENDINGS: dict[events.Outcome | events.Reason, str] = {
+    events.Outcome.LATE: "The round has gone on without you, or is over.",
+    events.Reason.CLUSTER_TOO_SMALL: "Too few people have joined your group, so it does not report.",
+    events.Reason.NO_POOL: "Your group could not report, because too many people were away or the round ended early.",
+    events.Reason.NOT_IN_POOL: "You have nothing to report, because you or a member that you needed were away. That is"
+    " usual when somebody leaves.",
+}
+UNUSED_LABEL = 0  # stands in an example whose flipped label is in the ledger, or is never sent
 
 
 def setup_of(
@@ -67,6 +77,15 @@ def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None
     """Takes part until the round has ended for this peer, or until a signal, which only interrupts it."""
     progress = _Progress(terminal)
     outcomes: list[events.Ended] = []
+
+    def say_probably_over(_reason: str) -> None:
+        """The peer keeps asking, because a learner that restarts is silent too."""
+        terminal.say(
+            "The organiser does not answer, so the round is probably over."
+            f" {whether_used(folder, setup.example.label_id)} Press Ctrl-C to stop, or wait if the round goes on."
+        )
+
+    setup = replace(setup, on_no_manifest=say_probably_over)
     if setup.is_in_a_round:
         terminal.say(f"Continuing as {_short(setup.name)}. Keep this window open.")
     with Stopping() as stopping:
@@ -77,15 +96,15 @@ def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None
         terminal.show(f"  {folder.keep_receipt()}")
         terminal.say("Never send anybody another file of that folder, because it can give your answers away.")
         return Exit.REPORTED
-    answer = "Your answer counts as given." if setup.spent else "Your private answer has not been used."
+    answer = whether_used(folder, setup.example.label_id)
+    next_steps = f"{_TO_CONTINUE} {TO_WITHDRAW}" if setup.is_in_a_round and not setup.spent else _TO_CONTINUE
     if stopping.asked:
         terminal.show()
-        terminal.say(f"Stopped. {answer} {_TO_CONTINUE}")
+        terminal.say(f"Stopped. {answer} {next_steps}")
         return Exit.STOPPED
-    cause = quoted(cause_of(outcomes[0], progress.objection, progress.explained), _CAUSE_COLUMNS)
-    terminal.say(f"Something went wrong. These details may quote the organiser: {cause}")
+    terminal.say(progress.why_no_report(outcomes[0]))
     if setup.is_in_a_round:
-        terminal.say(f"Interrupted. {answer} {_TO_CONTINUE}")
+        terminal.say(f"Interrupted. {answer} {next_steps}")
         return Exit.FAULT
     terminal.say(f"You have no receipt. {answer}")
     return Exit.SPENT if setup.spent else Exit.FREE
@@ -105,11 +124,19 @@ class _Progress:
         match event:
             case events.Joined():
                 self._terminal.say(f"Joined as {_short(event.peer)}. Keep this window open until the round is over.")
+                self._terminal.say("Until it starts, Ctrl-C keeps your answer unused.")
             case events.Guaranteed():
                 self._guarantee = event
                 self._terminal.say(f"The round has started with {event.size} members. Your answer now counts as given.")
             case events.Explained():
                 self.explained = event
+
+    def why_no_report(self, ended: events.Ended) -> str:
+        """Returns the reason. Only a fault is called one, because people would otherwise try again."""
+        if ordinary := _ORDINARY_ENDINGS.get(ended.reason or ended.outcome):
+            return ordinary
+        cause = quoted(cause_of(ended, self.objection, self.explained), _CAUSE_COLUMNS)
+        return f"Something went wrong. These details may quote the organiser: {cause}"
 
     def report_sentence(self) -> str:
         """Returns the line for a peer that has reported, with the guarantee that it has calculated for its roster."""

@@ -5,12 +5,14 @@ import sqlite3
 from contextlib import closing
 
 import pytest
-from support.commands.scripted_dialogue import question
+from support.commands.scripted_dialogue import ScriptedTerminal, question
 from support.rounds.mail_round import OFFICE
 
-from p2p_labeldp.cli.dialogue import own_folder, participation
+from p2p_labeldp.cli.dialogue import conversation, own_folder, participation, preview
+from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Ended, Explained, Outcome
+from p2p_labeldp.events import Ended, Explained, Outcome, Reason
+from p2p_labeldp.network import leaving
 from p2p_labeldp.network.store import read_receipt
 from p2p_labeldp.protocol import admission
 
@@ -221,3 +223,66 @@ def test_only_a_round_of_one_cluster_advises_to_skip_the_public_questions(accoun
     assert ("cannot use these answers: skip each question with Enter" in terminal.screen) == (clusters == 1)
     assert "public 'age': unknown" in terminal.screen
     assert len(terminal.prompts) == 5
+
+
+@pytest.mark.parametrize("form", ["{}.", "<{}>", "“{}”,", "[{}]", "(`{}`)"])
+@pytest.mark.parametrize("place", ["learner:443", "https://learner/", "https://[::1]"])
+def test_signs_around_a_pasted_address_are_dropped(account, monkeypatch, form, place):
+    addresses = []
+
+    async def fetch(learner, _tls, **_options):
+        addresses.append((learner.host, learner.port))
+        raise EOFError
+
+    monkeypatch.setattr(preview, "fetch", fetch)
+    account.talk({"The organiser's address": form.format(f"{'a' * 64}@{place}")})
+    assert addresses == [("::1" if "::" in place else "learner", 443)]
+
+
+def test_a_member_that_has_left_is_no_fault_and_no_reason_to_answer_again(account, monkeypatch):
+    usual = participation.take_part
+
+    def abstain(setups, *, tell, ended, **_options):
+        usual(setups, tell=tell, ended=lambda _: None)
+        ended(Ended(peer=setups[0].name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_IN_POOL))
+
+    monkeypatch.setattr(participation, "take_part", abstain)
+    status, terminal = account.talk()
+    assert status == 4
+    assert "went wrong" not in terminal.screen
+    assert "That is usual when somebody leaves" in terminal.screen
+    assert "do not answer this question in another round" in terminal.screen
+
+
+@pytest.mark.parametrize(("is_released", "words"), [(False, "has not been used"), (True, "counts as given")])
+def test_a_person_whose_learner_has_gone_is_told_whether_the_answer_was_used(account, monkeypatch, is_released, words):
+    async def fetch(_learner, _tls, *, waiting):
+        waiting("no connection")
+        raise EOFError
+
+    join_and_be_killed(account, is_released=is_released)
+    monkeypatch.setattr(preview, "fetch", fetch)
+    assert words in account.talk()[1].screen
+
+
+def withdraw(answers):
+    terminal = ScriptedTerminal(answers)
+    return conversation.hold(terminal, address=None, tls_authority=None, leave=True), terminal
+
+
+@pytest.mark.parametrize(("is_released", "words"), [(False, "has not been used"), (True, "counts as given")])
+def test_a_withdrawal_is_confirmed_and_frees_no_answer(account, monkeypatch, is_released, words):
+    async def stay_silent(*_arguments):
+        return False
+
+    assert "nothing to leave" in withdraw(LEAVE)[1].screen
+    join_and_be_killed(account, is_released=is_released)
+    monkeypatch.setattr(participation, "take_part", take_part)
+    monkeypatch.setattr(leaving, "_tell", stay_silent)
+    assert withdraw({})[0] == 5
+
+    status, terminal = withdraw(LEAVE)
+    assert status == 0
+    assert words in terminal.screen.partition("You have left the round")[2]
+    assert released_ids() == (["answer-1"] if is_released else [])
+    assert "nothing to leave" in withdraw(LEAVE)[1].screen

@@ -8,6 +8,7 @@ from support.rounds.mail_round import LEARNER_ADDRESS
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.dialogue import offer, terminal
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
+from p2p_labeldp.runtime.address import Address
 
 LOOSEN = "Press Enter to stop"
 SHORT_EXCHANGE = Deadlines(join=600.0, exchange=600.1, closing=620.0, report=630.0)
@@ -89,7 +90,8 @@ def test_an_option_that_is_not_listed_as_harmless_is_refused(monkeypatch, capsys
 @pytest.mark.parametrize(
     ("arguments", "error"),
     [
-        ([], "Missing argument 'EXAMPLE'"),
+        ([], "Missing argument 'EXAMPLE'; only in a terminal can the command ask instead (in Git Bash, type `winpty"),
+        ([f"{'a' * 64}@learner:1"], "EXAMPLE: an address is given; type only `p2p-labeldp peer`, press Enter"),
         (["e.json"], "Missing option '--key'; see p2p-labeldp peer --help"),
         (["e.json", "--key=k"], "Missing option '--classes'"),
         (["e.json", "--key=k", "--classes=a,b"], "Missing option '--learner'"),
@@ -121,3 +123,9 @@ def test_the_learner_names_the_missing_settings_instead(terms, settings):
     parameters = msgspec.structs.replace(question().terms, **terms)
     [line] = offer.lines(parameters, (AGE,), LEARNER_ADDRESS, has_tls=False)
     assert line.endswith(f"a new round needs {settings}")
+
+
+@pytest.mark.parametrize("host", ["0.0.0.0", "::", "127.0.0.1", "::1", "localhost", "learner.example"])
+def test_the_learner_says_if_other_computers_cannot_reach_its_address(host):
+    lines = offer.lines(question().terms, (AGE,), Address(bytes(32), host, 1), has_tls=False)
+    assert ("other computers cannot reach" in lines[-1]) == (host != "learner.example")

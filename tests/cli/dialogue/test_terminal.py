@@ -87,3 +87,29 @@ def test_the_organiser_of_a_round_that_is_left_is_told(seminar, tmp_path):
         student.answer(PRIVATE_PROMPT, "1")
         second_organiser.shows(r"\b1 of 12 joined")
         first_organiser.shows(r"\b0 of 12 joined")
+
+
+def test_a_person_withdraws_without_another_round(seminar):
+    organiser = seminar.organiser("out")
+    student = seminar.student("a", "--learner", seminar.address)
+    fill_in([student])
+    student.answer(PRIVATE_PROMPT, "1")
+    organiser.shows(r"\b1 of 12 joined")
+    student.type(CTRL_C)
+    student.shows("To withdraw, run `p2p-labeldp peer --leave`")
+    assert student.status() == 143
+
+    student = seminar.student("a", "--leave")
+    student.answer("Type 'leave'.*?: ", "leave")
+    student.shows("You have left the round. Your private answer has not been used")
+    organiser.shows(r"\b0 of 12 joined")
+
+
+def test_a_person_who_is_still_typing_when_the_learner_ends_is_told(seminar):
+    organiser = seminar.organiser("out")
+    student = seminar.student("a", "--learner", seminar.address)
+    fill_in([student])
+    organiser.kill()
+    student.answer(PRIVATE_PROMPT, "1")
+    assert student.shows("no manifest|probably over")[0] == "probably over"
+    student.shows("Your private answer has not been used. Press Ctrl-C")

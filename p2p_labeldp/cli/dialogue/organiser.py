@@ -1,0 +1,45 @@
+"""Reads the organiser's address, which a person has copied from a message."""
+
+import re
+from dataclasses import dataclass
+
+from p2p_labeldp.cli.dialogue.terminal import Terminal
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import learner_of, peer_tls_of
+from p2p_labeldp.runtime.address import Address
+from p2p_labeldp.runtime.sockets.tls import Tls
+
+_BETWEEN_SIGNS = re.compile(r"\W*(?P<address>\w+@(https://)?(\[[\w:.]+\]|[\w.-]*\w)(:\d+)?)\W*")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Organiser:
+    """How to reach the learner. ``text`` is its address as it was typed."""
+
+    text: str
+    learner: Address
+    tls: Tls | None
+
+
+def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
+    """Asks until the person gives an address. Quotes, brackets and punctuation around it are dropped."""
+    while True:
+        text = terminal.ask("The organiser's address: ")
+        if match := _BETWEEN_SIGNS.fullmatch(text):
+            text = match["address"]
+        try:
+            learner_of(text, "address")
+        except ConfigurationError:
+            terminal.say(
+                "An address is ID@HOST:PORT or ID@https://HOST, with an ID of 64 letters and digits. Paste only the"
+                " address, on one line and without spaces."
+            )
+        else:
+            return organiser_at(text, tls_authority)
+
+
+def organiser_at(text: str, tls_authority: str | None) -> Organiser:
+    """Returns the organiser with this address, or raises ``ConfigurationError``."""
+    learner, is_secure = learner_of(text, "--learner")
+    tls = peer_tls_of(None, None, tls_authority, has_port=False, is_secure=is_secure)
+    return Organiser(text=text, learner=learner, tls=tls)
