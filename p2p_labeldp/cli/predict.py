@@ -17,8 +17,9 @@ from p2p_labeldp.errors import ConfigurationError, LabelDPError, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import NewRows
     from p2p_labeldp.data.user_tables.rows import Rows
-    from p2p_labeldp.results.saved_model import SavedModel
+    from p2p_labeldp.results.saved_model import Floats, SavedModel
 
+_DECIMALS = 4
 HELP = """\
 DIR is the directory that `run TABLE --label COLUMN --out DIR` wrote, or `federate` in the same way. FILE is a table of
 any kind that `run` reads. It needs the columns that the model uses, in any order, and no label. Its texts are read as
@@ -114,10 +115,10 @@ def scored(rows: Rows, found: NewRows, model: SavedModel, *, separator: str | No
     added_cells: list[list[str]] = [[""] * (1 + len(classes))] * len(rows)
     scores = model.scores(found.features)
     predicted = model.predicted(scores)
-    for row, best, values in zip(found.kept.tolist(), predicted.tolist(), scores.tolist(), strict=True):
+    for row, best, values in zip(found.kept.tolist(), predicted.tolist(), _rounded(scores).tolist(), strict=True):
         added_cells[row] = [
             class_texts[best],
-            *(f"{value:.4f}".replace(".", "," if has_decimal_commas else ".") for value in values),
+            *(f"{value:.{_DECIMALS}f}".replace(".", "," if has_decimal_commas else ".") for value in values),
         ]
     file = io.StringIO(newline="")
     writer = csv.writer(file, delimiter=separator or rows.separator.strip(" ") or ",", lineterminator="\n")
@@ -125,6 +126,19 @@ def scored(rows: Rows, found: NewRows, model: SavedModel, *, separator: str | No
     columns = [list(map(as_texts(cells.texts).__getitem__, cells.codes.tolist())) for cells in rows.columns]
     writer.writerows([*cells, *added] for *cells, added in zip(*columns, added_cells, strict=True))
     return file.getvalue()
+
+
+def _rounded(scores: Floats) -> Floats:
+    """Rounds scores of shape (m, K) so that each row still sums to 1, which scikit-learn's metrics demand.
+
+    The scores with the largest remainders are rounded up, and the others down. So none overtakes a larger one.
+    """
+    scale = 10.0**_DECIMALS
+    units, remainders = divmod(scores * scale, 1.0)
+    missing_units = remainders.sum(axis=1, keepdims=True).round()
+    ranks = (-remainders).argsort(axis=1, kind="stable").argsort(axis=1)
+    units += ranks < missing_units
+    return units / scale
 
 
 def _describe_accuracy(rows: Rows, new_rows: NewRows, model: SavedModel) -> str:

@@ -12,9 +12,8 @@ import shutil
 from pathlib import Path
 
 import pytest
-from support.rounds.stored_rounds import said, statuses, work_in_copy_of
+from support.rounds.stored_rounds import check_predictions, said, statuses, work_in_copy_of
 
-from p2p_labeldp.cli import main
 from p2p_labeldp.cli.dialogue import earlier_answers, own_folder
 from p2p_labeldp.user_state import state_directory
 
@@ -42,5 +41,4 @@ def test_a_round_with_merged_rosters_fits_the_receipt_and_gets_a_report_page(cap
 @pytest.mark.slow
 @pytest.mark.parametrize("run", ["run", "merged"])
 def test_a_model_predicts_the_same_classes_and_scores(run):
-    assert main(["predict", run, "new.csv", "--out", "again.csv"]) == 0
-    assert Path("again.csv").read_text().splitlines() == Path(f"predicted-{run}.csv").read_text().splitlines()
+    check_predictions(run, f"predicted-{run}.csv")

@@ -10,9 +10,7 @@
 from pathlib import Path
 
 import pytest
-from support.rounds.stored_rounds import said, statuses, work_in_copy_of
-
-from p2p_labeldp.cli import main
+from support.rounds.stored_rounds import check_predictions, said, statuses, work_in_copy_of
 
 pytestmark = pytest.mark.slow
 
@@ -34,5 +32,4 @@ def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
 
 
 def test_a_model_predicts_the_same_classes_and_scores():
-    assert main(["predict", "run", "new.csv", "--out", "again.csv"]) == 0
-    assert Path("again.csv").read_text().splitlines() == Path("predicted.csv").read_text().splitlines()
+    check_predictions("run", "predicted.csv")

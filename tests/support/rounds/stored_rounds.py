@@ -5,6 +5,8 @@ import shutil
 from contextlib import closing
 from pathlib import Path
 
+import pandas as pd
+
 from p2p_labeldp.cli import main
 from p2p_labeldp.events import Ended
 from p2p_labeldp.network import store
@@ -27,6 +29,20 @@ def statuses(capsys, line):
     verdict = said(capsys, line)
     assert verdict["holds"]
     return {check["check"]: check["status"] for check in verdict["checks"]}
+
+
+def check_predictions(run, stored_file):
+    """Checks that a model predicts for ``new.csv`` what it did, and that each row of scores sums to 1.
+
+    Up to 0.7.0, rounding could make a row miss that sum. Its scores may change by exactly as much.
+    """
+    assert main(["predict", run, "new.csv", "--out", "again.csv"]) == 0
+    now, then = (pd.read_csv(file, dtype=str) for file in ("again.csv", stored_file))
+    scores = [name for name in then if name.startswith("score ")]
+    assert now.drop(columns=scores).equals(then.drop(columns=scores))
+    units_now, units_then = (table[scores].replace(r"\.", "", regex=True).astype(int) for table in (now, then))
+    assert (units_now.sum(axis=1) == 10_000).all()
+    assert abs(units_now - units_then).sum(axis=1).equals(abs(units_then.sum(axis=1) - 10_000))
 
 
 def continued(name, *, since, end="reported"):
