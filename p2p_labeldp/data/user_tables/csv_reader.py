@@ -14,7 +14,8 @@ and a note for the user that line 1 was taken for a title.
 
 If several separators are possible, the reader prefers one that gives nearly all rows the same number of fields. Among
 these it takes the one that finds the header earliest, and then the one that gives the most fields. It tries the space
-only if no other separator works, because in most files spaces belong to the cells.
+only if no other separator works, because in most files spaces belong to the cells. A table without a label, such as a
+questionnaire, can also have a single column.
 
 All cells are still text afterwards. ``feature_columns`` decides that ``71,5`` is a number, and ``label_column`` finds
 the classes. Private updates use ``body_of`` instead of ``parse``. Their rows are private, so ``body_of`` finds the
@@ -27,12 +28,14 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from itertools import islice
+from itertools import dropwhile, islice
+from statistics import mode
 
 import numpy as np
 
 from p2p_labeldp.data.user_tables.encodings import encoding_of, text_of
 from p2p_labeldp.data.user_tables.findings import table_error
+from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.records import Body, Part, Record, check_size
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_layout import (
@@ -45,9 +48,11 @@ from p2p_labeldp.data.user_tables.table_layout import (
     table_of,
 )
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import remedy
 
 SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
 _PART = 500  # records that are parsed at once
+_REGULAR_SHARE = 0.9  # of the lines of a table, more than this have the same number of fields
 _MAX_CELL = 1 << 20
 _CONTENT = re.compile(r'[^\s,;|"]')  # spreadsheets save empty rows as separators and quotes
 
@@ -74,7 +79,11 @@ def parse(
         if any(map(_CONTENT.search, islice(_lines(data, name), skipped, None))):
             raise table_error(f"the first {SAMPLE} lines are empty; remove them")
         raise table_error("the file is empty; a header line and one row for each person are needed")
+    if separator is None and (separator := _separator_of_one_column(sample, label)):
+        notes.append("no separator divides the lines, so the table has one column")
     chosen, header = _separator(sample, separator, label)
+    if chosen == " " and separator is None and label is None:
+        notes.append("the lines are divided at their spaces" + remedy("; with --separator , they are one column"))
     check_size(data.count(b"\n") - header.line, len(header.names))  # fail before the slow parsing
     parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
     table = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"), classes=classes)
@@ -124,6 +133,49 @@ def _lines(data: bytes, encoding: str) -> Iterator[str]:
     return io.TextIOWrapper(io.BytesIO(data), encoding=encoding, newline="")
 
 
+def _separator_of_one_column(sample: list[str], known: Known) -> str | None:
+    """Returns a separator that keeps the lines whole if the table has only one column, and otherwise None."""
+    if isinstance(known, str) or len(known or ()) > 1:  # a label needs a feature beside it
+        return None
+    records_by_separator: dict[str, list[Record]] = {}
+    for candidate in [*SEPARATORS, " "]:
+        with suppress(ConfigurationError):
+            records_by_separator[candidate] = [record for _, record in _sample_records(sample, candidate)]
+    words = records_by_separator.pop(" ", [])
+    keeping = [one for one, records in records_by_separator.items() if set(map(len, records)) == {1}]
+    if not keeping:
+        return None
+    header, *rows = records_by_separator[keeping[0]]
+    if names_found(header, known):
+        return keeping[0]
+    dividing = [records for records in records_by_separator.values() if _usual_width(records) > 1]
+    if dividing:
+        has_whole_header = all(len(records[0]) == 1 for records in dividing)
+        has_decimal_commas = has_whole_header and all(number(str(cell), ",") for (cell,) in rows)
+        return keeping[0] if has_decimal_commas else None
+    is_question = str(header[0]).rstrip().endswith("?")
+    return keeping[0] if is_question or not _words_form_columns(words) else None
+
+
+def _usual_width(records: list[Record]) -> int:
+    return mode(map(len, records)) if records else 0
+
+
+def _words_form_columns(records: list[Record]) -> bool:
+    """Returns whether lines that were divided at their spaces are a table, unlike "First year" and "Second year"."""
+    width = _usual_width(records)
+    rows = [record for record in records[1:] if len(record) == width]
+    varying_columns = sum(len(set(column)) > 1 for column in zip(*rows, strict=True))
+    if width < 2 or (varying_columns < 2 and len(rows) > 1):
+        return False
+    if all(len(record) == width for record in records):
+        return True
+    # Other lines can be titles or footnotes, or a header without a field for the row names.
+    from_first_row = list(dropwhile(lambda record: len(record) != width, records))
+    is_regular = len(rows) + 1 > _REGULAR_SHARE * len(from_first_row)
+    return is_regular and any(number(str(cell), "") for row in rows for cell in row)
+
+
 def _separator(sample: list[str], requested: str | None, label: Known) -> tuple[str, Header]:
     """Detects the separator from the first lines, and returns it with the header."""
     candidates: dict[str, tuple[tuple[bool, int, int], Header]] = {}
@@ -142,7 +194,7 @@ def _separator(sample: list[str], requested: str | None, label: Known) -> tuple[
         if width < 2 and not requested:
             continue
         header = header_of(records, width, label)
-        regular = count > 0.9 * (len(records) - header.place)
+        regular = count > _REGULAR_SHARE * (len(records) - header.place)
         if (len(header.names) >= 2 and (regular or candidate != " ")) or requested:
             candidates[candidate] = (regular, -header.place, width), header
     if candidates:

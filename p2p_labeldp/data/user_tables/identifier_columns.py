@@ -2,6 +2,7 @@
 
 A column is left out if it numbers the rows consecutively, or has a name such as ``PatientenNr``, ``patient_id`` or
 ``case number``. A column whose values are merely all distinct gets only a note, because incomes can be distinct too.
+A few consecutive numbers can be the steps of a scale, so they are left out only if their name fits too.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ import re
 import numpy as np
 import numpy.typing as npt
 
-FEW = 10  # with fewer distinct values, a name like an id does not make a column an identifier
+FEW = 10  # with fewer distinct values, an identifier needs both: consecutive values, and a name like an id
 MIN_ROWS = 20  # with fewer rows, values are often all distinct by chance
 EXPECTED_REPEATS = 3
 """Distinct values are suspicious if random ones would have this many repeats. No repeat then has probability e^-3."""
@@ -22,6 +23,8 @@ _WHO = r"(patient(en)?|pat|fall|case)"
 _NUMBER = r"(id|nr|no|num|number|nummer|key)"
 _PERSON = re.compile(rf"(^|_){_WHO}_?{_NUMBER}(_|$)|^{_NUMBER}_?{_WHO}$|(^|_)(mrn|ssn|svnr)(_|$)|(^|_)(id|key)$")
 _NUMBERED = re.compile(rf"(^|_){_NUMBER}$|(nr|nummer)$")
+_COUNTER = re.compile(rf"|nº?|column_1|{_WHO}|person|participant|respondent|response|student|subject|record")
+"""Further names of a column that counts the rows. A name such as ``#`` has no words."""
 
 
 def words(name: str) -> str:
@@ -44,9 +47,9 @@ def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int) -> b
     distinct = len(values)
     whole = _whole(values)
     consecutive = whole and distinct == rows and np.ptp(values) == rows - 1
-    if distinct < FEW:
-        return bool(consecutive)
     normalised = words(name)
+    if distinct < FEW:
+        return bool(consecutive and (is_numbered(name) or _COUNTER.fullmatch(normalised)))
     if consecutive or _ROW.match(normalised) or (whole and _PERSON.search(normalised)):
         return True
     # a count such as ``lymph_nodes_num`` has small, repeated values; an id such as ``study_num`` has not

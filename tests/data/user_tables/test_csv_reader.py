@@ -82,7 +82,7 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
         (b"", "empty", set()),
         (b" \n\n", "empty", set()),
         (b"a,label\n", "no rows", set()),
-        (b"alone\n1\n2\n", "semicolon", set()),
+        (b"alone\n1\n2\n3,4;5|6\t7\n", "semicolon", set()),
         (b"a,b,label\n1,2,x\n1,2,3,y\n", "quotes", {"3", "4"}),
         (b"a,label\n1,x\n2\n", "line 3", {"3", "1", "2"}),
         (b"5.1,3.5,0\n4.9,3.0,1\n", "header", {"5.1", "3.5", "0"}),
