@@ -3,6 +3,9 @@
 DEFAULT_MINIMUM_SIZE = 3
 """Smallest cluster that a peer accepts. With two members, each one knows whose flipped label the other one reports."""
 
+DIALOGUE_MINIMUM_SIZE = 8
+"""Smallest cluster that the dialogue accepts by itself. It is small enough for a seminar, and its delta is 1/64."""
+
 AUDIT_CONFIDENCE = 0.99
 """Default confidence. At 0.95, one in forty audits of a perfectly private mechanism would give a bound above 0."""
 

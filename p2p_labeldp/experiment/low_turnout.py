@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
+from p2p_labeldp.defaults import DIALOGUE_MINIMUM_SIZE
 from p2p_labeldp.protocol.learner.merging import Grouping
 from p2p_labeldp.remedies import remedy
 
@@ -50,7 +51,8 @@ def note(
             return cost + remedy(f". --clusters {count} avoids that, with larger clusters")
     for smaller in range(minimum_size - 1, 2, -1):
         if lost_share([sum(sizes)], smaller) < _TOLERATED:
-            return cost + remedy(f". --clusters 1 --set clusters.minimum_size={smaller} avoids that, with more noise")
+            advice = remedy(f". --clusters 1 --set clusters.minimum_size={smaller} avoids that, with more noise")
+            return cost + advice + _about_dialogue(smaller)
     return f"{cost}. Only more peers avoid that"
 
 
@@ -67,4 +69,11 @@ def declined_merging(grouping: Grouping) -> str:
         f". In a new round, --set clusters.minimum_size={size} gives these peers several rosters, and ",
         python=f". In a new round, the setting clusters.minimum_size={size} gives these peers several rosters, and ",
     )
-    return text + smaller + shares
+    return text + smaller + shares + _about_dialogue(size)
+
+
+def _about_dialogue(minimum_size: int) -> str:
+    """Returns a further sentence if a learner with the advised size would offer no address for the dialogue."""
+    if minimum_size >= DIALOGUE_MINIMUM_SIZE:
+        return ""
+    return remedy(f". But keep a size of {DIALOGUE_MINIMUM_SIZE} or more if people answer in the dialogue")

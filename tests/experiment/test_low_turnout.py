@@ -7,6 +7,7 @@ import pytest
 
 from p2p_labeldp.config import from_mapping
 from p2p_labeldp.experiment import low_turnout, public_round
+from p2p_labeldp.protocol.learner.merging import Grouping
 
 
 def test_the_estimate_agrees_with_a_simulation():
@@ -19,6 +20,13 @@ def test_the_estimate_agrees_with_a_simulation():
 def test_a_single_cluster_needs_a_smaller_minimum_size():
     assert "--set clusters.minimum_size=13 " in low_turnout.note([22], 20, lambda _count: [22])
     assert low_turnout.note([60], 20, lambda _count: [60]) == ""
+
+
+def test_advice_says_if_its_size_rules_out_the_dialogue():
+    assert re.search("minimum_size=6 .* 8 or more if .* dialogue", low_turnout.note([12], 8, lambda _count: [12]))
+    assert "dialogue" not in low_turnout.note([22], 20, lambda _count: [22])
+    assert "dialogue" in low_turnout.declined_merging(Grouping(useful_minimum=7))
+    assert "dialogue" not in low_turnout.declined_merging(Grouping(useful_minimum=8))
 
 
 @pytest.mark.slow

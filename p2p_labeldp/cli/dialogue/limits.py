@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
-from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE
+from p2p_labeldp.defaults import DEFAULT_MINIMUM_SIZE, DIALOGUE_MINIMUM_SIZE
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
 from p2p_labeldp.reports.chances import about_guessing
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 EPSILON = 1.0
-MINIMUM_SIZE = 8  # small enough for a seminar; its delta is 1/64
+MINIMUM_SIZE = DIALOGUE_MINIMUM_SIZE
 
 
 def missing_settings(
