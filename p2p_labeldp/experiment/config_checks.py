@@ -161,6 +161,26 @@ def check_one_cluster(peers: int, least: int) -> None:
         raise ConfigurationError(f"{problem}; add rows" + _OR_SMALLER, field="data.csv")
 
 
+def check_peers(config: Config, peers: int) -> None:
+    """Checks that ``data.peers``, if it is set, leaves enough rows of a built-in data set for the clusters."""
+    if config.data.peers is None:
+        return
+    count = config.clusters.count
+    minimum_size = config.clusters.minimum_size
+    needed = max(count, minimum_size)
+    if peers < min(count, minimum_size):
+        raise ConfigurationError(
+            f"{peers} is too few for the clusters; use {needed} peers or more, or lower clusters.count from {count} and"
+            f" clusters.minimum_size from {minimum_size} to at most {peers}",
+            field="data.peers",
+        )
+    if peers < needed:
+        raise ConfigurationError(
+            f"{needed} given; it must be from 1 to {peers}, the number of rows; or raise data.peers to {needed}",
+            field="clusters.count" if peers < count else "clusters.minimum_size",
+        )
+
+
 def check_rows(config: Config, peers: int, engine: str) -> None:
     """Checks that a user's table has enough rows for the clusters, and not too many for the engine."""
     minimum_size = config.clusters.minimum_size
