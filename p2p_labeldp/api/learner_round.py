@@ -146,7 +146,8 @@ async def open_round(
     Args:
         features: The public table to fit the clusters to: the peers' rows, or similar ones, without labels. A data
             frame with words or gaps is read like the file of the command ``learner``. A table of numbers keeps
-            every column, in its order. The peers get the median and the range of each column.
+            every column, in its order. Everybody who has the address can see each category, the median and the range
+            of each number, and the centres of the clusters, which can be single rows.
         classes: The classes, in the order that the peers expect.
         epsilon: Target against the learner alone.
         listen: ``HOST:PORT`` at which peers reach the learner. Port 0 takes a free port.

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import Choices, TableReading, vector_advice
+from p2p_labeldp.data.user_tables import Choices, TableReading, published_cells, vector_advice
 from p2p_labeldp.data.user_tables.choices import READ
 from p2p_labeldp.data.user_tables.column_readings import Floats, NumberColumn
 from p2p_labeldp.data.user_tables.findings import FIELD, left_out_warnings
@@ -24,6 +24,7 @@ from p2p_labeldp.data.user_tables.table import category_options, look_at, rows_o
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import public_round
 from p2p_labeldp.network import own_features
+from p2p_labeldp.remedies import for_python
 
 _FIELD = "features"
 _NO_ROWS = f"the table has no rows; give the peers' rows or similar ones, or {public_round.INVENTED_ROWS}"
@@ -37,7 +38,7 @@ class PublicTable:
         rows: The features, shape (n, d).
         reading: The classes, and how a peer's values become features.
         warnings: Sentences about columns that are left out.
-        privacy_warnings: Sentences about columns that can reveal labels.
+        privacy_warnings: Sentences about columns that can reveal labels or personal cells.
     """
 
     rows: Floats
@@ -78,7 +79,7 @@ def _of_frame(frame: Any, label_space: LabelSpace) -> PublicTable:
         rows=rows,
         reading=reading,
         warnings=left_out_warnings(inspection.findings),
-        privacy_warnings=public_round.label_warnings(reading),
+        privacy_warnings=[*public_round.label_warnings(reading), *_about_personal_cells(reading, rows)],
     )
 
 
@@ -93,11 +94,16 @@ def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace) -> PublicT
         for place, name in enumerate(plain.features)
     )
     fits_a_message = bool(own_features.description_of(columns))  # otherwise the names alone may still fit
+    reading = replace(plain, columns=columns) if fits_a_message else plain
     return PublicTable(
         rows=np.where(np.isnan(rows), [column.median for column in columns], rows),
-        reading=replace(plain, columns=columns) if fits_a_message else plain,
-        privacy_warnings=array_warnings.about_index(names),
+        reading=reading,
+        privacy_warnings=[*array_warnings.about_index(names), *_about_personal_cells(reading, rows)],
     )
+
+
+def _about_personal_cells(reading: TableReading, rows: Floats) -> list[str]:
+    return [for_python(warning) for warning in published_cells.warnings(reading.columns, rows)]
 
 
 def _number_column(name: str, values: Floats, *, has_truth_values: bool) -> NumberColumn:

@@ -229,6 +229,7 @@ def _plan(
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.deployment import plan as planning
+    from p2p_labeldp.experiment import public_round
 
     shortcuts = {"data.peers": ("--peers", peers)}
     fields = {} if peers is None else {"data.peers": "--peers"}
@@ -255,6 +256,7 @@ def _plan(
             )
         else:
             table_notes.warn_of_revealing_columns(chosen)
+        public_round.say_published_cells_of(chosen, lambda line: typer.echo(line, err=True))
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
         shards = min(peers, needs.SHARDS) if shards is None else shards
         planning.check_sizes(peers=peers, shards=shards)

@@ -84,7 +84,7 @@ class _Serving(Serving):
 def command(
     configuration: Annotated[
         str, typer.Argument(metavar="[NAME|PATH|TABLE]", help="Configuration, table of features, or invitation.")
-    ] = "by-hand",
+    ] = round_source.DEFAULT,
     listen: Annotated[
         str,
         typer.Option(metavar="HOST:PORT", help="Address at which peers reach the learner. An invitation has its own."),

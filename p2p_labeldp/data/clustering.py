@@ -132,6 +132,11 @@ class Clustering:
         nearest = _nearest_centroids(standardised, self.centroids)
         return self.cluster_of_centroid[nearest]
 
+    def single_row_centres(self, rows: Floats) -> int:
+        """Counts the centroids that were fitted to only one of these rows, and so have all its values."""
+        nearest = _nearest_centroids(standardise(rows, self.mean, self.scale), self.centroids)
+        return int((np.bincount(nearest) == 1).sum())
+
     def merged_groups(self, sizes: Mapping[int, int], minimum_size: int) -> list[list[int]]:
         """Groups the clusters that have these sizes, in the way in which ``clustered`` merges small ones."""
         clusters = np.array(sorted(sizes))
@@ -217,6 +222,12 @@ def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: i
         ConfigurationError: Fewer rows than clusters or than the minimum, or features that are not finite numbers.
     """
     rows = _as_feature_rows(features, None)
+    if min(count, minimum_size) > len(rows):
+        raise ConfigurationError(
+            f"it is {count} and clusters.minimum_size is {minimum_size}; both must be from 1 to {len(rows)}, the"
+            " number of rows",
+            field="clusters.count",
+        )
     for field, value in (("clusters.count", count), ("clusters.minimum_size", minimum_size)):
         if not 1 <= value <= len(rows):
             raise ConfigurationError(

@@ -20,12 +20,13 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.data import clustering, datasets, user_tables
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.data.user_tables import TableReading, feature_columns, table_layout
+from p2p_labeldp.data.user_tables import TableReading, feature_columns, published_cells, table_layout
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import low_turnout, preparation, suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol import manifest_size
+from p2p_labeldp.wording import counted
 
 SUFFIX = ".public.json"
 INVENTED_ROWS = "for a questionnaire, add a few invented rows that have the extremes of each number and every category"
@@ -147,6 +148,11 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label
     """
     rows, reading = features_in(config, say=say, label=label)
     public_round = of_features(config, rows, reading, suggest=suggest)
+    if single_rows := clustering.Clustering.from_payload(public_round.clustering).single_row_centres(rows):
+        say(
+            f"note: the public centres of the clusters repeat {counted(single_rows, 'whole row')} of the table; if its"
+            " rows are not public, use invented ones or fewer clusters"
+        )
 
     def sizes_with(count: int) -> list[int]:
         clusters = msgspec.structs.replace(config.clusters, count=count)
@@ -191,7 +197,24 @@ def features_in(
         say(f"note: {finding.text}")
     for warning in label_warnings(reading):
         say(f"warning: {warning}")
+    say_published_cells(reading, rows, say)
     return rows, reading
+
+
+def say_published_cells(reading: TableReading, features: npt.ArrayLike, say: Callable[[str], None]) -> None:
+    """Names the columns of a learner's table whose cells may be personal, because its peers will see them."""
+    rows = np.asarray(features, dtype=np.float64)
+    for note in published_cells.notes(reading.columns, rows):
+        say(f"note: {note}")
+    for warning in published_cells.warnings(reading.columns, rows):
+        say(f"warning: {warning}")
+
+
+def say_published_cells_of(config: Config, say: Callable[[str], None]) -> None:
+    """Calls ``say_published_cells`` for the labelled table of a configuration, if it has one."""
+    table = preparation.own_table(config)
+    if table is not None and table.reading is not None:
+        say_published_cells(table.reading, table.features, say)
 
 
 def features_seen(

@@ -171,6 +171,11 @@ def test_a_clustering_is_read_only():
     ("count", "minimum_size", "line"),
     [
         (21, 2, "clusters.count: 21 given; it must be from 1 to 20, the number of rows"),
+        (
+            21,
+            22,
+            "clusters.count: it is 21 and clusters.minimum_size is 22; both must be from 1 to 20, the number of rows",
+        ),
         (0, 2, "clusters.count: 0 given; it must be from 1 to 20, the number of rows"),
         (2, 21, "clusters.minimum_size: 21 given; it must be from 1 to 20, the number of rows"),
     ],

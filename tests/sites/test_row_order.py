@@ -8,7 +8,7 @@ import pytest
 from support.rounds.five_sites import OF_THREE, THREE, Small, invited, on_own_clock
 
 from p2p_labeldp.data.labels import Example
-from p2p_labeldp.errors import LabelAlreadyReleased
+from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyWarning
 from p2p_labeldp.network.store import read_receipt
 from p2p_labeldp.sites import site_state
 
@@ -65,3 +65,8 @@ def test_the_centres_of_an_invitation_do_not_depend_on_the_order_of_the_public_t
     rng = np.random.default_rng(0)
     ages = rng.integers(0, 120, 40)
     assert len({two_clusters(rng.permutation(ages)).clustering.centroids.tobytes() for _ in range(6)}) == 1
+
+
+def test_the_office_is_warned_if_a_centre_shows_one_row_of_its_table():
+    with pytest.warns(PrivacyWarning, match="repeat the features of 1 row"):
+        two_clusters(ages=(20, 21, 22, 81))

@@ -43,6 +43,11 @@ Used: TypeAlias = Annotated[
 NewState: TypeAlias = Annotated[
     bool, typer.Option("--new-state", help="Create a new state file if the key's old one is lost.")
 ]
+DEFAULT = "by-hand"
+"""The configuration of a learner whose command names none."""
+_NEEDS_TABLE = (
+    "given without a table; name the file of the public questions as the first argument, such as questions.csv"
+)
 _PUBLIC = ".public.json"  # ``public_round.SUFFIX``, whose module is slow to import
 ORDER = "classes epsilon clusters leave_out keep read sheet separator decimal encoding"
 """The ``RoundOptions`` that the commands have."""
@@ -98,7 +103,8 @@ def _subject(source: str, overrides: list[str] | None, options: RoundOptions) ->
         options = replace(options, label="label")
     else:
         unused = replace(options, epsilon=None, clusters=options.clusters if is_public_round else None)
-        refuse_given(asdict(unused), f"given, but {source!r} is not a table; leave it out")
+        not_a_table = f"given, but {source!r} is not a table; leave it out"
+        refuse_given(asdict(unused), _NEEDS_TABLE if source == DEFAULT else not_a_table)
     return None if is_public_round else options.subject(source, seed=None, overrides=overrides, deployed=True)
 
 
@@ -111,11 +117,12 @@ def _of_labels(
 ) -> Config | PublicRound:
     if asked is not None:
         asked.check_keys(Use("learner", source="features" if asked.own else "data"), say)
-        if not asked.own:
-            return asked.config
 
     from p2p_labeldp.experiment import public_round
 
+    if asked is not None and not asked.own:
+        public_round.say_published_cells_of(asked.config, say)
+        return asked.config
     if asked is None:
         target = [] if options.epsilon is None else [f"mechanism.target_epsilon={options.epsilon}"]
         with renaming_field(data_source.OF_BOTH if target else {}):

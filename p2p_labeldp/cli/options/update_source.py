@@ -48,6 +48,7 @@ def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
     """Reads labelled data, and says which rows are not protected. No line depends on a protected row."""
     from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.data.user_tables import UnsettledTable
+    from p2p_labeldp.experiment import public_round
     from p2p_labeldp.updates import public_run
 
     try:
@@ -61,6 +62,7 @@ def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
         say(f"note: {note}")
     for warning in prepared_run.warnings:
         say(f"warning: {warning}")
+    public_round.say_published_cells(prepared_run.public.reading, prepared_run.public.features, say)
     return prepared_run
 
 
@@ -82,6 +84,7 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
         if any(change.partition("=")[0].strip() == "data.label" for change in source.changes):
             refuse_given({"label": label}, "given together with data.label, which names the label too; leave it out")
             public = PublicRows.of_table(source.title, label=data.label or "", choices=preparation.choices_of(data))
+            public_round.say_published_cells(public.reading, public.features, say)
         else:
             rows, reading = public_round.features_in(config, say=say, label=label)
             public = PublicRows.of(reading, rows, (), "public rows")

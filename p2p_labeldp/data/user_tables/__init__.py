@@ -14,6 +14,7 @@ The file is read as text, a conversion is chosen for each column, and the column
   ``own_separators`` decides what that person means by 45.000
 - ``disclosure_warnings``: what the table may reveal; ``revealing_columns`` finds columns that give some labels away,
   and ``label_ranges`` those whose ranges give most labels
+- ``personal_columns`` and ``published_cells``: names and addresses in a small table, and which cells a learner shows
 - ``unused_readings`` and ``vector_advice``: what to tell the user about a ``--read`` without effect, and about vectors
 - ``table``: combines these steps
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined

@@ -19,6 +19,7 @@ from p2p_labeldp.data.user_tables.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.feature_columns import Features
 from p2p_labeldp.data.user_tables.identifier_columns import FEW, is_numbered, words
 from p2p_labeldp.data.user_tables.label_ranges import Ranges, telling_ranges
+from p2p_labeldp.data.user_tables.personal_columns import is_contact
 from p2p_labeldp.data.user_tables.revealing_columns import (
     column_of,
     revealed_by,
@@ -70,8 +71,9 @@ def worded_warnings(rows: Rows, found: Features, *, label: str, remedy: str = ""
     lines = []
     advice = f"; {remedy}" if remedy else remedies.remedy("; --leave-out removes it", python="; remove it from X")
     kept = set(found.source)
+    with_contacts = {column.name for column in found.summaries if any(map(is_contact, column.categories or ()))}
     for name in rows.names:
-        if name != label and name in kept and (_PERSONAL.search(name) or _PLACE.search(words(name))):
+        if name != label and name in kept and (is_named_as_personal(name) or name in with_contacts):
             lines.append(f"{name!r} may identify a person, and features are public" + advice)
     lines += named_like_the_label(kept, label, remedy=remedy)
     for name, cells in zip(rows.names, rows.columns, strict=True):
@@ -81,6 +83,11 @@ def worded_warnings(rows: Rows, found: Features, *, label: str, remedy: str = ""
                 " person with several; keep one row for each person"
             )
     return [*lines, *repeated_rows(found.columns)]
+
+
+def is_named_as_personal(name: str) -> bool:
+    """Returns whether a part of a column's name suggests that it identifies a person or a home."""
+    return bool(_PERSONAL.search(name) or _PLACE.search(words(name)))
 
 
 def named_like_the_label(columns: Iterable[str], label: str, *, remedy: str = "") -> list[str]:

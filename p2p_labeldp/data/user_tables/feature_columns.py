@@ -20,6 +20,7 @@ from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
 from p2p_labeldp.data.user_tables.index_columns import index_columns
 from p2p_labeldp.data.user_tables.number_columns import number_column
+from p2p_labeldp.data.user_tables.personal_columns import identifies_people
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.vector_advice import SPLIT_VECTORS
@@ -165,7 +166,13 @@ def _decide_by_content(column: Column) -> Decision:
         question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
         return Decision(summary=column.summary("left out", why=why), findings=[question])
     decision = None if column.choice.kind == "category" else number_column(column)
-    return decision or category_column(column)
+    decision = decision or category_column(column)
+    if decision.reading is None or column.keep or column.choice.kind is not None:
+        return decision
+    if identifies_people(column, is_numeric=decision.summary.kind == "number"):
+        keep = Wording(quoted(["--keep", column.name]), python="the type 'category' keeps it,")
+        return column.left_out("it identifies people", hint=remedy(" (" + keep + " if its values may be public)"))
+    return decision
 
 
 def _merge_questions_on_empty_columns(findings: list[Finding], empty_shares: dict[str, float]) -> list[Finding]:
