@@ -8,6 +8,7 @@ import json
 import math
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -19,7 +20,7 @@ from p2p_labeldp.cli import update_learner
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.data.user_tables.column_description import Columns
+from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import preparation, public_round, tolerated_colluders
 from p2p_labeldp.experiment.public_round import PublicRound
@@ -27,6 +28,7 @@ from p2p_labeldp.network.learner import Farewell, LearnerSetup
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.learner.round_over import RoundOver
+from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.statement import evidence_checks
 from p2p_labeldp.results.turnout import UNKNOWN, Turnout
 from p2p_labeldp.runtime import waiting
@@ -81,9 +83,11 @@ def end_if_over(
         if not isinstance(chosen, PublicRun):
             signed = manifests.open_manifest(manifest, keys=setup.keys, learner=setup.keys.peer_id).manifest
             chosen = with_signed_count(chosen, signed)
-        asked, columns, differing = _asked_for(chosen, manifest, setup.keys)
+        asked, reading, differing = _asked_for(chosen, manifest, setup.keys)
     except (OSError, ValueError, ProtocolError):  # it is no result of this learner, so ``--out`` will be refused
         return
+    if _label_in(out) not in (None, reading.label):
+        differing.append("--label")
     if Path(out, "result.json").exists() and (differing := _differing_keys(saved, asked) or differing):
         raise ConfigurationError(
             f"{out!r} holds the result of a round that differs in {', '.join(differing)}; a new round needs another"
@@ -91,7 +95,7 @@ def end_if_over(
             field="--out",
         )
     store = setup.store
-    setup = replace(setup, columns=columns)
+    setup = replace(setup, columns=reading.columns)
     tell = partial(_tell_returning_peers, Path(out), manifest, chosen, setup, stopping, say=say, supervised=exit_status)
     end_if_saved = update_learner.end_if_saved if isinstance(chosen, PublicRun) else statuses.end_if_saved
     try:
@@ -102,18 +106,18 @@ def end_if_over(
 
 def _asked_for(
     chosen: Config | PublicRound | PublicRun, signed: bytes, keys: Keys
-) -> tuple[Config, Columns, list[str]]:
-    """Returns the configuration that the command would save, its columns, and where its data contradict a manifest."""
+) -> tuple[Config, TableReading, list[str]]:
+    """Returns the configuration that the command would save, its reading, and where its data contradict a manifest."""
     if isinstance(chosen, PublicRun):
         run = open_federation(signed, keys=keys, learner=keys.peer_id).manifest
         reading = chosen.public.reading
         differing = ["classes"] if run.classes != reading.classes else []
-        return chosen.config, reading.columns, differing
+        return chosen.config, reading, differing
     manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
     prepared = tolerated_colluders.as_signed(public_round.prepare_deployed(chosen), manifest)
     terms = prepared.deployed_terms
     differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(terms, name)]
-    return preparation.for_real_parties(prepared.config), public_round.reading_of(prepared).columns, differing
+    return preparation.for_real_parties(prepared.config), public_round.reading_of(prepared), differing
 
 
 def _differing_keys(saved: dict[str, dict[str, object]], asked: Config) -> list[str]:
@@ -122,6 +126,15 @@ def _differing_keys(saved: dict[str, dict[str, object]], asked: Config) -> list[
         for tree in (saved, json.loads(canonical_json(asked)))
     )
     return sorted(key for key in before | now if before.get(key) != now.get(key))
+
+
+def _label_in(out: str) -> str | None:
+    """Returns the name of the label of the result in ``out``, or None. A round without reports saves no columns."""
+    for file, key in ((saved_model.COLUMNS, "label"), ("result.json", "question")):
+        with suppress(OSError, ValueError):
+            if label := msgspec.json.decode(Path(out, file).read_bytes(), type=dict[str, object]).get(key):
+                return str(label)
+    return None
 
 
 def _manifest_in(out: str, *, is_hex: bool) -> bytes | None:

@@ -72,7 +72,8 @@ def test_learner_runs_the_manifest_of_a_table_without_labels(monkeypatch, capsys
         (["missing.csv", "--classes", "no,yes"], "TABLE: "),
         ([*TABLE, "--clusters", "41"], "--clusters: 41 given"),
         ([*TABLE, "--set", "exchange.quorum=5"], "20 members are needed in a cluster, but 5 peers"),
-        (["by-hand", "--classes", "no,yes"], "--classes: given, but 'by-hand' is not a table"),
+        (["iris", "--classes", "no,yes"], "--classes: given, but 'iris' is not a table"),
+        (["--label", "cheated", "--classes", "no,yes"], "given without a table; name the file"),
         ([f"missing{public_round.SUFFIX}"], "can't be read: No such file"),
         (["heart.invite", "--epsilon", "1"], "--epsilon: given, but a study does not use it"),
     ],
@@ -113,6 +114,17 @@ def test_result_with_other_settings_is_not_shown_as_the_new_one(monkeypatch, cap
         assert learner(*same, *other) == 2
         assert re.search(f"--out: .* differs in .*{named}", capsys.readouterr().err)
     assert learner(*same) == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", [["--set=updates.rounds=1", "--set=data.peers=3"]], ids=["updates"])
+def test_result_of_another_question_is_not_shown_as_the_new_one(monkeypatch, capsys, kind):
+    terminate_when_open(monkeypatch)
+    same = [*TABLE, *kind, "--key", "k", "--out", "out"]
+    assert learner(*same, "--label", "cheated") == 0
+    assert learner(*same, "--label", "smokes") == 2
+    assert "differs in --label; a new round needs another directory" in capsys.readouterr().err
+    assert learner(*same, "--label", "cheated") == 0
 
 
 @pytest.mark.slow
