@@ -12,12 +12,13 @@ Each peer is told to return within ``mail`` seconds. The learner draws two concl
 But peers are also silent if the learner's network is down (``outages``). So a peer becomes absent only if others have
 got through for all that time, or between several outages. Until that is clear, the learner puts off the rosters.
 
-An organiser who starts early cannot wait that long. A peer that stays online shows how often it asks for its roster, so
-it counts as *silent* once it has missed two such requests.
+A closed window can be noticed much sooner. A peer that stays online shows how often it asks for its roster, so it has
+*stopped* once it has missed two such requests. Late and stopped peers are *silent*, and do not count for the quorum.
 
 All this happens before any peer has flipped its label or selected a member, so it can depend on neither.
 """
 
+import heapq
 import math
 from collections import OrderedDict, deque
 from collections.abc import Iterable
@@ -34,6 +35,7 @@ MAX_STORED_VISITS = 4  # of one peer in one interval
 # With a shorter interval, the polls of peers that stay online would fill the disk. The learner then stores no visits,
 # and takes its own restart for an outage, which delays the rosters by less than 45 minutes.
 SHORTEST_STORED_INTERVAL = 1800.0
+FIRST_POLL_JITTER = 1.0  # seconds by which the network may shift the first poll of a peer that stays online
 
 
 class Attendance:
@@ -52,10 +54,15 @@ class Attendance:
         self._late: OrderedDict[bytes, float] = OrderedDict()
 
         self._stored_at: dict[bytes, float] = {}
-        self._polled_at: dict[bytes, float] = {}  # when each peer last asked for its roster
-        self._silent_at: dict[bytes, float] = {}  # for the peers whose next request is known to be due soon
         self._outages = Outages(self._interval)
         self._outages_ended = deque([-math.inf] * MISSED_RETURNS, maxlen=MISSED_RETURNS)  # oldest first
+
+        # Peers that stay online
+        self._recorded_at: dict[bytes, float] = {}  # for the peers that have not polled since their record
+        self._polled_at: dict[bytes, float] = {}  # when each peer last asked for its roster
+        self._stops_at: dict[bytes, float] = {}  # when each counts as stopped, unless it asks again
+        self._stop_times: list[tuple[float, bytes]] = []  # the same as a heap, which also has outdated times
+        self._stopped: set[bytes] = set()
 
     def note_request(self, peer_id: bytes, now: float) -> None:
         """Notes that some peer has got through, which can show that others are absent."""
@@ -69,8 +76,7 @@ class Attendance:
             oldest_outage_end = self._outages_ended[0]
             absent_before = min(absent_before, oldest_outage_end)
         while _earliest(self.update_late(now)) < absent_before:
-            absentee, _ = self._late.popitem(last=False)
-            self._absent.add(absentee)
+            self.leave_out(next(iter(self._late)))
 
     def note_visit(self, peer_id: bytes, now: float) -> None:
         """Notes a request of a peer without a port."""
@@ -83,23 +89,43 @@ class Attendance:
 
     def note_record(self, peer_id: bytes, now: float) -> None:
         """Notes that a peer without a port has sent its record. It asks for its roster after one pause at most."""
-        self._polled_at.pop(peer_id, None)
+        self._recorded_at[peer_id] = now
         self._expect_request(peer_id, now, pause=waiting.PAUSE_SECONDS)
 
     def note_poll(self, peer_id: bytes, now: float) -> None:
-        """Notes that a peer without a port has asked for its roster. A visitor asks only once after each record."""
-        pause = now - self._polled_at.get(peer_id, -math.inf)
+        """Notes that a peer without a port has asked for its roster.
+
+        A visitor asks once, as soon as its record is confirmed. A peer that stays online first makes its usual pause.
+        """
+        if peer_id in self._recorded_at:
+            since_record = now - self._recorded_at.pop(peer_id)
+            stays_online = abs(since_record - waiting.PAUSE_SECONDS) <= FIRST_POLL_JITTER
+            pause = since_record if stays_online else math.inf
+        else:
+            pause = now - self._polled_at.get(peer_id, -math.inf)
         self._polled_at[peer_id] = now
         self._expect_request(peer_id, now, pause=pause)
 
     def _expect_request(self, peer_id: bytes, now: float, *, pause: float) -> None:
-        self._silent_at[peer_id] = now + 2 * max(pause, waiting.PAUSE_SECONDS) + waiting.PAUSE_SECONDS
+        stops_at = now + 2 * max(pause, waiting.PAUSE_SECONDS) + waiting.PAUSE_SECONDS
+        self._stops_at[peer_id] = stops_at
+        self._stopped.discard(peer_id)
+        if pause < self._interval:  # otherwise it does not stay online
+            heapq.heappush(self._stop_times, (stops_at, peer_id))
+        self.update_stopped(now)  # keeps the heap small
+
+    def update_stopped(self, now: float) -> set[bytes]:
+        """Marks the peers that stayed online and have stopped asking. Returns all of them that are not absent yet."""
+        while self._stop_times and self._stop_times[0][0] < now:
+            stops_at, peer_id = heapq.heappop(self._stop_times)
+            is_expected = peer_id in self._in_time or peer_id in self._late
+            if is_expected and stops_at == self._stops_at[peer_id]:
+                self._stopped.add(peer_id)
+        return self._stopped
 
     def silent(self, now: float) -> set[bytes]:
         """Returns the peers that are late, or that stayed online and have stopped asking. Absent ones are not named."""
-        late = self.update_late(now)
-        stopped_asking = [peer_id for peer_id in self._in_time if self._silent_at.get(peer_id, now) < now]
-        return {*late, *stopped_asking}
+        return {*self.update_late(now), *self.update_stopped(now)}
 
     def leave_out(self, peer_id: bytes) -> None:
         """Takes a peer for absent at once."""
@@ -126,6 +152,7 @@ class Attendance:
         """Stops expecting a peer, because it has said that it leaves."""
         self._in_time.pop(peer_id, None)
         self._late.pop(peer_id, None)
+        self._stopped.discard(peer_id)
 
     def update_late(self, now: float) -> OrderedDict[bytes, float]:
         """Marks the peers that have become late. Returns all late ones, each with the time of its last request.

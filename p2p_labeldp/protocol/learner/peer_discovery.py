@@ -26,7 +26,6 @@ from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, contact_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
-from p2p_labeldp.protocol.learner import merging
 from p2p_labeldp.protocol.learner.call_backs import CallBacks
 from p2p_labeldp.protocol.learner.first_contacts import CAPACITY, FirstContacts
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
@@ -328,25 +327,30 @@ class PeerDiscovery:
 
         Without gossip, the records of every cluster must also fit into one message.
         """
-        present = self._records.present - self._count_late(now)
         if self._expected:
             return
-        has_quorum = 0 < self._manifest.quorum <= present
-        if not has_quorum and not self._rest_is_gone(now):
+        if not self.has_quorum(now) and not self._rest_is_gone(now):
             return
         if self._awaits_gossip or self._records_fit_into_messages():
             self._on_all_there(now)
+
+    def has_quorum(self, now: float) -> bool:
+        """Whether the round has a quorum, and so many peers have joined and are not overdue."""
+        surplus = self._records.present - self._manifest.quorum
+        return self._manifest.quorum > 0 and surplus >= 0 and self._count_late(now) <= surplus
 
     def _records_fit_into_messages(self) -> bool:
         return all(len(self._records.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._records)
 
     def _rest_is_gone(self, now: float) -> bool:
-        """Whether to go on without the quorum. The members of a single cluster would refuse such a roster."""
+        """Whether to go on without the quorum. The members of a single cluster would refuse such a roster.
+
+        Merged rosters do not count here. A small part of the quorum can fill them, and a lull would shut out the rest.
+        """
         gone_at = self._news_at + max(waiting.GONE_SECONDS, self._manifest.mail)
         if not self._ends_joining or now < gone_at or self._opened.clustering.count == 1:
             return False
-        grouping = merging.group(self._records.by_cluster(), self._opened.clustering, self._manifest.minimum_size)
-        return bool(grouping.usable_sizes)
+        return any(len(entries) >= self._manifest.minimum_size for entries in self._records.by_cluster().values())
 
     def _absorb(self, envelopes: tuple[bytes, ...], pulled_cluster: int | None, now: float) -> list[str]:
         """Adds received records. Returns the reasons for refused ones."""

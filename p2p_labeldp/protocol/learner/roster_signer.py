@@ -16,7 +16,9 @@ them to the members itself (``early_endings``). A peer that comes after that is 
 with mail, the organiser can also end joining without the quorum (``early_start``).
 
 In a round with mail, the rosters leave out the peers without a port that have stopped coming (``attendance``). While
-the learner cannot tell them from the victims of an outage, it signs nothing, also after the join deadline.
+the learner cannot tell them from the victims of an outage, it signs nothing, also after the join deadline. Peers
+that have only just stopped asking are left out if the quorum is there without them. Otherwise they may be needed to
+fill a roster, so they stay. But if a cluster could not report without them, it waits until they are back or absent.
 Clusters that are too small at the end are merged where their members allow it (``merging``).
 
 After a restart the learner still has the addresses of the peers, and in a patient round their records. It requests what
@@ -28,6 +30,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 
+from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError
@@ -132,7 +135,7 @@ class RosterSigner:
             rule=Rule.of(adversary),
             ends_joining=ends_joining,
             awaits_gossip=bool(fan_out),
-            late=lambda now: len(self.attendance.update_late(now)),
+            late=lambda now: len(self.attendance.silent(now)),
         )
         self.survey = GossipSurvey(
             machine=out, records=self.records, opened=opened, rng=rng, finished=self._on_gossip_finished
@@ -275,9 +278,25 @@ class RosterSigner:
             self.attendance.note_request(peer_id, now)
         if not self.is_put_off:
             self.discovery.end_early(now)
-        elif not self.attendance.is_in_doubt(now):
+        elif not self._must_put_off(now):
             self._out.clear_alarm("join")
             self._on_deadline(now)
+
+    def _must_put_off(self, now: float) -> bool:
+        return self.attendance.is_in_doubt(now) or self._needs_stopped_peers(now)
+
+    def _needs_stopped_peers(self, now: float) -> bool:
+        """Whether more members of some cluster have stopped asking than its roster could lose."""
+        stopped = self.attendance.update_stopped(now)
+        if not stopped:
+            return False
+        tolerated_loss = self._opened.manifest.tolerated_loss
+        for entries in self.records.by_cluster().values():
+            size = len(entries)
+            remaining = sum(entry.signer not in stopped for entry in entries)
+            if remaining < size and remaining < holding_minimum(size, tolerated_loss):
+                return True
+        return False
 
     def _on_final_pull(self, now: float) -> None:
         self.discovery.on_final_pull(now)
@@ -287,6 +306,11 @@ class RosterSigner:
     def _on_all_there(self, now: float) -> None:
         """Ends the join phase before its deadline, because all expected peers have joined, or lets gossip finish."""
         if not self._is_gathering() or self.survey.began is not None or self.attendance.is_in_doubt(now):
+            return
+        if self.discovery.has_quorum(now):
+            for peer_id in list(self.attendance.update_stopped(now)):
+                self.attendance.leave_out(peer_id)
+        elif self._needs_stopped_peers(now):
             return
         if self._fan_out and list(self.records):  # there is no gossip if no peer has a port
             self.survey.begin(now)
@@ -313,7 +337,7 @@ class RosterSigner:
         if manifest.patience and was_frozen:
             self.is_put_off = False
             self._set_timers(now, restarted=True)
-        elif self._deadlines.join <= now < last_signing and self.attendance.is_in_doubt(now):
+        elif self._deadlines.join <= now < last_signing and self._must_put_off(now):
             self.is_put_off = True
             self._join_due = last_signing
             self._out.set_alarm("join", last_signing)

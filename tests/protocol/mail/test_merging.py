@@ -53,9 +53,10 @@ def test_the_advised_minimum_size_is_the_largest_that_gives_two_rosters():
     assert len(SparseRound(homes, join=10.0, minimum_size=9).play(11).roster_homes) == 2
 
 
-def test_joining_ends_once_nobody_comes_even_if_only_merged_rosters_are_large_enough():
-    played = SparseRound("00113344", join=7200.0, ends_joining=True).play(1200)
-    assert len(played.reports) == 8
+def test_a_lull_does_not_end_joining_if_only_merged_rosters_are_large_enough():
+    played = SparseRound("001133444", join=1500.0, ends_joining=True).play(1200, peers=range(8))
+    assert not played.learner.rosters
+    assert len(played.play(400, peers=[8]).reports) == 9
 
 
 @pytest.mark.parametrize("turn_of_change", range(1, 5))
