@@ -35,12 +35,12 @@ class TypedLines:
             return False
 
     def take(self) -> list[str]:
-        """Returns the lines that were finished since the last call. An error or the end of input ends all reading."""
+        """Returns the lines that were finished since the last call. An error ends all reading, but Ctrl-D does not."""
         if self._descriptor is None or not self.is_attended:
             return []
         try:
             text = _read_waiting_text(self._descriptor)
-        except (OSError, EOFError):
+        except OSError:
             if self.is_attended:  # otherwise the command has just been moved to the background
                 self._descriptor = None
             return []
@@ -89,8 +89,6 @@ else:
             typed = os.read(descriptor, _MOST_BYTES)
         except BlockingIOError:
             return ""
-        if not typed:
-            raise EOFError
         return typed.decode(errors="replace")
 
 

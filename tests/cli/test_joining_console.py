@@ -98,27 +98,26 @@ os.setpgid(0, 0)  # a background job
 with typed_lines() as terminal:
     print("background", terminal.is_attended, terminal.take())
     os.tcsetpgrp(0, os.getpgrp())
-    while not (lines := terminal.take()):
+    while terminal.is_attended and not (lines := terminal.take()):
         time.sleep(0.01)
     print("foreground", lines)
-    while terminal.is_attended:
-        terminal.take()
-    print("ended", terminal.take())
+    print("then", terminal.is_attended, terminal.take())
 """
 
 
 @pytest.mark.slow
 @needs("/proc")
-def test_a_background_job_reads_nothing_until_it_is_brought_to_the_foreground():
+@pytest.mark.parametrize("typed", [b"start\n\x04", b"\x04\x04start\n"])
+def test_a_job_reads_only_in_the_foreground_and_also_after_ctrl_d(typed):
     keyboard, terminal = os.openpty()
     try:
-        os.write(keyboard, b"start\n\x04")
+        os.write(keyboard, typed)
         command = [sys.executable, "-c", READER]
         done = subprocess.run(command, stdin=terminal, capture_output=True, start_new_session=True, timeout=600)
     finally:
         os.close(keyboard)
         os.close(terminal)
-    assert done.stdout == b"background False []\nforeground ['start']\nended []\n", done.stderr
+    assert done.stdout == b"background False []\nforeground ['start']\nthen True []\n", done.stderr
 
 
 @pytest.mark.slow
