@@ -5,7 +5,12 @@ of its formula (``accounting.roster_cases``), so its epsilons can be too small. 
 formula, and the corrected epsilons are printed beside the stated ones.
 """
 
+import re
 from collections.abc import Mapping
+
+from msgspec import structs
+
+from p2p_labeldp.results.result import ClusterResult
 
 EARLIER = 1.06  # version 0.1.0 stated up to 6 % more than necessary for a learner with colluders: still true
 EARLIER_UNSIGNED = {
@@ -14,6 +19,7 @@ EARLIER_UNSIGNED = {
 }
 """Why the statements of these engines are unsigned, in the words of earlier versions."""
 _WITHOUT_LATE_MEMBERS = "0.1.0"
+_WITH_BIAS_AS_A_TERM = re.compile(r"0\.[3-6]\.")
 _RULES_OF_0_3: dict[str | None, str] = {
     "curious": "Rule: agreed pool, for a curious learner. Epsilon holds only if the learner follows the protocol and"
     " does not watch the network, and the remaining members reach each other. Otherwise the local epsilon holds. This"
@@ -37,6 +43,18 @@ def earlier_rule(versions: Mapping[str, str], adversary: str | None) -> str | No
     ``verify`` accepts these sentences, and prints today's.
     """
     return _RULES_OF_0_3.get(adversary) if versions.get("p2p_labeldp") == "0.3.0" else None
+
+
+def with_looser_epsilon(calculated: ClusterResult, stated: float, versions: Mapping[str, str]) -> ClusterResult:
+    """Returns a cluster's guarantee with the ``stated`` epsilon, if that is true and its version had a looser bound.
+
+    Up to 0.6.0, the bias of random numbers could use up the delta of an agreed pool (``accounting.added_delta``). The
+    epsilon then lay anywhere between today's and the local one.
+    """
+    had_looser_bound = calculated.adversary is not None and _WITH_BIAS_AS_A_TERM.match(versions.get("p2p_labeldp", ""))
+    if had_looser_bound and stated > calculated.epsilon:
+        return structs.replace(calculated, epsilon=min(stated, calculated.local_epsilon))
+    return calculated
 
 
 def is_slightly_weaker(stated: float, calculated: float) -> bool:

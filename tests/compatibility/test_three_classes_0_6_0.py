@@ -5,12 +5,16 @@
     signed/, 0.key.state      a real round of 4 peers that gave their features by name, and the state of one after it
     run/                      a local run with the method ``means``
     new.csv, predicted.csv    some rows, and what the model of that run predicted for them
+    large-cluster.json        the statement of a run with one cluster of 32,000, which has only its local epsilon
 """
 
+import json
 from pathlib import Path
 
 import pytest
 from support.rounds.stored_rounds import check_predictions, said, statuses, work_in_copy_of
+
+from p2p_labeldp.cli import main
 
 pytestmark = pytest.mark.slow
 
@@ -33,3 +37,20 @@ def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
 
 def test_a_model_predicts_the_same_classes_and_scores():
     check_predictions("run", "predicted.csv")
+
+
+def test_the_looser_epsilon_of_a_very_large_cluster_verifies(capsys):
+    checks = statuses(capsys, "verify large-cluster.json")
+    assert (checks["epsilons"], checks["views"]) == ("ok", "ok")
+
+
+@pytest.mark.parametrize(("version", "epsilon"), [("0.6.0", 0.8), ("0.6.0", 7.0), ("0.7.0", 2.0)])
+def test_an_epsilon_that_its_version_cannot_have_stated_fails(capsys, version, epsilon):
+    saved = json.loads(Path("large-cluster.json").read_bytes())
+    statement = saved["statement"]
+    statement["versions"]["p2p_labeldp"] = version
+    statement["clusters"][0]["epsilon"] = epsilon
+    statement["views"][0]["epsilon"] = epsilon
+    Path("changed.json").write_text(json.dumps(saved))
+    assert main(["verify", "changed.json"]) == 1
+    assert f"epsilon {epsilon:g} stated" in capsys.readouterr().out

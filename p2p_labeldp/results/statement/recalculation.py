@@ -2,7 +2,7 @@
 
 A statement that claims a weaker guarantee than the calculated one fails as well. Numbers may differ by ``TOLERANCE``,
 because the last digit of mathematical functions differs between computers. ``legacy.statements`` explains the
-exceptions for the statements of version 0.1.0.
+exceptions for the statements of earlier versions.
 """
 
 import math
@@ -148,6 +148,11 @@ def _calculate_guarantees(
         if class_statements.has_earlier_bound(statement.versions):
             return class_statements.calculated(rosters, config, classes, without_pool=without_pool)
     clusters = round_guarantees.of_clusters(rosters, config, classes, without_pool=without_pool)
+    if statement.versions.get("p2p_labeldp") != __version__:
+        from p2p_labeldp.legacy.statements import with_looser_epsilon  # legacy: very large rosters up to 0.6.0
+
+        pairs = zip(clusters, statement.clusters, strict=True)
+        clusters = [with_looser_epsilon(cluster, stated.epsilon, statement.versions) for cluster, stated in pairs]
     return clusters, round_guarantees.of_views(rosters, clusters, config, classes, without_pool=without_pool)
 
 
