@@ -63,8 +63,8 @@ def opened(
     _check_port(place, contacts=contacts, bind=bind, once=once)
     secret_or_id.check_apart(secret, [policy.enrolment_key, *(party.peer_id for party in (learner, *contacts))])
     # A merged roster is larger, and so flips less. A peer that might refuse it would endanger the other members' pool.
-    limits_local_epsilon = policy.local_epsilon is not None or label_budget is not None
-    host, port = place or (NOWHERE if limits_local_epsilon else MERGEABLE)
+    needs_its_flips = policy.local_epsilon is not None or bool(policy.colluders) or label_budget is not None
+    host, port = place or (NOWHERE if needs_its_flips else MERGEABLE)
     randomness = Secret(secret)
     keys = Keys(randomness.identity())
     signed, signer = options.enrolment_of(enrolment, expected_peer=keys.peer_id)
