@@ -126,6 +126,13 @@ class SumCollector(Collector):
         missing_by_group = {group: group_sum.awaited(now) for group, group_sum in self._sums.items()}
         return {group: missing for group, missing in missing_by_group.items() if missing}
 
+    def _on_refusal(self, member: bytes, now: float) -> None:
+        """Stops waiting for the member, also in a round without patience, which stores no leavers."""
+        if self._patience:
+            super()._on_refusal(member, now)
+        else:
+            self._note_leaver(member, is_gone=True)
+
     def _note_leaver(self, member: bytes, is_gone: bool) -> None:
         super()._note_leaver(member, is_gone)
         group_sum = self._sums.get(self._cluster_of.get(member, -1))

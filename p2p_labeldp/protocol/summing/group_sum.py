@@ -1,7 +1,7 @@
 """Carries out the learner's steps for one group: sends requests, repeats them, and ends each step.
 
-A step ends when all members have replied, at the latest at its deadline. Replies and ends of steps are stored before
-the next request, so that a restarted learner signs the same lists.
+A step ends when all members have replied or left, at the latest at its deadline. Replies and ends of steps are stored
+before the next request, so that a restarted learner signs the same lists.
 
 In a patient round (``runtime.waiting``), a step has no deadline. It ends without the missing members once enough
 others have replied and nothing has happened for a while. Otherwise it waits, because ending it would fail the sum.
@@ -100,13 +100,13 @@ class GroupSum:
                 self._retries.add(partial(self._make_try, place), now)
 
     def _is_overdue(self, now: float) -> bool:
+        if self.adder.waiting <= self._left_places:
+            return True
         if not self._patient:
             return now >= self._deadlines[self.adder.step]
         if self._retries is None or now > self._ticked_at + self._beat + waiting.PAUSE_SECONDS:
             self._news_at = now  # the learner itself was down or frozen
         self._ticked_at = now
-        if self.adder.waiting <= self._left_places:
-            return True
         return self.adder.has_enough and now >= self._news_at + waiting.quiet_after(self._news_at - self._began)
 
     def note_return(self, now: float) -> None:
