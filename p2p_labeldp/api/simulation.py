@@ -44,6 +44,7 @@ from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
+from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.wording import counted
 
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
@@ -186,7 +187,8 @@ class Simulated(Tabular):
     def __repr__(self) -> str:
         result = self.result
         reported = result.outcomes.get("reported", 0)
-        text = f"{reported} of {result.peers} peers reported"
+        peers = result.peers + count_stranded(result.turnout)
+        text = f"{reported} of {peers} peers reported"
         if result.views:
             sizes = [cluster.size for cluster in result.clusters]
             text += (
@@ -197,7 +199,7 @@ class Simulated(Tabular):
         if result.learner is not None:
             text += f"; trained with the method {result.learner.method}"
 
-        lines = [text]
+        lines = [*summary.question(result), text]
         claims = privacy_answer.decided(result)
         if claims.rule is not None:
             lines.append(" ".join([f"{claims.rule}", *claims.caveats]))

@@ -62,6 +62,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         learner=training.described(model, name, noisy, prepared.mechanism, converged=fits.converged),
         gossip=gossip,
         shares=shares,
+        question=_question(reading_of(prepared)),
     )
     return Run(
         result=msgspec.structs.replace(result, turnout=all_members),
@@ -131,10 +132,16 @@ def learn_from_sites(
         notes=notes,
         plain_notes={},
         shares=single_cluster.shares(collected.rosters, noisy, events, classes.classes),
+        question=_question(reading),
         learner=training.described(model, name, noisy, converged=fits.converged),
     )
     basis = _basis(collected, keys, len(classes))
     return Run(result=result, facts=events, noisy=noisy, config=settings, basis=basis, model=model, reading=reading)
+
+
+def _question(reading: TableReading) -> str:
+    """Returns the name of the label, unless it is the one that stands in for a missing name."""
+    return "" if reading.label == "label" else reading.label
 
 
 def _result(config: Config, collected: Collected, events: Sequence[Event], **fields: Any) -> Result:

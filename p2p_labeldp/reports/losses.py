@@ -9,7 +9,7 @@ from p2p_labeldp.config import Conditions
 from p2p_labeldp.events import SHORT_ID
 from p2p_labeldp.remedies import Reader, Wording, joined
 from p2p_labeldp.results.result import Result
-from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, tolerated_loss_for_all
+from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, count_stranded, tolerated_loss_for_all
 
 _MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3
@@ -95,8 +95,7 @@ def _describe_conditions(settings: Conditions) -> str:
 def _real_loss_lines(turnout: Turnout) -> list[str]:
     if not turnout.outcomes:
         return []
-    has_refused_rosters = turnout.labels_at_risk < sum(turnout.outcomes.values())
-    roster = "a roster that is large enough" if has_refused_rosters else "a roster"
+    roster = "a roster that is large enough" if count_stranded(turnout) else "a roster"
     lines = [f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of {roster}, reported or not"]
     if turnout.silent:
         lines.append(

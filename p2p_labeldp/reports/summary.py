@@ -9,6 +9,12 @@ from p2p_labeldp.learning import convergence
 from p2p_labeldp.remedies import Reader, Wording
 from p2p_labeldp.results import gossip_spread
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.turnout import count_stranded
+
+
+def question(result: Result) -> list[str]:
+    """Names the private question; empty if the result does not have it."""
+    return [f"private question: {result.question!r}"] if result.question else []
 
 
 def usefulness(result: Result, reader: Reader = str) -> str:
@@ -34,9 +40,18 @@ def shares(result: Result) -> list[str]:
         lower, upper = (round(100 * bound, 9) for bound in estimate.interval)
         lines.append(
             f"share of {estimate.label!r}: {100 * estimate.share:.0f} %"
-            f" ({math.floor(lower)} to {math.ceil(upper)} % with 95 % confidence)"
+            f" ({math.floor(lower)} to {math.ceil(upper)} % with 95 % confidence), {_group_of_shares(result)}"
         )
     return lines
+
+
+def _group_of_shares(result: Result) -> str:
+    """Says among whom the shares hold. A cluster has similar people, so it does not stand for those outside it."""
+    size = sum(cluster.size for cluster in result.clusters)
+    peers = result.peers + count_stranded(result.turnout)
+    if size < peers:
+        return f"only in one cluster with {size:,} of the {peers:,} peers"
+    return f"in a cluster of {size:,}"
 
 
 def training(result: Result) -> list[str]:

@@ -243,6 +243,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The words of the report page for each of the ``notes`` that names an option."""
     shares: list[ClassShare] = []
     """The share of each class; only after resampling with a single roster."""
+    question: str = ""
+    """The private question, which is the name of the label; only from a real learner that was given one."""
 
     @property
     def study(self) -> bool:

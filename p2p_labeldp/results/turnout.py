@@ -61,7 +61,7 @@ class Turnout(msgspec.Struct, frozen=True, kw_only=True):
     the round's minimum size do not count, because every peer refuses them."""
     outcomes: dict[str, int]
     """Number of members that ``reported``, ``abstained``, fell ``silent``, or whose outcome is ``unknown``. Members
-    that waited in vain for a pool count as abstaining."""
+    that waited in vain for a pool, or were too few to form one, count as abstaining."""
     silent: list[Name]
     """The members that fell silent."""
     lost_clusters: list[LostCluster]
@@ -69,6 +69,11 @@ class Turnout(msgspec.Struct, frozen=True, kw_only=True):
     unreached: list[Name] = []
     """The members that asked for the pool, but answered no call of any other member. Against a curious learner the
     list is empty, because nobody may learn which calls failed."""
+
+
+def count_stranded(turnout: Turnout | None) -> int:
+    """Returns how many peers were listed in rosters that were too small for anybody to accept."""
+    return 0 if turnout is None else sum(turnout.outcomes.values()) - turnout.labels_at_risk
 
 
 def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: int = 0) -> Turnout:
@@ -100,7 +105,10 @@ def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: i
     unreached: list[Name] = []
     for cluster, roster in sorted(signed.items()):
         members = list(listed[cluster])
-        outcomes.update(_outcomes(members, settled.get(cluster), reported, complete=complete))
+        if complete and cluster in refused and cluster in settled:
+            outcomes.update(dict.fromkeys(members, Outcome.ABSTAINED.value))
+        else:
+            outcomes.update(_outcomes(members, settled.get(cluster), reported, complete=complete))
         if complete and cluster in settled:
             unreached += members_in(settled[cluster].unreached, members)
         if reported.isdisjoint(members):

@@ -96,6 +96,47 @@ async def test_a_round_of_one_cluster_announces_its_margin_and_gives_the_shares(
         done = await learner.result()
     assert [share.label for share in done.result.shares] == ["0", "1"]
     assert "share of '1': " in repr(done)
+    assert "confidence), in a cluster of 8\n" in repr(done)
+    assert "private question" not in repr(done)
+
+
+@on_own_clock
+async def test_the_share_in_one_of_two_clusters_is_not_given_as_that_of_the_round():
+    async with learner_of() as learner:
+        peers = await join(learner, [0, 0, 0, 0, 20, 20, 20])
+        learner.start()
+        await asyncio.gather(*peers)
+        done = await learner.result()
+    assert "4 of 7 peers reported" in repr(done)
+    assert "confidence), only in one cluster with 4 of the 7 peers" in repr(done)
+    assert done.result.turnout.outcomes == {"reported": 4, "abstained": 3}
+    assert "fell silent" not in repr(done)
+
+
+@on_own_clock
+async def test_a_cluster_whose_members_limit_colluders_is_not_merged():
+    async with learner_of() as learner:
+        peers = await join(learner, [0, 0, 20, 20], colluders=1, max_colluder_epsilon=5.0)
+        peers += await join(learner, [0, 0, 20, 20, 10, 10], first=4)
+        learner.start()
+        await asyncio.gather(*peers)
+        done = await learner.result()
+    assert [cluster.size for cluster in done.result.clusters] == [4, 4]
+
+
+@on_own_clock
+async def test_a_masked_sum_without_patience_does_not_await_a_member_that_has_refused():
+    settings = {"mechanism.kind": "masked_counts", "exchange.patience": 0, "exchange.deadlines.join": 100}
+    settings |= {"clusters.minimum_size": 4, "mechanism.tolerated_loss": 0.25}
+    async with learner_of(peers=8, clusters=1, settings=settings) as learner:
+        peers = await join(learner, [0], listen="127.0.0.1:0", max_local_epsilon=1.01)
+        peers += await join(learner, [0] * 7, first=1, listen="127.0.0.1:0")
+        ends = await asyncio.gather(*peers)
+        await learner.result()
+    assert [end.outcome for end in ends] == ["refused"] + ["reported"] * 7
+    events = map(json.loads, Path("out/facts.jsonl").read_bytes().splitlines())  # noqa: ASYNC240
+    [counted] = [event for event in events if "counts" in event]
+    assert counted["at"] < settings["exchange.deadlines.join"]
 
 
 @on_own_clock

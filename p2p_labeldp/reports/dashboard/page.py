@@ -66,7 +66,7 @@ def closing_of(result: Result) -> dict[str, Any]:
     warnings = [*remarks, *caveats, *summary.unconverged(result)]
     if (lost := result.turnout or result.conditions) is not None and lost.lost_clusters:
         warnings += losses.lines(result)
-    remarks += summary.shares(result)
+    remarks += [*summary.question(result), *summary.shares(result)]
     if claims.rule is not None:
         remarks += [str(claims.rule), *claims.caveats]
     remarks += [*map(str, claims.about_masks), *claims.admission]

@@ -12,6 +12,7 @@ from p2p_labeldp.reports import losses, privacy_answer, summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.terminal.answers import aligned
 from p2p_labeldp.results.result import ClusterResult, Result
+from p2p_labeldp.results.turnout import count_stranded
 from p2p_labeldp.results.verdict import Verdict
 from p2p_labeldp.wording import counted
 
@@ -45,6 +46,7 @@ def _verdict(result: Result) -> list[Text]:
         "the round was stopped early, so some reports are missing": not result.complete,
     }
     return [
+        *map(Text, summary.question(result)),
         Text(summary.usefulness(result), style="bold"),
         *(Text(doubt, style="bold red") for doubt, applies in doubts.items() if applies),
         *map(Text, privacy_answer.privacy(result)),
@@ -113,7 +115,8 @@ def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
 
 def _round(result: Result, title: str) -> list[str]:
     outcomes = ", ".join(f"{count:,} {name}" for name, count in (result.turnout or result).outcomes.items())
-    parts = [f"{title}: {result.peers:,} peers" + (f", {outcomes}" if outcomes else "")]
+    peers = result.peers + count_stranded(result.turnout)
+    parts = [f"{title}: {peers:,} peers" + (f", {outcomes}" if outcomes else "")]
     if result.messages is not None:
         size = "" if result.bytes is None else f", {result.bytes / 1e6:,.1f} MB"
         parts.append(f"{result.messages:,} messages{size}")

@@ -1,0 +1,28 @@
+"""The result of a real round names its private question."""
+
+import io
+
+import pytest
+from support.results.example_runs import changed, kept
+from support.rounds.deployed_rounds import Round
+
+from p2p_labeldp.reports.html import page
+from p2p_labeldp.reports.terminal import result_table
+from p2p_labeldp.results import result
+
+pytestmark = pytest.mark.slow
+
+
+def test_a_learner_saves_the_name_of_its_label(tmp_path):
+    played = Round()
+    played.play()
+    saved = played.save(tmp_path / "out")
+    assert result.from_json((saved / "result.json").read_bytes()).question == "y"
+
+
+def test_the_terminal_and_the_page_show_the_question_as_text():
+    done = changed(question="<b>[red]Cheated?\x1b[2J")
+    screen = io.StringIO()
+    result_table.show(done, title="round", file=screen)
+    assert screen.getvalue().startswith("private question: '<b>[red]Cheated?\\x1b[2J'\n")
+    assert "&lt;b&gt;[red]Cheated?" in page.render([kept(done)], [[]])
