@@ -117,7 +117,7 @@ def test_result_with_other_settings_is_not_shown_as_the_new_one(monkeypatch, cap
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", [["--set=updates.rounds=1", "--set=data.peers=3"]], ids=["updates"])
+@pytest.mark.parametrize("kind", [[], ["--set=updates.rounds=1", "--set=data.peers=3"]], ids=["labels", "updates"])
 def test_result_of_another_question_is_not_shown_as_the_new_one(monkeypatch, capsys, kind):
     terminate_when_open(monkeypatch)
     same = [*TABLE, *kind, "--key", "k", "--out", "out"]
