@@ -15,19 +15,22 @@ from itertools import count, islice, product
 
 from p2p_labeldp.cli.dialogue.typed_choices import named_choice, simplified, words_in
 
-_WHOLE_NUMBER = re.compile(r"(?P<number>[-+]?\d{1,9})(?:[.,]0)?(?P<rest>\D*)")
+_WHOLE_NUMBER = re.compile(r"(?P<sign>[-+]?) ?(?P<digits>\d{1,9})(?:[.,]0)?(?P<rest>\D*)")
+_OR_MORE = re.compile(r"^\+|\b(or more|oder mehr|ou plus|o mas|o piu|ou mais|of meer)\b")
 _LETTERS = "abcdefghkmpqrtuvwxz"  # the others look like digits, or are typed for yes and no
 # With "never, once, twice", a person would type 1 for the second class. The words are simplified, and are English,
-# Roman, German, French, Spanish, Italian and Portuguese.
+# Roman, German, French, Spanish, Italian, Portuguese, Dutch, Polish and Russian.
 _NUMBER_WORDS = {
     "0": "zero null cero",
-    "1": "one once first eins einmal uno",
-    "2": "two twice second ii zwei zweimal deux dos dois duas",
-    "3": "three third iii drei dreimal trois tre",
+    "1": "one once first eins einmal uno eenmaal jeden один однажды",
+    "2": "two twice second ii zwei zweimal deux dos dois duas twee tweemaal dwa два дважды",
+    "3": "three third iii drei dreimal trois tre drie trzy три",
     "4": "four fourth iv vier quatre cuatro quattro quatro",
     "5": "five fifth funf cinq cinco cinque",
 }
 _NUMBER_OF_WORD = {word: number for number, words in _NUMBER_WORDS.items() for word in words.split()}
+# An article means one only alone, or as in "une fois". In "un peu" it does not.
+_ARTICLE_AS_ONE = re.compile(r"\b(un[ae]?|uma?|ein(e[nrs]?)?|een)($| (fois|vez|volta|mal|keer)\b)")
 
 
 def keys_of(classes: Sequence[str]) -> list[str]:
@@ -44,14 +47,32 @@ def keys_of(classes: Sequence[str]) -> list[str]:
 def label_of(typed: str, classes: Sequence[str]) -> int | None:
     """Returns the index of the class whose key or name was typed, or None. "5 - good" is also named by 5 and good."""
     number, rest = _split_number(typed)
-    wanted = number if number and not rest else simplified(typed)
+    wanted = simplified(typed)
+    if number and not rest and not wanted.endswith("-"):  # "2-" can be a slip for -2
+        wanted = number
     keys = keys_of(classes)
     if wanted in keys:
         return keys.index(wanted)
     if (name := named_choice(typed, classes)) is not None:
         return classes.index(name)
     labels = [label for label, name in enumerate(classes) if wanted in _split_number(name)]
-    return labels[0] if wanted and len(labels) == 1 else None
+    if wanted and len(labels) == 1:
+        return labels[0]
+    return _open_class_with(wanted, classes)
+
+
+def _open_class_with(digit: str, classes: Sequence[str]) -> int | None:
+    """Returns the index of "3 or more" for the digit 5, because an error would tell a neighbour of a large count.
+
+    Longer numbers are not taken, since a person who sees no echo may press a key twice.
+    """
+    numbers, rests = zip(*map(_split_number, classes), strict=True)
+    open_labels = [label for label, rest in enumerate(rests) if _OR_MORE.search(rest)]
+    if not re.fullmatch(r"\d", digit) or not all(numbers) or len(open_labels) != 1:
+        return None
+    [label] = open_labels
+    largest = max(map(int, numbers))
+    return label if int(numbers[label]) == largest < int(digit) else None
 
 
 def _split_number(name: str) -> tuple[str, str]:
@@ -59,13 +80,15 @@ def _split_number(name: str) -> tuple[str, str]:
     match = _WHOLE_NUMBER.fullmatch(simplified(name))
     if match is None:
         return "", ""
-    return str(int(match["number"])), match["rest"].strip(" -=:.()")
+    return str(int(match["sign"] + match["digits"])), match["rest"].strip(" -=:.()")
 
 
 def _fits_place(name: str, place: str) -> bool:
     """Returns whether a name has no number, or begins with that of its place and has no other."""
     if any(character.isnumeric() for character in simplified(name)):
         return _split_number(name)[0] == place
+    if place != "1" and _ARTICLE_AS_ONE.search(simplified(name)):
+        return False
     return all(_NUMBER_OF_WORD.get(word, place) == place for word in words_in(name))
 
 

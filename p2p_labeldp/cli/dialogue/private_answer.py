@@ -59,6 +59,7 @@ def ask_label(terminal: Terminal, classes: Sequence[str]) -> int:
     kind = "letter" if class_keys.keys_of(classes)[0].isalpha() else "number"
     prompt = f"{kind.capitalize()} of your private answer (hidden): "
     _list_classes(terminal, classes)
+    terminal.say(f"Type the answer itself, or the {kind} before it in this list.")
     while (label := class_keys.label_of(terminal.ask_hidden(prompt), classes)) is None:
         terminal.say(f"Type the {kind} before your answer, and press Enter. You will not see it.")
     return label

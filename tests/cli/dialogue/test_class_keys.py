@@ -49,6 +49,19 @@ def test_there_are_keys_even_if_all_letters_are_names():
         ("none|1-2|3-5", ["1", "3", "B"], "1-2"),
         ("never|once|twice", ["1", "2", "once"], "once"),
         ("under 5|above 5", ["1", "a"], "above 5"),
+        ("jamais|une fois|plusieurs fois", ["1", "b"], "une fois"),
+        ("nunca|solo una vez|varias veces", ["1", "b"], "solo una vez"),
+        ("keine|eine|mehrere", ["1", "b"], "eine"),
+        ("никогда|один раз|чаще", ["1", "b"], "один раз"),
+        ("non|un peu|beaucoup", ["2"], "un peu"),
+        ("-2|-1|0|1|2", ["2-", "2 -", "-2"], "-2"),
+        ("-2|-1|0|1|2", ["- 1"], "-1"),
+        ("- 1|0|+ 1", ["-1"], "- 1"),
+        ("1|2|3", ["2)"], "2"),
+        ("0|1|2|3+", ["5"], "3+"),
+        ("0|1|2|3 oder mehr", ["11", "-4", "4"], "3 oder mehr"),
+        ("0|1+|5+", ["7", "5"], "5+"),
+        ("1|2|3 - good", ["4", "3"], "3 - good"),
         ("no|sí", ["SI"], "sí"),
         ("no|yes", ["y"], "yes"),
         ("no|yes", ["\u0662"], "yes"),
@@ -63,3 +76,8 @@ def test_long_classes_that_differ_at_the_end_can_be_told_apart():
     _, lines = answer(["word " * 20 + "often", "word " * 20 + "rarely"], "1")
     assert lines[1].endswith("often'")
     assert lines[3].endswith("rarely'")
+
+
+def test_the_person_is_told_that_a_name_can_be_typed():
+    _, lines = answer(["no", "yes"], "yes")
+    assert lines[-2] == "Type the answer itself, or the number before it in this list."
