@@ -4,6 +4,7 @@ The organiser names the columns, and could call one "Your private answer". So ea
 word "public", and is short enough that the terminal does not break it.
 """
 
+import math
 import re
 from dataclasses import dataclass
 
@@ -11,6 +12,7 @@ from p2p_labeldp.cli.dialogue.quoting import escaped, quoted, quoted_ends, quote
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.dialogue.typed_choices import likely_choice, named_choice
 from p2p_labeldp.data.user_tables import own_row
+from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_description import Columns
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, NumberColumn
 from p2p_labeldp.errors import ConfigurationError
@@ -26,7 +28,7 @@ _MOST_CHOICES = 50  # more than a learner reads from a table; further ones would
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PublicAnswer:
-    """The ``text`` that the person has given for a ``column``, and the ``features`` that come from it."""
+    """The person's answer for a ``column`` as it was understood: its ``text`` and its ``features``."""
 
     column: ColumnReading
     text: str
@@ -93,7 +95,8 @@ def _ask_number(terminal: Terminal, column: NumberColumn) -> PublicAnswer:
             doubted_text = text
             terminal.say(f"That is read as {converted.features[0]:.12g}. If this is right, type the same again.")
         else:
-            return PublicAnswer(column=column, text=text, features=converted.features)
+            as_read = "" if _is_missing(text, column) else f"{converted.features[0]:.12g}"
+            return PublicAnswer(column=column, text=as_read, features=converted.features)
 
 
 def _introduce(terminal: Terminal, question: str, hints: list[list[str]]) -> str:
@@ -128,6 +131,11 @@ def _without_own_unit(text: str, column: NumberColumn) -> str:
     unit = re.escape(given["unit"])
     is_named = re.search(rf"(\({unit}\)|\[{unit}\]|\bin {unit}\)?)[?:. ]*$", column.name)
     return given["number"] if is_named else text
+
+
+def _is_missing(text: str, column: NumberColumn) -> bool:
+    """Returns whether a text such as "-" stands for an unknown value."""
+    return math.isnan(column.values(Cells.of([text]))[0])
 
 
 def _is_doubtful(text: str, column: ColumnReading) -> bool:

@@ -97,3 +97,13 @@ def test_long_questions_and_choices_are_shown_in_full_and_in_this_order():
     assert f"public '{name}' public: 'Never' public: '{choice}'" in joined
     assert answer.summary(79).endswith("[Library]': 'Never'")
     assert len(answer.summary(79)) <= 79
+
+
+@pytest.mark.parametrize(
+    ("typed", "shown"),
+    [("1.200", "'1200'"), ("900+", "'900'"), ("950,5", "'950.5'"), ("1000", "'1000'"), ("-", "unknown")],
+)
+def test_the_summary_shows_a_number_as_it_was_read(typed, shown):
+    income = NumberColumn(name="income", median=1000.0, unit="", range=(400.0, 3500.0))
+    [answer] = public_answers.ask_all(ScriptedTerminal({"public ": typed}), (income,))
+    assert answer.summary(79) == f"  public 'income': {shown}"
