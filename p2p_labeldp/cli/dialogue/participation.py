@@ -16,6 +16,7 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.network.peer_causes import cause_of, objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.randomness import secure
+from p2p_labeldp.reports.chances import about_guessing
 from p2p_labeldp.runtime.address import MERGEABLE, Address
 from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 from p2p_labeldp.sites.endings import Exit
@@ -139,13 +140,14 @@ class _Progress:
         return f"Something went wrong. These details may quote the organiser: {cause}"
 
     def report_sentence(self) -> str:
-        """Returns the line for a peer that has reported, with the guarantee that it has calculated for its roster."""
+        """Returns the text for a peer that has reported, with the guarantee that it has calculated for its roster."""
         guarantee = self._guarantee
         if guarantee is None:
             return "Reported."
         return (
             f"Reported among {guarantee.size}: epsilon {guarantee.epsilon:g} at delta 1/{guarantee.size**2}, local"
-            f" epsilon {rounded_up(guarantee.local_epsilon)}."
+            f" epsilon {rounded_up(guarantee.local_epsilon)}. The local epsilon holds even against an organiser with"
+            f" allies: from this round, {about_guessing(guarantee.local_epsilon, 0.0)}."
         )
 
 

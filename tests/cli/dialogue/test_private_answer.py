@@ -104,7 +104,7 @@ def test_a_mistyped_answer_is_asked_again_and_never_shown(account, mistyped):
 def test_classes_that_look_alike_have_different_numbers(account):
     account.round = question(classes=("yes", "y\u0435s"))
     _, terminal = account.talk({PRIVATE: KeyboardInterrupt()})
-    assert terminal.lines[-5:-3] == ["  1 = 'yes'", "  2 = 'y\u0435s'"]
+    assert terminal.lines[-6:-4] == ["  1 = 'yes'", "  2 = 'y\u0435s'"]
 
 
 @pytest.mark.parametrize("is_closed", [False, True])
@@ -146,3 +146,11 @@ def test_before_consent_the_person_sees_the_classes_and_all_that_the_organiser_s
 def test_a_slip_at_the_consent_does_not_end_the_dialogue(account, replies):
     _, terminal = account.talk({"Type 'yes'": replies, PRIVATE: KeyboardInterrupt()})
     assert terminal.has_asked(PRIVATE)
+
+
+def test_the_result_explains_the_local_epsilon(account):
+    _, terminal = account.talk()
+    assert (
+        "local epsilon 2.34. The local epsilon holds even against an organiser with allies: from this round, a guess"
+        " between two equally likely answers is right at most 92 times in 100."
+    ) in terminal.screen
