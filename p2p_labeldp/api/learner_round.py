@@ -35,7 +35,7 @@ from p2p_labeldp.experiment.organiser import Organiser
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.learner import Farewell, LearnerSetup, stored_round
+from p2p_labeldp.network.learner import Farewell, LearnerSetup, begun_envelope, stored_round
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.remedies import for_python
@@ -206,6 +206,20 @@ async def open_round(
         public = PublicRows.of(table.reading, table.rows, (), "public rows")
         return public_run.of_public_rows(config, public, given=given_updates(overrides))
 
+    def read_table() -> public_table.PublicTable:
+        return public_table.read(features, label_space_of(classes))
+
+    def earlier_table(planned: PublicRound | PublicRun, envelope: bytes, keys: Keys) -> public_table.PublicTable | None:
+        from p2p_labeldp.legacy import signed_columns  # legacy: earlier versions chose other columns of a small table
+
+        warning = signed_columns.warning_if_earlier(
+            planned, envelope, keys, lambda: public_side(read_table(), clusters)
+        )
+        if warning is None:
+            return None
+        with signed_columns.earlier_rules():
+            return replace(read_table(), privacy_warnings=[warning])
+
     if resumable and key is None:
         raise ConfigurationError("given without key; a round is kept in the key's state file", field="resumable")
     stopped = asyncio.Event()
@@ -216,7 +230,7 @@ async def open_round(
         with naming_arguments():
             host, port = place_of(listen)
             tls = options.tls_of(tls_certificate, tls_key, tls_authority)
-            table = await asyncio.to_thread(public_table.read, features, label_space_of(classes))
+            table = await asyncio.to_thread(read_table)
             array_warnings.warn(table.privacy_warnings)
             array_warnings.warn(table.warnings, UserWarning)
             public = await asyncio.to_thread(public_side, table, clusters)
@@ -238,6 +252,12 @@ async def open_round(
                 on_missing=missing.put_nowait,
                 sink=None if on_event is None else tell,
             )
+            envelope = begun_envelope(setup)
+            if envelope is not None and (earlier := await asyncio.to_thread(earlier_table, public, envelope, keys)):
+                table = earlier
+                array_warnings.warn(table.privacy_warnings)
+                public = await asyncio.to_thread(public_side, table, clusters)
+                prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
             if isinstance(public, PublicRun):
                 lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)
             else:

@@ -74,7 +74,7 @@ def end_if_over(
     Raises:
         ConfigurationError: The result has other settings, so it is not what this command asks for.
     """
-    if setup.store is None or (manifest := _manifest_in(out, is_hex=isinstance(chosen, PublicRun))) is None:
+    if setup.store is None or (manifest := manifest_in(out, is_hex=isinstance(chosen, PublicRun))) is None:
         return
     if setup.proposal is not None and setup.proposal.envelope != manifest:
         return
@@ -137,7 +137,7 @@ def _label_in(out: str) -> str | None:
     return None
 
 
-def _manifest_in(out: str, *, is_hex: bool) -> bytes | None:
+def manifest_in(out: str, *, is_hex: bool) -> bytes | None:
     """Returns the signed manifest of the result in ``out``, or None."""
     try:
         text = msgspec.json.decode((Path(out) / evidence_checks.NAME).read_bytes(), type=_Evidence).manifest

@@ -122,7 +122,8 @@ def command(
             raise typer.Exit(study_learner.start(configuration, key, open_store, at, serving, out=out, as_json=as_json))
 
     say = serving.say
-    chosen = round_source.round_or_run(configuration, overrides, table, say)
+    plan = partial(round_source.round_or_run, configuration, overrides, table)
+    chosen = plan(say)
 
     from p2p_labeldp.cli import finished_learner, update_learner
     from p2p_labeldp.cli.joining_console import JoiningConsole
@@ -131,7 +132,7 @@ def command(
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
     from p2p_labeldp.experiment.organiser import Organiser
-    from p2p_labeldp.network.learner import Farewell, LearnerSetup, signed_manifest, stored_round
+    from p2p_labeldp.network.learner import Farewell, LearnerSetup, begun_envelope, signed_manifest, stored_round
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports import summary
     from p2p_labeldp.reports.terminal import result_table
@@ -170,10 +171,14 @@ def command(
         with_signed_count = partial(
             round_source.with_signed_count, source=configuration, overrides=overrides, options=table
         )
+        with_signed_columns = partial(round_source.with_signed_columns, chosen, keys=keys, plan=plan, say=say)
         if out is not None:
-            finished_learner.end_if_over(
-                out, chosen, setup, stopping, say=say, exit_status=exit_status, with_signed_count=with_signed_count
-            )
+            saved_envelope = finished_learner.manifest_in(out, is_hex=isinstance(chosen, PublicRun))
+            with with_signed_columns(saved_envelope) as saved:
+                finished_learner.end_if_over(
+                    out, saved, setup, stopping, say=say, exit_status=exit_status, with_signed_count=with_signed_count
+                )
+        chosen = stack.enter_context(with_signed_columns(begun_envelope(setup)))
         resumed = None if store is None else stored_round(store)
         directory = None if out is None else stack.enter_context(run_directory.claimed(out, resumed_round=resumed))
         page = shown.enter_context(

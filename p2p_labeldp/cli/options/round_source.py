@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
@@ -21,6 +22,7 @@ from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.config import Config
+    from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.network.store import Store
     from p2p_labeldp.protocol.manifest import Manifest
@@ -135,7 +137,7 @@ def _of_labels(
     _warn_of_split_name(options, say)
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
         public = public_round.of_table(asked.config, suggest=not asked.fixed, say=say, label=options.label)
-    say(f"each peer's features, in order: {', '.join(public.reading.features)}")
+    say(f"{update_source.FEATURE_ORDER}: {', '.join(public.reading.features)}")
     return public
 
 
@@ -143,6 +145,30 @@ def _warn_of_split_name(options: RoundOptions, say: Callable[[str], None]) -> No
     """A learner has no labels, so nothing else would show that a comma has split the name of a class."""
     if warning := class_lists.split_name_warning(options.classes or ""):
         say(f"warning: {warning}")
+
+
+@contextmanager
+def with_signed_columns(
+    planned: Config | PublicRound | PublicRun,
+    envelope: bytes | None,
+    *,
+    keys: Keys,
+    plan: Callable[[Callable[[str], None]], Config | PublicRound | PublicRun],
+    say: Callable[[str], None],
+) -> Iterator[Config | PublicRound | PublicRun]:
+    """Yields the round with the columns of the manifest in ``envelope``. The block reads its table in the same way.
+
+    ``plan`` has given ``planned``. Its argument receives the notes on the table.
+    """
+    if envelope is not None:
+        from p2p_labeldp.legacy import signed_columns  # legacy: earlier versions chose other columns of a small table
+
+        if warning := signed_columns.warning_if_earlier(planned, envelope, keys, lambda: plan(lambda _note: None)):
+            say(f"warning: {warning}")
+            with signed_columns.earlier_rules():
+                yield plan(lambda line: say(line) if line.startswith(update_source.FEATURE_ORDER) else None)
+            return
+    yield planned
 
 
 def with_signed_count(

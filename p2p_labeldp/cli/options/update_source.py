@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.updates.experiment import Prepared
     from p2p_labeldp.updates.public_run import PublicRun
 
+FEATURE_ORDER = "each peer's features, in order"
 _EPSILON = {"updates.central_epsilon": "--epsilon"}
 
 
@@ -90,7 +91,7 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
             public = PublicRows.of(reading, rows, (), "public rows")
         run = public_run.of_public_rows(config, public, given=given_updates(source.changes))
     say(f"note: {public.declaration}")
-    say(f"each peer's features, in order: {', '.join(public.reading.features)}")
+    say(f"{FEATURE_ORDER}: {', '.join(public.reading.features)}")
     return run
 
 

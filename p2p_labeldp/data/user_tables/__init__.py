@@ -16,6 +16,7 @@ The file is read as text, a conversion is chosen for each column, and the column
   and ``label_ranges`` those whose ranges give most labels
 - ``personal_columns`` and ``published_cells``: names and addresses in a small table, and which cells a learner shows
 - ``unused_readings`` and ``vector_advice``: what to tell the user about a ``--read`` without effect, and about vectors
+- ``earlier_rules``: the switch for a round that began with the columns of version 0.7.0
 - ``table``: combines these steps
 - ``divided_rows`` and ``protected_rows``: the same for private features, where only held-out rows may be examined
 

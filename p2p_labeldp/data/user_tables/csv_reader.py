@@ -33,6 +33,7 @@ from statistics import mode
 
 import numpy as np
 
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.data.user_tables.encodings import encoding_of, text_of
 from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.number_formats import number
@@ -136,6 +137,8 @@ def _lines(data: bytes, encoding: str) -> Iterator[str]:
 def _separator_of_one_column(sample: list[str], known: Known) -> str | None:
     """Returns a separator that keeps the lines whole if the table has only one column, and otherwise None."""
     if isinstance(known, str) or len(known or ()) > 1:  # a label needs a feature beside it
+        return None
+    if EARLIER_RULES.get():
         return None
     records_by_separator: dict[str, list[Record]] = {}
     for candidate in [*SEPARATORS, " "]:

@@ -17,6 +17,7 @@ from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_c
 from p2p_labeldp.data.user_tables.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
 from p2p_labeldp.data.user_tables.index_columns import index_columns
 from p2p_labeldp.data.user_tables.number_columns import number_column
@@ -167,7 +168,7 @@ def _decide_by_content(column: Column) -> Decision:
         return Decision(summary=column.summary("left out", why=why), findings=[question])
     decision = None if column.choice.kind == "category" else number_column(column)
     decision = decision or category_column(column)
-    if decision.reading is None or column.keep or column.choice.kind is not None:
+    if decision.reading is None or column.keep or column.choice.kind is not None or EARLIER_RULES.get():
         return decision
     if identifies_people(column, is_numeric=decision.summary.kind == "number"):
         keep = Wording(quoted(["--keep", column.name]), python="the type 'category' keeps it,")

@@ -12,6 +12,8 @@ import re
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
+
 FEW = 10  # with fewer distinct values, an identifier needs both: consecutive values, and a name like an id
 MIN_ROWS = 20  # with fewer rows, values are often all distinct by chance
 EXPECTED_REPEATS = 3
@@ -49,7 +51,7 @@ def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int) -> b
     consecutive = whole and distinct == rows and np.ptp(values) == rows - 1
     normalised = words(name)
     if distinct < FEW:
-        return bool(consecutive and (is_numbered(name) or _COUNTER.fullmatch(normalised)))
+        return bool(consecutive and (is_numbered(name) or _COUNTER.fullmatch(normalised) or EARLIER_RULES.get()))
     if consecutive or _ROW.match(normalised) or (whole and _PERSON.search(normalised)):
         return True
     # a count such as ``lymph_nodes_num`` has small, repeated values; an id such as ``study_num`` has not
