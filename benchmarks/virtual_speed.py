@@ -77,7 +77,7 @@ def exchanges() -> list[tuple[AnyMessage, AnyMessage]]:
     answered = StateMachine.answered
 
     def noted(self: StateMachine, send_id: int, reply: AnyMessage, now: float) -> None:
-        request = self._sent[send_id][2]
+        request = self._sent[send_id].message
         answered(self, send_id, reply, now)
         found.append((request, reply))  # type: ignore[arg-type]  # one of AnyMessage
 

@@ -8,7 +8,6 @@ a selection.
 
 import asyncio
 from contextlib import suppress
-from functools import partial
 
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, TransportError
@@ -57,11 +56,11 @@ async def leave(setup: PeerSetup, client: HttpClient, key: SigningKey, sink: Sin
 async def _tell(client: HttpClient, key: SigningKey, learner: Address) -> bool:
     """Returns whether the learner has taken the notice, or has said that the round is over."""
     loop = asyncio.get_running_loop()
-    post = partial(client.post, key, learner, wire.encode(Refusal("left")))
+    notice = wire.encode(Refusal("left"))
     end = loop.time() + visits.FIRST_ANSWER_SECONDS
     while loop.time() < end:
         with suppress(TransportError, ProtocolError):
-            if wire.decode(await first_reply(post, end, lambda: None)) in (Done(), Refusal("too_late")):
+            if wire.decode(await first_reply(client, key, learner, notice, end=end)) in (Done(), Refusal("too_late")):
                 return True
         await asyncio.sleep(RETRY_SECONDS[0])
     return False

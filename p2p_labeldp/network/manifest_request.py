@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from functools import partial
 from http import HTTPStatus
-from typing import Any
 
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.identity import SigningKey
@@ -32,8 +31,9 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.runtime import retries
 from p2p_labeldp.runtime.address import Address, format_address
+from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets.http import HttpClient
-from p2p_labeldp.runtime.sockets.http.client import Refused
+from p2p_labeldp.runtime.sockets.http.client import Refused, reports_transit
 from p2p_labeldp.runtime.waiting import GONE_SECONDS, QUIET_SECONDS, pause_after
 
 RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
@@ -43,27 +43,45 @@ SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the
 _NO_ROUND = "it has no round open"
 
 
-async def first_reply(post: Callable[..., Coroutine[Any, Any, bytes]], end: float, silent: Callable[[], None]) -> bytes:
+async def first_reply(
+    client: HttpClient,
+    key: SigningKey,
+    to: Address,
+    body: bytes,
+    *,
+    end: float,
+    silent: Callable[[], None] = lambda: None,
+) -> bytes:
     """Repeats a silent request by the rule of ``runtime.retries``, and calls ``silent`` after each pause.
 
-    Returns the first reply, or raises the first error. A timeout counts only if no other try is open. No try leaves
-    after ``end``, by the loop's clock.
+    Returns the first reply, or raises the first error. A timeout counts only if no other try is open. No try is made
+    after ``end``, by the loop's clock, or while the last one waits for a connection.
     """
     loop = asyncio.get_running_loop()
     tries: set[asyncio.Task[bytes]] = set()
     try_count = 0
     next_try_at = loop.time()
+    is_queued = False
+
+    def on_move(_transit: Transit) -> None:
+        nonlocal is_queued, next_try_at
+        is_queued = False
+        next_try_at = loop.time() + retries.silence(try_count)
+
+    post = partial(client.post, on_move=on_move) if reports_transit(client) else client.post
     try:
         while True:
             if loop.time() >= next_try_at:
-                if try_count:
+                if try_count and not is_queued:
                     silent()
-                    if next_try_at >= end:
-                        raise DeadlineExceeded("it did not answer")
-                try_count += 1
-                pause = retries.silence(try_count)
-                next_try_at = loop.time() + pause
-                tries.add(loop.create_task(post(timeout=retries.timeout(pause))))
+                if try_count and next_try_at >= end:
+                    raise DeadlineExceeded("it did not answer")
+                if not is_queued:
+                    try_count += 1
+                    is_queued = reports_transit(client)
+                    timeout = retries.timeout(retries.silence(try_count))
+                    tries.add(loop.create_task(post(key, to, body, timeout=timeout)))
+                next_try_at = loop.time() + retries.silence(try_count)
             done, _ = await asyncio.wait(tries, timeout=next_try_at - loop.time(), return_when=asyncio.FIRST_COMPLETED)
             for task in done:
                 tries.remove(task)
@@ -120,8 +138,7 @@ async def fetch_manifest(
     while loop.time() < end:
         try:
             last_try = min(end, max(loop.time(), slow_from))  # from then on, the pause below follows every try
-            post = partial(client.post, key, learner, request)
-            reply = wire.decode(await first_reply(post, last_try, silent))
+            reply = wire.decode(await first_reply(client, key, learner, request, end=last_try, silent=silent))
         except (ClockSkew, LocalProtocolError):
             raise
         except (TransportError, ProtocolError) as exc:
@@ -167,12 +184,12 @@ async def fetch_reading(client: HttpClient, key: SigningKey, learner: Address) -
 async def _final_reply(client: HttpClient, key: SigningKey, learner: Address, request: Message) -> Message | None:
     """Repeats a request until the learner has answered it. Returns None if its version does not know the request."""
     loop = asyncio.get_running_loop()
-    post = partial(client.post, key, learner, wire.encode(request))
+    body = wire.encode(request)
     began = loop.time()
     end = began + GONE_SECONDS  # the learner has just sent its manifest
     while loop.time() < end:
         try:
-            reply: Message = wire.decode(await first_reply(post, end, lambda: None))
+            reply: Message = wire.decode(await first_reply(client, key, learner, body, end=end))
             if not (isinstance(reply, Refusal) and reply.retry):
                 return reply
         except ClockSkew:

@@ -28,7 +28,8 @@ class Send(msgspec.Struct, frozen=True):
     """Asks the host to send ``message``.
 
     Within ``timeout`` seconds, the host must call the state machine's ``answered`` or ``failed`` with ``send_id``.
-    Unless it is ``counted``, the request and its reply must not appear in any count of traffic.
+    Unless it is ``counted``, the request and its reply must not appear in any count of traffic. If it is ``queued``,
+    the host must call ``moved`` when the request leaves the queue, and its timeout begins only then (``outgoing``).
     """
 
     send_id: int
@@ -36,6 +37,7 @@ class Send(msgspec.Struct, frozen=True):
     message: Message
     timeout: float
     counted: bool = True
+    queued: bool = False
 
 
 Effect: TypeAlias = Persist | Observed | Send

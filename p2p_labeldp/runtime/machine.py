@@ -1,8 +1,8 @@
 """Base of the protocol state machines: timers, effects and pending requests.
 
 A state machine has no I/O. Its host (``sockets.host`` for asyncio, ``virtual.network`` for the virtual clock) calls
-``start``, ``receive``, ``answered``, ``failed``, ``wake`` and ``close``. The last argument, ``now``, is the time in
-seconds since the round opened. After each call the host carries out ``effects`` in order, and sets a timer for
+``start``, ``receive``, ``moved``, ``answered``, ``failed``, ``wake`` and ``close``. The last argument, ``now``, is the
+time in seconds since the round opened. After each call the host carries out ``effects`` in order, and sets a timer for
 ``wake_at``.
 """
 
@@ -10,21 +10,19 @@ import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from enum import Enum
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeVar
 
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message, Refusal, encode
 from p2p_labeldp.runtime.effects import Effect, Observed, Persist, Send
+from p2p_labeldp.runtime.outgoing import Continuation as Continuation
+from p2p_labeldp.runtime.outgoing import Outgoing, Transit
 
 MAX_SECONDS_A_SEND = 10.0  # longest timeout of a request that is sent once
 MIN_SECONDS_A_SEND = 0.05
 NEVER = (math.inf, "")  # time and name of the next timer if there is none
-
-Continuation: TypeAlias = Callable[[Any, str, float], None]
-"""Called with the reply, an empty reason and ``now``; or with None, the reason ``timeout`` or ``unreachable``, and
-``now``."""
 
 
 class StateMachine(ABC):
@@ -32,14 +30,16 @@ class StateMachine(ABC):
 
     name: Name  # of the peer or learner, in events
     refusal_detail = ""  # what was wrong with the request that ``receive`` has just refused, for its sender and the log
+    queue_share = math.inf  # its part of the process' queue, in requests; a host that applies backpressure sets it
 
     def __init__(self) -> None:
         self._effects: list[Effect] = []
-        self._sent: dict[int, tuple[Continuation, Address, Message, float]] = {}
+        self._sent: dict[int, Outgoing] = {}
         self._next_send = 0
         self._alarms: dict[str, tuple[float, str]] = {}  # name -> time and name
         self._next: tuple[float, str] = NEVER  # the earliest timer, cached because every message needs it
         self._handlers: dict[str, Callable[[float], None]] = {}
+        self._held: dict[str, tuple[Outgoing, float]] = {}  # timers that wait for a request to leave, and their pauses
 
     # -- implemented by each state machine -------------------------------------------------------------------------
 
@@ -81,6 +81,15 @@ class StateMachine(ABC):
 
     # -- called by the host ----------------------------------------------------------------------------------------
 
+    def moved(self, send_id: int, transit: Transit, now: float) -> None:
+        """Notes that a queued ``Send`` was set aside, or has left the process."""
+        request = self._sent[send_id]
+        request.transit = transit
+        if transit is Transit.SENT:
+            self._restart_held_alarm(request, now)
+        if request.on_move is not None and not self.over:
+            request.on_move(transit, now)
+
     def answered(self, send_id: int, reply: Message, now: float) -> None:
         """Handles the reply to an earlier ``Send``."""
         self._hear(send_id, reply, "", now)
@@ -93,8 +102,11 @@ class StateMachine(ABC):
         """Calls the handlers of all timers that are due, the earliest first."""
         while self._next[0] <= now and not self.over:
             name = self._next[1]
-            self.clear_alarm(name)
-            self._handlers[name](now)
+            if name in self._held:
+                self.set_alarm(name, math.inf)
+            else:
+                self.clear_alarm(name)
+                self._handlers[name](now)
 
     def wake_at(self) -> float | None:
         """Returns when ``wake`` must be called next, or None."""
@@ -128,9 +140,23 @@ class StateMachine(ABC):
         if name in self._alarms and at < self._alarms[name][0]:
             self.set_alarm(name, at)
 
+    def hold_alarm(self, name: str, request: Outgoing) -> None:
+        """Stops a timer that was just set to repeat ``request``. It starts again when that has left the process."""
+        if request.transit is not Transit.SENT:
+            due_at, _ = self._alarms[name]
+            self._held[name] = request, due_at - request.made_at
+
+    def _restart_held_alarm(self, request: Outgoing, now: float) -> None:
+        for name, (holder, pause) in self._held.items():
+            if holder is request:
+                del self._held[name]
+                self.set_alarm(name, now + pause)
+                return
+
     def clear_alarm(self, name: str) -> None:
         """Cancels a timer, if it is set."""
         self._alarms.pop(name, None)
+        self._held.pop(name, None)
         if self._next[1] == name:
             self._find_next_alarm()
 
@@ -171,35 +197,47 @@ class StateMachine(ABC):
         now: float,
         until: float,
         longest: float = MAX_SECONDS_A_SEND,
-    ) -> None:
-        """Sends a request. ``then`` is called with the reply, or with None if there is none by about ``until``."""
+        *,
+        may_queue: bool = True,
+    ) -> Outgoing:
+        """Sends a request. ``then`` is called with the reply, or with None if there is none by about ``until``.
+
+        That time is later by as long as the request is queued, unless ``may_queue`` is false.
+        """
         send_id = self._next_send
         self._next_send += 1
-        self._sent[send_id] = then, to, message, now
+        is_queued = may_queue and self.queue_share < math.inf
+        transit = Transit.QUEUED if is_queued else Transit.SENT
+        request = Outgoing(to, message, then, made_at=now, transit=transit)
+        self._sent[send_id] = request
         timeout = min(longest, max(until - now, MIN_SECONDS_A_SEND))
         counted = not self.hides(type(message))
-        self._effects.append(Send(send_id, to, message, timeout, counted))
+        self._effects.append(Send(send_id, to, message, timeout, counted, is_queued))
+        return request
 
     def _hear(self, send_id: int, reply: Message | None, reason: str, now: float) -> None:
         try:
-            then, to, message, sent_at = self._sent.pop(send_id)
+            request = self._sent.pop(send_id)
         except KeyError:
             raise LocalProtocolError(f"there is no pending request {send_id}") from None
+        if request.transit is not Transit.SENT:
+            self._restart_held_alarm(request, now)
         self.wake(now)  # after a pause of the process, a reply can be handled before a timer that is due
+        message = request.message
         if not self.hides(type(message)):
             self.observe(
                 Exchanged(
                     peer=self.name,
-                    at=sent_at,
-                    to=to.peer_id.hex()[:SHORT_ID],
+                    at=request.made_at,
+                    to=request.to.peer_id.hex()[:SHORT_ID],
                     about=type(message).__name__,
                     sent=len(encode(message)),
                     received=0 if reply is None else len(encode(reply)),
                 )
             )
         if reply is not None:
-            self._note_reply_time(to, now - sent_at)
-        then(reply, reason, now)
+            self._note_reply_time(request.to, now - request.made_at)
+        request.then(reply, reason, now)
 
     def _note_reply_time(self, sender: Address, seconds: float) -> None:  # noqa: B027  most state machines need nothing here
         """Called with the time that each reply took, before the reply is handled."""

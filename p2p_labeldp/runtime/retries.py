@@ -13,6 +13,9 @@ A sender of many requests can let these pauses grow, so that parties that are go
 patient round, the beats themselves become rarer while no request gets a final reply (``waiting``). In the end each beat
 repeats only one request. As soon as one has its reply, all others are repeated at the usual pace again.
 
+These times count from the moment when a try leaves its process (``outgoing``). Until then it is never repeated. And
+while the sender has its share of the process' queue, it makes no further try, and needs no beats.
+
 Earlier tries stay open, and the first final reply counts. The rule never looks at the kind of a request.
 """
 
@@ -28,6 +31,7 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.codec import Message, Refusal
 from p2p_labeldp.runtime.machine import MAX_SECONDS_A_SEND, Continuation
 from p2p_labeldp.runtime.outbox import Outbox
+from p2p_labeldp.runtime.outgoing import Transit
 
 LEAST_BEAT_SECONDS = 0.2  # a server allows each sender twice this rate
 WAIT_SECONDS = 2 * MAX_SECONDS_A_SEND  # longest timeout of a try; a late reply spares a busy party the next try
@@ -62,6 +66,15 @@ class _Request:
     rest: float = 0.0  # pause after its latest failure or refusal
     not_before: float = 0.0
     hurried_at: float = -math.inf  # when a try last left between two beats
+    transit: Transit = Transit.SENT  # of its last try, until that has a result
+
+
+@dataclass(slots=True)
+class _OpenTry:
+    request: _Request
+    then: Continuation
+    sent_at: float
+    has_left: bool = True
 
 
 class Retries:
@@ -74,6 +87,7 @@ class Retries:
         patience: Seconds of the long pause, at most ``MAX_SECONDS_A_SEND``.
         until: Time at which all tries time out.
         last: Time after which no try leaves; by default ``until``. On the last beat, every request is repeated.
+            If it is given, tries time out in the queue too, because they could otherwise leave much later.
         at_once: Number of requests that wait for a reply, without those whose next try is due.
         slowest: Seconds up to which the pauses grow after failed, refused and overtaken tries. Default: they stay.
         kinds: In a patient round, the number of kinds of requests that the sender repeats. With 0, beats stay frequent.
@@ -98,6 +112,7 @@ class Retries:
         self._patience = min(MAX_SECONDS_A_SEND, patience)
         self._until = until
         self._last = min(last, until)
+        self._may_queue = last == math.inf
         self._at_once = at_once
         self._slowest = slowest
         self._kinds = kinds
@@ -105,6 +120,8 @@ class Retries:
         self._open: dict[_Request, bool] = {}  # requests without a final reply, and whether each is in `_due`
         self._due: deque[_Request] = deque()
         self._awaited: set[_Request] = set()  # requests whose last try can still be answered in time
+        self._queued: set[_Request] = set()  # requests whose last try waits for its turn in the process
+        self._beats_rest = False  # whether the timer is off until there is room in that queue
         self._answered_try_at = -math.inf  # when the latest try that has a reply left
         self._reply_seconds = 0.0  # time of the latest replies, on average
         self._progress_at = 0.0
@@ -138,6 +155,8 @@ class Retries:
         other requests as fast as the network carries them.
         """
         request.rest = request.not_before = 0.0
+        if request.transit is not Transit.SENT:
+            return
         if 0 < self._pause_without_progress(now) <= now - request.hurried_at and self._open.get(request) is False:
             request.hurried_at = now
             self._make_due(request)
@@ -153,15 +172,22 @@ class Retries:
         self._open.clear()
         self._due.clear()
         self._awaited.clear()
+        self._queued.clear()
         self._machine.clear_alarm(self._alarm)
 
     def on_beat(self, now: float) -> None:
         """Repeats the requests that are due. A timer that fires late makes one beat, not all that it missed."""
         if now > self._last or not self._open:
             return
+        self._beats_rest = not self._has_room_in_queue
+        if self._beats_rest:
+            return
         self._machine.set_alarm(self._alarm, now + max(self._beat, self._pause_without_progress(now)))
         is_last = now + self._beat > self._last
         overdue = [one for one, due in self._open.items() if not due and (is_last or now >= self._next_try(one))]
+        # A try that is set aside makes room for others like a lost one, so that a dead host cannot stall the sender.
+        self._awaited.difference_update(one for one in overdue if one.transit is Transit.SET_ASIDE)
+        overdue = [one for one in overdue if one.transit is Transit.SENT]
         if self._kinds and now >= self._progress_at + waiting.SLOW_SECONDS:
             overdue = sorted(overdue, key=lambda request: request.last_at)[:1]
         for request in overdue:
@@ -177,30 +203,71 @@ class Retries:
             return max(self._beat, grown, _OVERDUE * self._reply_seconds)
         return silence(request.tries, self._patience)
 
+    @property
+    def _has_room_in_queue(self) -> bool:
+        return len(self._queued) < self._machine.queue_share
+
     def _send_due(self, now: float) -> None:
-        while self._due and len(self._awaited) < self._at_once and now <= self._last:
+        while self._due and len(self._awaited) < self._at_once and self._has_room_in_queue and now <= self._last:
             request = self._due.popleft()
             attempt = request.make() if request in self._open else None
             if attempt is None:
                 self._settle(request)
-                continue
-            if not request.tries:
-                request.first_at = now
-            request.tries += 1
-            request.last_at = now
-            self._open[request] = False
-            self._awaited.add(request)
-            to, message, then = attempt
-            pause = self._patience if request.tries == 1 else self._pause_after_try(request)
-            until = min(self._until, now + timeout(pause))
-            on_result = partial(self._handle_result, request, then, now)
-            self._machine.send(to, message, on_result, now, until, longest=WAIT_SECONDS)
+            else:
+                self._send_try(request, attempt, now)
+        if self._beats_rest and self._has_room_in_queue:
+            self._beats_rest = False
+            self._machine.set_alarm(self._alarm, now + self._beat)
 
-    def _handle_result(
-        self, request: _Request, then: Continuation, sent_at: float, reply: Message | None, reason: str, now: float
-    ) -> None:
+    def _send_try(self, request: _Request, attempt: Try, now: float) -> None:
+        if not request.tries:
+            request.first_at = now
+        request.tries += 1
+        request.last_at = now
+        self._open[request] = False
+        self._awaited.add(request)
+
+        to, message, then = attempt
+        pause = self._patience if request.tries == 1 else self._pause_after_try(request)
+        until = min(self._until, now + timeout(pause))
+        open_try = _OpenTry(request, then, sent_at=now)
+        on_result = partial(self._handle_result, open_try)
+        outgoing = self._machine.send(to, message, on_result, now, until, WAIT_SECONDS, may_queue=self._may_queue)
+        if outgoing.transit is Transit.QUEUED:
+            outgoing.on_move = partial(self._handle_move, open_try)
+            open_try.has_left = False
+            request.transit = Transit.QUEUED
+            self._queued.add(request)
+
+    def _handle_move(self, open_try: _OpenTry, transit: Transit, now: float) -> None:
+        """Starts the time of a try anew, and gives its place in the queue to the next one."""
+        request = open_try.request
         if request not in self._open:
             return
+        open_try.sent_at = now
+        open_try.has_left = transit is Transit.SENT
+        request.transit = transit
+        request.last_at = now
+        if request.tries <= 1:
+            request.first_at = now
+        self._queued.discard(request)
+        self._awaited.add(request)
+        self._send_due(now)
+
+    def _forget_unsent_try(self, request: _Request, now: float) -> None:
+        """Takes back a try that has failed within its process. The next one would fare no better for a while."""
+        request.transit = Transit.SENT
+        request.tries = max(request.tries - 1, 0)
+        request.not_before = now + self._patience
+        self._queued.discard(request)
+
+    def _handle_result(self, open_try: _OpenTry, reply: Message | None, reason: str, now: float) -> None:
+        request = open_try.request
+        sent_at = open_try.sent_at
+        if request not in self._open:
+            return
+        if not open_try.has_left:
+            self._forget_unsent_try(request, now)
         if sent_at == request.last_at:
             self._awaited.discard(request)
             if reason != "timeout":
@@ -213,12 +280,13 @@ class Retries:
             if is_final(reply):
                 self._settle(request)
                 self.note_progress(now)
-        then(reply, reason, now)
+        open_try.then(reply, reason, now)
         if not self._machine.over:
             self._send_due(now)
 
     def _settle(self, request: _Request) -> None:
         self._open.pop(request, None)
+        self._queued.discard(request)
         self._awaited.discard(request)
         if not self._open:
             self._machine.clear_alarm(self._alarm)

@@ -46,8 +46,8 @@ from p2p_labeldp.runtime.outbox import Outbox
 from p2p_labeldp.runtime.retries import Retries, Try
 
 ALARM = "calls"
-# A peer waits for an eighth of its calls at a time. If all peers of a busy computer sent all calls at once, the last
-# ones would time out in the queue and be repeated, which makes the queue longer.
+# A peer waits for an eighth of its calls at a time, so a cluster of any size takes about eight round trips. If peers
+# share a process, backpressure allows each of them fewer (``runtime.outgoing``).
 OPEN_SHARE = 1 / 8
 LEAST_OPEN = 4
 # Shares of the exchange phase after which a call is repeated if no call has a reply. A single call cannot be overtaken

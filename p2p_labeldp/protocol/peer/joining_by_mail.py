@@ -52,7 +52,9 @@ class JoiningByMail:
             request = Push(round_id, Topic.DIRECTORY, (self._record,))
         grown_pause = 0.0 if self._context.is_attended else waiting.pause_after(now - self._began)
         self._peer.set_alarm(ALARM, now + max(waiting.PAUSE_SECONDS, grown_pause), self._ask)
-        self._peer.send(self._context.learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+        learner = self._context.learner
+        outgoing = self._peer.send(learner, request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+        self._peer.hold_alarm(ALARM, outgoing)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self._peer.phase.state is not PeerState.JOINING:

@@ -114,7 +114,9 @@ class OwnRecord:
             nonlocal pause_if_silent
             self._peer.set_alarm(_REGISTER_ALARM, now + pause_if_silent, send)
             pause_if_silent = min(2 * pause_if_silent, waiting.SLOW_SECONDS)
-            self._peer.send(self._context.learner, self._push, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+            learner = self._context.learner
+            outgoing = self._peer.send(learner, self._push, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+            self._peer.hold_alarm(_REGISTER_ALARM, outgoing)
 
         send(now)
 

@@ -114,7 +114,9 @@ class Polls:
         poll = self._request()
         self._latest_poll = poll
         self.confirmed = None
-        self._out.send(self._learner, poll, partial(self._take_reply, poll), now, now + WAIT_SECONDS, WAIT_SECONDS)
+        on_reply = partial(self._take_reply, poll)
+        outgoing = self._out.send(self._learner, poll, on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+        self._out.hold_alarm(ALARM, outgoing)
 
     def _take_reply(self, poll: GetPool, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self._stopped:

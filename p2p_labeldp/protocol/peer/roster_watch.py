@@ -88,7 +88,9 @@ class RosterWatch:
     def _ask(self, now: float) -> None:
         if self._is_needed:
             self._out.set_alarm(ALARM, now + self._next_pause(now))
-            self._out.send(self._context.learner, self._request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+            learner = self._context.learner
+            outgoing = self._out.send(learner, self._request, self._on_reply, now, now + WAIT_SECONDS, WAIT_SECONDS)
+            self._out.hold_alarm(ALARM, outgoing)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if not self._is_needed:

@@ -12,7 +12,7 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Protocol
+from typing import Protocol, cast
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.identity import SigningKey
@@ -29,10 +29,11 @@ from p2p_labeldp.runtime.address import Address, has_port
 from p2p_labeldp.runtime.codec import Codec, Message, Refusal, encode
 from p2p_labeldp.runtime.effects import Observed, Persist, Send
 from p2p_labeldp.runtime.machine import StateMachine
+from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets import shared_clock
 from p2p_labeldp.runtime.sockets.computer_sleep import SleepCounter
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate
-from p2p_labeldp.runtime.sockets.http.client import TrafficCount, fault_in
+from p2p_labeldp.runtime.sockets.http.client import TrafficCount, fault_in, reports_transit
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 from p2p_labeldp.runtime.sockets.http.server import SENDER_RATE, TOTAL_RATE, Reply, Uncounted
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS, SharedClock
@@ -165,6 +166,7 @@ class Host:
         self._opened_at = self._timers.time() - elapsed
         self._sleep = SleepCounter()
         self._machine = machine
+        self._tell_queue_share(machine)
         machine.start(elapsed)
         self._settle()
 
@@ -292,6 +294,9 @@ class Host:
         post = self._client.post
         if not send.counted and isinstance(self._client, HttpClient):
             post = partial(self._client.post, counted=False)
+        if send.queued:
+            on_move = partial(self._report_move, machine, send.send_id)
+            post = partial(cast(HttpClient, self._client).post, counted=send.counted, on_move=on_move)
         try:
             if not has_port(send.to.host):
                 raise PeerUnreachable("it has no open port")
@@ -310,6 +315,17 @@ class Host:
             report(self.now)
             with suppress(OSError):  # ``finished`` raises it; here it would only add a traceback to the log
                 self._settle()
+
+    def _tell_queue_share(self, machine: StateMachine) -> None:
+        """Applies backpressure (``runtime.outgoing``). The simulated clock needs none, as it waits for all requests."""
+        if self._clock is None and reports_transit(self._client) and isinstance(machine, StateMachine):
+            machine.queue_share = self._client.queue_share
+
+    def _report_move(self, machine: StateMachine, send_id: int, transit: Transit) -> None:
+        if self._broken is None:
+            self._tell_queue_share(machine)
+            machine.moved(send_id, transit, self.now)
+            self._settle()
 
     def _log_failure(self, send: Send, error: Exception) -> None:
         self.last_failure = str(error)

@@ -64,3 +64,29 @@ def on_own_clock(test):
         run(test(*arguments, **options), step=0.05, limit=300.0)
 
     return timed
+
+
+class _JumpingClock(selectors.DefaultSelector):
+    """Jumps to the next timer."""
+
+    now = 0.0
+
+    def select(self, timeout=None):
+        assert timeout is not None, "the test would wait for ever"
+        self.now += timeout
+        return []
+
+
+def without_waiting(test):
+    """Runs an asynchronous test that uses no socket and no thread. Its timers take no real time."""
+
+    @functools.wraps(test)
+    def timed(*arguments, **options):
+        clock = _JumpingClock()
+        loop = asyncio.SelectorEventLoop(clock)
+        loop.time = lambda: clock.now
+        loop._clock_resolution = 1e-9
+        with asyncio.Runner(loop_factory=lambda: loop) as runner:
+            runner.run(test(*arguments, **options))
+
+    return timed

@@ -11,8 +11,10 @@ import ssl
 import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from http import HTTPStatus
-from typing import Self
+from typing import Self, TypeGuard
+from weakref import WeakValueDictionary
 
 import aiohttp
 
@@ -28,6 +30,7 @@ from p2p_labeldp.errors import (
     cause,
 )
 from p2p_labeldp.runtime.address import Address, authority, format_address
+from p2p_labeldp.runtime.outgoing import Transit
 from p2p_labeldp.runtime.sockets.http import posting
 from p2p_labeldp.runtime.sockets.http.connection_limit import ConnectionLimit, HostPort
 from p2p_labeldp.runtime.sockets.http.conventions import (
@@ -47,6 +50,7 @@ MAX_CONNECTIONS_TO_ONE = 16
 SPARE_CONNECTIONS = 448  # for a process that calls peers, any of which can be gone; 512 with the others
 
 _WORD = re.compile("[a-z_]{1,40}( [0-9.]{1,20})?")
+_shared_limits: WeakValueDictionary[asyncio.AbstractEventLoop, ConnectionLimit] = WeakValueDictionary()
 
 
 class Refused(RemoteProtocolError):
@@ -131,6 +135,7 @@ class HttpClient:
 
         spare = spare_connections if clock is None else 0
         self._connections = ConnectionLimit(in_all=max_connections, to_one=to_one, apart=apart, spare=spare)
+        self._apart = apart
         self._keep_alive = keep_alive
         self._keep_all = keep_all and clock is not None
         self._gateways = gateways or {}
@@ -146,17 +151,42 @@ class HttpClient:
             await self._sessions.popitem()[1].close()
         await self._names.close()
 
+    def share_connections(self) -> None:
+        """Uses one limit of connections with all clients of this event loop that call this. The first one's holds.
+
+        A program can start hundreds of peers one by one, which together must not send more than a shard would.
+        """
+        self._connections = _shared_limits.setdefault(asyncio.get_running_loop(), self._connections)
+        self._connections.keep_apart(self._apart)
+
+    @property
+    def queue_share(self) -> int:
+        """Number of requests that each sender should have waiting for a connection."""
+        return self._connections.queue_share
+
     def look_up(self, hosts: Iterable[str]) -> None:
         """Starts to look up host names, so that a later request to one of them needs no query."""
         if self._proxy is None:
             self._names.look_up(hosts)
 
-    async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float, counted: bool = True) -> bytes:
+    async def post(
+        self,
+        key: SigningKey,
+        to: Address,
+        body: bytes,
+        *,
+        timeout: float,
+        counted: bool = True,
+        on_move: Callable[[Transit], None] | None = None,
+    ) -> bytes:
         """Signs ``body`` with ``key``, sends it to ``to``, and returns the body of a response that this peer signed.
 
         ``timeout`` is in seconds. The wait for a free connection has its own timeout of the same length, because
         otherwise a busy process would give up requests that it has just sent. Only a request that is
         ``counted`` appears in ``traffic``.
+
+        With ``on_move``, the request waits for its turn without a timeout, unless it is set aside. That function is
+        told when the request is set aside or sent (``runtime.outgoing``). The caller must bound its waiting requests.
 
         Raises:
             DeadlineExceeded: No response in time.
@@ -168,14 +198,20 @@ class HttpClient:
         if len(body) > MAX_BODY_BYTES:
             raise LocalProtocolError(f"body of {len(body)} bytes; at most {MAX_BODY_BYTES} can be sent")
         place = self._gateways.get((to.host, to.port), (to.host, to.port))
+        limit = asyncio.timeout(timeout if self._times_out and on_move is None else None)
+
+        def move(transit: Transit) -> None:
+            if self._times_out and not limit.expired():
+                limit.reschedule(asyncio.get_running_loop().time() + timeout)
+            if on_move is not None:
+                on_move(transit)
+
+        on_set_aside = None if on_move is None else partial(move, Transit.SET_ASIDE)
+        parties = key.peer_id + to.peer_id
+        connection = self._connections.taken(place, parties=parties, sender=key.peer_id, on_set_aside=on_set_aside)
         try:
-            first = timeout if self._times_out else None
-            async with (
-                asyncio.timeout(first) as limit,
-                self._connections.taken(place, parties=key.peer_id + to.peer_id),
-            ):
-                if self._times_out:
-                    limit.reschedule(asyncio.get_running_loop().time() + timeout)
+            async with limit, connection:
+                move(Transit.SENT)
                 return await self._exchange(key, to, place, body, self.traffic if counted else TrafficCount())
         except TimeoutError as error:
             self._names.forget(to.host)
@@ -251,6 +287,11 @@ class HttpClient:
         if word == "clock_skew":
             return ClockSkew(theirs=theirs, ours=self._clock(), allowed_seconds=_parse_seconds(allowed))
         return Refused(word, status=status, explanation=detail)
+
+
+def reports_transit(client: object) -> TypeGuard[HttpClient]:
+    """Whether a client's ``post`` takes ``on_move``. That of a program's own class or subclass need not."""
+    return type(client) is HttpClient
 
 
 def _parse_seconds(text: str) -> float:

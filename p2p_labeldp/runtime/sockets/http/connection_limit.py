@@ -1,6 +1,6 @@
 """Decides which of a process' requests may open a connection next.
 
-A process with a hundred peers has thousands of requests at once, but opens only a few dozen connections. A living
+A process with a hundred peers has hundreds of requests at once, but opens only a few dozen connections. A living
 server returns a connection within milliseconds, while a dead or frozen one keeps it until the request times out. So in
 a single queue, requests to a dead host soon hold every connection, even if they are a small share of all requests. A
 limit for each address does not prevent this, because every peer on that host has a port of its own.
@@ -11,9 +11,13 @@ A process therefore has spare connections for servers that do not answer:
   slow, but it now counts as a spare connection, and the next request takes its place.
 - If nothing else was answered there meanwhile, its address is *silent* until the next response. Requests to a silent
   address use only spare connections, so repeating them delays nobody else.
-- A host becomes silent in the same way. Its other ports are then tried two at a time. They are not given up, because
-  they can belong to other processes. Any other host can have half of the usual connections, so that one host that has
-  just died does not stop the others even for a second.
+- A host becomes silent in the same way. Its other ports are then tried two at a time, on spare connections. They are
+  not given up, because they can belong to other processes. Any other host can have half of the usual connections, so
+  that one host that has just died does not stop the others even for a second.
+- A request that has to wait for a silent address or host is *set aside*. Its sender is told, and can go on with others.
+
+If most responses are slow, the servers are overloaded and not dead, and spare connections would only add to their load.
+So requests then become overdue later, and there are fewer usual connections (``congestion``).
 
 Only senders, addresses and times decide the order. This module never sees the content of a request.
 """
@@ -24,13 +28,16 @@ import asyncio
 import heapq
 import itertools
 from collections import Counter
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
+
+from p2p_labeldp.runtime.sockets.http.congestion import CongestionWindow
 
 HostPort = tuple[str, int]
 
 OVERDUE_SECONDS = 1.0
+_OVERDUE_TIMES = 4.0  # multiple of the time of a typical response, if that is longer
 _TO_A_SILENT_HOST = 2  # requests that are not overdue yet
 _KEPT_SILENT = 1 << 16  # hosts and addresses; other parties choose them
 
@@ -72,10 +79,29 @@ class _Queue:
 class _Request:
     queue: _Queue
     rank: _Rank
-    granted: asyncio.Future[None]
+    news: asyncio.Future[None] | None = None  # done when a waiting request is granted or set aside
+    is_set_aside: bool = False
+    granted_at: float = 0.0
     waits_for: _Limit | None = None  # its entries in the heaps of other limits are out of date
     holds: Sequence[_Limit] = ()
     timer: asyncio.TimerHandle | None = None
+
+    def wake(self) -> None:
+        if self.news is not None and not self.news.done():  # it can be cancelled already
+            self.news.set_result(None)
+
+    def set_aside(self) -> None:
+        if self.waits_for is not None and not self.is_set_aside:
+            self.is_set_aside = True
+            self.wake()
+
+    async def wait_for_grant(self, on_set_aside: Callable[[], None] | None) -> None:
+        while self.waits_for is not None:
+            if self.is_set_aside and on_set_aside is not None:
+                on_set_aside()
+                on_set_aside = None
+            self.news = asyncio.get_running_loop().create_future()
+            await self.news
 
 
 class ConnectionLimit:
@@ -94,10 +120,10 @@ class ConnectionLimit:
 
     def __init__(self, *, in_all: int, to_one: int, apart: frozenset[HostPort] = frozenset(), spare: int = 0) -> None:
         self._to_one = to_one
-        self._apart = apart
+        self._apart = set(apart)
         self._spare = spare
-        self._to_a_host = max(in_all // 2, 1)
 
+        self._window = CongestionWindow(in_all)
         self._total = _Limit(in_all + spare)
         self._usual = _Limit(in_all)
         self._to_silent = _Limit(max(spare // 4, 1))  # the rest is for requests that become overdue
@@ -105,34 +131,56 @@ class ConnectionLimit:
         self._queues: dict[HostPort, _Queue] = {}
         self._hosts: dict[str, _Host] = {}
         self._silent: dict[HostPort | str, None] = {}  # addresses and hosts; the oldest first
+        self._senders: Counter[bytes] = Counter()  # their open and waiting requests
         self._arrivals = itertools.count()
 
+    def keep_apart(self, places: Iterable[HostPort]) -> None:
+        """Adds addresses to ``apart``."""
+        self._apart.update(places)
+
+    @property
+    def queue_share(self) -> int:
+        """Number of requests that each sender should have waiting, so that a connection that gets free finds one."""
+        return max(self._window.connections // max(len(self._senders), 1), 1)
+
     @asynccontextmanager
-    async def taken(self, place: HostPort, *, parties: bytes = b"") -> AsyncIterator[None]:
+    async def taken(
+        self,
+        place: HostPort,
+        *,
+        parties: bytes = b"",
+        sender: bytes = b"",
+        on_set_aside: Callable[[], None] | None = None,
+    ) -> AsyncIterator[None]:
         """Waits until a connection to ``place`` is allowed, and counts it as open inside the block.
 
         The block counts as answered if it ends normally, or with an error that is no ``OSError``, such as a refusal.
         ``parties`` names sender and recipient. A request counts as a repeat if an earlier one of the same parties is
-        still waiting or open.
+        still waiting or open. ``sender`` counts for ``queue_share``.
         """
         queue = self._queues.get(place) or self._new_queue(place)
         rank = bool(parties and queue.parties[parties]), next(self._arrivals)
-        request = _Request(queue, rank, asyncio.get_running_loop().create_future())
+        request = _Request(queue, rank)
         queue.requests[request] = None
         queue.parties[parties] += 1
+        self._senders[sender] += 1
         self._admit(request)
         try:
-            await request.granted
+            await request.wait_for_grant(on_set_aside)
             yield
         except OSError:
             raise
         except Exception:
-            self._note_response(queue)
+            self._note_response(request)
             raise
         else:
-            self._note_response(queue)
+            self._note_response(request)
         finally:
-            self._end_request(request, parties)
+            self._end_request(request, parties, sender)
+
+    @property
+    def _to_a_host(self) -> int:
+        return max(self._window.connections // 2, 1)
 
     def _new_queue(self, place: HostPort) -> _Queue:
         name = place[0]
@@ -151,6 +199,8 @@ class ConnectionLimit:
             return queue.limit, self._total
         if queue.place in self._silent:
             return queue.limit, queue.host.to_silent, self._to_silent, self._total
+        if queue.place[0] in self._silent:  # congestion can leave so few usual connections that it would take them all
+            return queue.limit, queue.host.usual, self._total
         return queue.limit, queue.host.usual, self._usual, self._total
 
     def _admit(self, request: _Request) -> None:
@@ -161,18 +211,23 @@ class ConnectionLimit:
             if limit.used >= limit.most:
                 request.waits_for = limit
                 heapq.heappush(limit.waiting, (request.rank, request))
+                if self._is_silent(queue.place):
+                    request.set_aside()
                 return
         for limit in limits:
             limit.used += 1
         request.waits_for = None
         request.holds = limits
-        if self._usual in limits:
+        loop = asyncio.get_running_loop()
+        request.granted_at = loop.time()
+        if queue.host.usual in limits:
             responses = queue.responses, queue.host.responses
-            request.timer = asyncio.get_running_loop().call_later(
-                OVERDUE_SECONDS, self._move_to_spare, request, *responses
-            )
-        if not request.granted.done():  # it can be cancelled already
-            request.granted.set_result(None)
+            overdue_after = max(OVERDUE_SECONDS, _OVERDUE_TIMES * self._window.typical_seconds)
+            request.timer = loop.call_later(overdue_after, self._move_to_spare, request, *responses)
+        request.wake()
+
+    def _is_silent(self, place: HostPort) -> bool:
+        return place not in self._apart and (place in self._silent or place[0] in self._silent)
 
     def _release(self, limits: Sequence[_Limit]) -> None:
         for limit in limits:
@@ -192,32 +247,44 @@ class ConnectionLimit:
         host = queue.host
         if queue.responses == address_responses:
             self._silent[queue.place] = None
-        if host.responses == host_responses:
+            for waiting in queue.requests:
+                waiting.set_aside()
+        if host.responses == host_responses and queue.place[0] not in self._silent:
             self._silent[queue.place[0]] = None
             host.usual.most = _TO_A_SILENT_HOST
+            for _, waiting in host.usual.waiting:
+                waiting.set_aside()
         while len(self._silent) > _KEPT_SILENT:
             del self._silent[next(iter(self._silent))]
+        usual_limits = [limit for limit in (host.usual, self._usual) if limit in request.holds]
         request.holds = queue.limit, self._total
-        self._release((host.usual, self._usual))
+        self._release(usual_limits)
 
-    def _note_response(self, queue: _Queue) -> None:
+    def _note_response(self, answered: _Request) -> None:
+        queue = answered.queue
         host = queue.host
+        if self._spare and queue.place not in self._apart:
+            self._window.note_response(asyncio.get_running_loop().time() - answered.granted_at)
+            self._usual.most = self._window.connections
         queue.responses += 1
         host.responses += 1
         self._silent.pop(queue.place[0], None)
         host.usual.most = self._to_a_host
-        self._admit_waiting((host.usual,))
+        self._admit_waiting((host.usual, self._usual))
         if queue.place in self._silent:
             del self._silent[queue.place]
             for request in queue.requests:
                 if request.waits_for in (host.to_silent, self._to_silent):
                     self._admit(request)
 
-    def _end_request(self, request: _Request, parties: bytes) -> None:
+    def _end_request(self, request: _Request, parties: bytes, sender: bytes) -> None:
         queue = request.queue
         request.waits_for = None
         if request.timer is not None:
             request.timer.cancel()
+        self._senders[sender] -= 1
+        if not self._senders[sender]:
+            del self._senders[sender]
         del queue.requests[request]
         queue.parties[parties] -= 1
         if not queue.parties[parties]:
