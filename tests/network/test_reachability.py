@@ -3,11 +3,12 @@
 import asyncio
 import time
 from contextlib import ExitStack, closing
+from types import SimpleNamespace
 from unittest import mock
 
 import pytest
 from support.network.free_ports import free_ports
-from support.network.own_clock import on_own_clock
+from support.network.own_clock import on_own_clock, without_waiting
 from support.rounds.socket_round import LEARNER, terms
 
 from p2p_labeldp import randomness
@@ -16,11 +17,14 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Ended, Joined, Outcome, Reason, Rejected
 from p2p_labeldp.legacy.unused_learner_functions import serve
+from p2p_labeldp.network import reachability
 from p2p_labeldp.network.key_state import open_beside
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
+from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.messages import Done
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.host import Host
 from p2p_labeldp.runtime.sockets.http import HttpClient
@@ -109,3 +113,32 @@ async def test_a_peer_looks_up_all_members_before_it_calls_one(tmp_path, monkeyp
     monkeypatch.setattr(HttpClient, "look_up", lambda _client, hosts: looked_up.append(len(list(hosts))))
     assert (await play(tmp_path, range(4)))[0] == [REPORTED] * 4
     assert looked_up == [4] * 4
+
+
+async def requests_until_called(seconds, *, reply_seconds=0.0):
+    """Lets the learner call a peer after so many seconds. Returns how often the peer has asked for that call."""
+    host = SimpleNamespace(reached=asyncio.Event())
+    asyncio.get_running_loop().call_later(seconds, host.reached.set)
+
+    async def promise(*_, **__):
+        await asyncio.sleep(reply_seconds)
+        return wire.encode(Done())
+
+    client = SimpleNamespace(post=mock.Mock(side_effect=promise))
+    address = Address(LEARNER.peer_id, "somewhere", 1)
+    assert await reachability.is_reached(host, client, None, own=address, learner=address, patience=600.0)
+    return client.post.call_count
+
+
+@without_waiting
+async def test_peers_neither_warn_nor_ask_again_while_the_learner_calls_the_others_of_their_process(caplog):
+    requests = await asyncio.gather(*(requests_until_called(0.5 * turn) for turn in range(1, 100)))
+    assert set(requests) == {1}
+    assert not caplog.text
+
+
+@pytest.mark.parametrize(("reply_seconds", "warns"), [(0.1, True), (2.0, False)])
+@without_waiting
+async def test_a_lone_peer_warns_of_a_late_call_unless_the_learner_is_busy(caplog, reply_seconds, warns):
+    await requests_until_called(30.0, reply_seconds=reply_seconds)
+    assert ("do not reach this peer" in caplog.text) is warns
