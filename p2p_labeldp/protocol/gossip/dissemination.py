@@ -68,6 +68,8 @@ class PeerGossip:
         slow_until: Time until which the pace is slow.
         fan_out: Number of partners in each period of a search or of the fallback.
         awaited: Whether the learner will tell the root when it has all records.
+        patient: Whether the round has patience, as real ones do. Their peers start minutes apart, which often leaves
+            two roots in a cluster, so a root without news soon asks its members.
         on_news: Called with ``now`` when there are new records of the peer's cluster.
     """
 
@@ -84,6 +86,7 @@ class PeerGossip:
         slow_until: float = 0.0,
         fan_out: int = 1,
         awaited: bool = False,
+        patient: bool = False,
         rng: random.Random,
         on_news: Callable[[float], None],
     ) -> None:
@@ -119,6 +122,7 @@ class PeerGossip:
         self._learner = learner
         self._minimum_size = enough
         self._fan_out = fan_out
+        self._asks_members_soon = awaited and patient
         self._quiet_periods = WAITING_PERIODS if awaited else QUIET_PERIODS
         self._overdue_periods = WAITING_PERIODS if awaited else OVERDUE_PERIODS
         self._hurry_from = deadline - TICKS_A_PHASE * period  # later, random partners would not have enough time
@@ -168,7 +172,7 @@ class PeerGossip:
 
         if is_searching or self._falls_back or self.complete_roster:
             knows_enough = len(self.directory.mates) >= self._minimum_size
-            self.pace.slow_down(now, allowed=knows_enough and not self._is_searching_root(now))
+            self.pace.slow_down(now, allowed=knows_enough and not self.is_searching_root(now))
         else:
             self.pace.sleep(until=self._next_random_exchange)
 
@@ -176,7 +180,7 @@ class PeerGossip:
         """Whether to ask a first contact. One that never replies must not keep this peer from the fallback."""
         return not self.complete_roster and now < self._next_random_exchange and self._other_clusters.has_first_contacts
 
-    def _is_searching_root(self, now: float) -> bool:
+    def is_searching_root(self, now: float) -> bool:
         """Whether this peer is a root whose search has begun or had success not long ago."""
         return self._tree.is_root and now < self._news_at + WAITING_PERIODS * self.pace.period
 
@@ -198,11 +202,12 @@ class PeerGossip:
         is_quiet = now >= self._news_at + self._quiet_periods * self.pace.period
         if is_quiet and member_count >= max(2, self._minimum_size):
             self._tree.hand_down(now)
-        if not self._is_searching_root(now):  # one request is enough after so long
+        if not self.is_searching_root(now):  # one request is enough after so long
             self._ask_anybody(now)
             return
-        if now >= self._next_random_exchange:  # two roots can know the same members without knowing each other
-            self._ask_member(now)
+        has_stalled = self._asks_members_soon and now >= self._news_at + self.pace.period
+        if has_stalled or now >= self._next_random_exchange:
+            self._ask_member(now)  # two roots can know the same members without knowing each other
         self._searches_left = self._fan_out * min(1 + member_count // 2, MOST_SEARCHES)
         for _ in range(self._fan_out):
             self._search(now)

@@ -7,8 +7,8 @@ from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.dissemination import OVERDUE_PERIODS
 from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest_first
 from p2p_labeldp.protocol.gossip.tree import TRIES
-from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.messages import Contact, Digest, Offer, Place
+from p2p_labeldp.protocol.manifest import Deadlines, nonce_for
+from p2p_labeldp.protocol.messages import Contact, Digest, Done, Offer, Place, Push
 
 SEEDS = range(1, 9)  # of what peer 1 draws
 LONG = open_round(deadlines=Deadlines(join=100.0, exchange=108.0, closing=116.0, report=124.0))
@@ -34,10 +34,12 @@ def naming(*numbers, cluster=1):
     return Offer((), b"", named, cluster=cluster)
 
 
-def asked(*, knows=(), contacts=(), seed=1, reply=nothing, until=OVERDUE_PERIODS - 1.0, opened=LONG):
+def asked(*, knows=(), contacts=(), seed=1, reply=nothing, until=OVERDUE_PERIODS - 1.0, opened=LONG, **own):
     """Returns the peers that peer 1 asks, in order. ``reply`` returns the reply of each one, or None."""
-    hand = Hand(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed, opened=opened))
+    hand = Hand(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed, opened=opened, **own))
     hand.start()
+    if opened.manifest.patience:
+        hand.answer(hand.sent(Push)[0], Done(), 0.0)  # the learner registers its record
     if knows:
         hand.machine._joining.gossip.exchanges.absorb(tuple(record(i, opened=opened) for i in knows), None, 0.0)
     asked, now = [], 0.0
@@ -133,3 +135,18 @@ def test_a_peer_has_at_most_two_open_requests():
         hand.machine.wake(now)
         hand.settle()
     assert len(hand.sent(Digest)) == 2
+
+
+def test_a_root_whose_search_has_stalled_asks_members_which_may_know_another_root():
+    awaited = open_round(deadlines=LONG.manifest.deadlines, quorum=50, nonce=nonce_for(86_400, bytes(16)))
+    order = by_nearness(range(1, 200), awaited)
+    farther = order[order.index(1) + 1 :][:8]
+    partners = asked(knows=farther, contacts=OUTSIDERS, opened=awaited, until=3.0, fan_out=1)
+    assert set(partners) & set(farther)
+
+
+def test_a_lone_peer_keeps_searching_in_each_long_period_of_a_patient_round():
+    deadlines = Deadlines(join=7000.0, exchange=7100.0, closing=7200.0, report=7300.0)
+    large = open_round(deadlines=deadlines, quorum=50, gossip_period=18.0, nonce=nonce_for(86_400, bytes(16)))
+    partners = asked(contacts=OUTSIDERS, reply=lambda _: None, opened=large, until=14 * 18.0, fan_out=1)
+    assert len(partners) >= 11  # even if every pause has the largest jitter
