@@ -1,7 +1,7 @@
 """Lines of progress of a real learner. They are plain lines, so that they also suit the log of a container.
 
-While clusters wait for missing members, the lines say for whom and until when. They then become rare, because such a
-wait can last a day.
+While clusters wait for missing members, the lines say for whom and until when. There is a line at least once a minute.
+Only after an hour without any change do they become rare, because such a wait can last days.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from p2p_labeldp.events import SHORT_ID, Accepted, Event, Pooled, Signed
 from p2p_labeldp.experiment import low_turnout
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.runtime import waiting
 from p2p_labeldp.runtime.address import NOWHERE, Address, authority
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
     from p2p_labeldp.runtime.sockets.host import Host
 
 _NAMED = 10  # clusters with a line of their own, and hosts in such a line
+_WAITING_LINE_SECONDS = 55.0  # below a minute, because a busy learner looks late
+_LONG_WAIT_SECONDS = 3600.0
 _number = partial(counted, separators=True)
 
 
@@ -93,9 +96,11 @@ class LearnerStatus:
         while True:
             await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
             if self._host is not None and self._host.unready is None:
-                self.look(self._host.now, joined=self._host.records)
-                if self._patience and isinstance(self._host.machine, Collector):
-                    self.look_at_waits(self._host.machine, self._host.now)
+                machine = self._host.machine
+                progress = machine.progress if isinstance(machine, Collector) else None
+                self.look(self._host.now, joined=self._host.records, progress=progress)
+                if self._patience and isinstance(machine, Collector):
+                    self.look_at_waits(machine, self._host.now)
             self.look_at_merging()
 
     def look_at_merging(self) -> None:
@@ -113,17 +118,24 @@ class LearnerStatus:
         elif grouping.is_declined:
             self._warn("warning: " + low_turnout.declined_merging(grouping))
 
-    def look(self, now: float, *, joined: int) -> None:
+    def look(self, now: float, *, joined: int, progress: PhaseProgress | None = None) -> None:
         """Says a line if one is due, ``now`` seconds after the round opened."""
-        state = self._state(joined)
+        state = self._state(joined, progress)
         if state != self._line.said:
             self._changed_at = now
-        stands_still = self._patience and now > self._changed_at + waiting.SLOW_SECONDS
-        if not self._line.is_due(state, now, waiting.GONE_SECONDS if stands_still else MOST_SILENT_SECONDS):
+        if not self._line.is_due(state, now, self._longest_silence(now - self._changed_at)):
+            return
+        if progress is not None and now < self._changed_at + waiting.SLOW_SECONDS:
+            self._say(f"{now:4.0f} s  {state}")  # a limit that is hours away would be taken for the time that is left
             return
         joining = not self._rosters and now < self._deadlines.join
         left = (self._deadlines.join if joining else self._deadlines.report + self._patience) - now
         self._say(f"{now:4.0f} s  {state}; {'joining' if joining else 'the round'} ends within {duration(left)}")
+
+    def _longest_silence(self, unchanged_seconds: float) -> float:
+        if not self._patience or unchanged_seconds <= waiting.SLOW_SECONDS:
+            return MOST_SILENT_SECONDS
+        return _WAITING_LINE_SECONDS if unchanged_seconds <= _LONG_WAIT_SECONDS else waiting.GONE_SECONDS
 
     def look_at_waits(self, collector: Collector, now: float) -> None:
         """Says which clusters wait and for whom, if that has changed. With mail, it adds the last time for a roster."""
@@ -137,10 +149,11 @@ class LearnerStatus:
             places = _describe_members(collector, awaited[cluster])
             self._warn(f"{now:4.0f} s  cluster {cluster} waits for {len(awaited[cluster])} of {size} members: {places}")
         if changed:
+            result = "with the reports so far" if self._reports else "without any report, although labels may be spent"
             self._warn(
                 f"{now:4.0f} s  {_number(len(awaited), 'cluster')} waiting, at most until"
-                f" {clock_time(collector.opened.manifest.limit - now)}; to end the round with the reports so"
-                f" far, {self._how_to_end}"
+                f" {clock_time(collector.opened.manifest.limit - now)}; to end the round {result},"
+                f" {self._how_to_end}"
             )
         if (manifest := collector.opened.manifest).mail and (changed or not self._said_last_roster):
             self._said_last_roster = True
@@ -163,13 +176,19 @@ class LearnerStatus:
             self._said_of_absence = line
             self._say(f"{now:4.0f} s  {line}")
 
-    def _state(self, joined: int) -> str:
+    def _state(self, joined: int, progress: PhaseProgress | None) -> str:
+        if progress is not None and progress.work == "gossip":
+            clusters = f"{progress.done:,} of {_number(progress.total, 'cluster')}"
+            return f"gossip: {_number(joined, 'peer')} joined, and the members of {clusters} have found each other"
         if not self._rosters:
             return "join: " + (self._joined_text() or f"{_number(joined, 'peer')} joined")
         members = sum(roster.size for roster in self._rosters.values())
         pools = sum(roster.adversary is not None for roster in self._rosters.values())
-        exchanging = len(self._pooled) < pools or not (self._pooled or self._reports)
+        exchanging = progress is not None or len(self._pooled) < pools or not (self._pooled or self._reports)
         counts = [f"{_number(members, 'peer')} in {_number(len(self._rosters), 'roster')}"]
+        if progress is not None:
+            work = _number(progress.total, "call") if progress.work == "calls" else "the sums"
+            counts.append(f"{100 * progress.done // progress.total} % of {work} done")
         if pools:
             counts.append(f"{len(self._pooled):,} of {_number(pools, 'pool')} fixed")
         return f"{'exchange' if exchanging else 'report'}: {', '.join(counts)}, {_number(self._reports, 'report')}"

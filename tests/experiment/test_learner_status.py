@@ -2,8 +2,12 @@
 
 from itertools import pairwise
 
+import pytest
+from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster, leaving
+
 from p2p_labeldp.events import Accepted, Pooled, Signed
 from p2p_labeldp.experiment.learner_status import LearnerStatus
+from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import Deadlines
 
 DEADLINES = Deadlines(join=300.0, exchange=360.0, closing=380.0, report=440.0)
@@ -44,3 +48,60 @@ def test_a_round_without_changes_gets_a_line_at_least_every_15_seconds():
         status.look(now, joined=20)
     assert {later - earlier for earlier, later in pairwise(int(line.split()[0]) for line in said)} == {14}
     assert "pool" not in said[0]
+
+
+def test_gossip_calls_and_sums_show_how_far_they_are():
+    said = []
+    status = LearnerStatus(DEADLINES, said.append)
+    status.look(2.0, joined=40, progress=PhaseProgress("gossip", 1, 2))
+    status.hear(signed(0, None))
+    status.look(4.0, joined=40, progress=PhaseProgress("sums", 20, 80))
+    status.hear(signed(0, "malicious"))
+    status.look(6.0, joined=40, progress=PhaseProgress("calls", 379, 380))
+    assert said == [
+        "   2 s  gossip: 40 peers joined, and the members of 1 of 2 clusters have found each other",
+        "   4 s  exchange: 20 peers in 1 roster, 25 % of the sums done, 0 reports",
+        "   6 s  exchange: 20 peers in 1 roster, 99 % of 380 calls done, 0 of 1 pool fixed, 0 reports",
+    ]
+
+
+def test_a_patient_round_that_stands_still_gets_a_line_each_minute_for_an_hour():
+    said = []
+    status = LearnerStatus(DEADLINES, said.append, patience=86_400)
+    for now in range(2, 3600, 2):
+        status.look(now, joined=20)
+    times = [int(line.split()[0]) for line in said]
+    assert max(later - earlier for earlier, later in pairwise([*times, 3600])) <= 60
+
+
+def waiting_cluster(adversary="malicious", selections=NEXT):
+    """Returns a round that waits for three members, which have left after they accepted the roster."""
+    return Cluster(adversary, selections=selections, crash=leaving(0, 1, 2), quorum=SIZE, patience=86_400).play(200)
+
+
+@pytest.mark.parametrize("selections", [NEXT, SELF])
+def test_the_progress_counts_answered_calls_only_where_all_call_all(selections):
+    present = SIZE - 3
+    expected = PhaseProgress("calls", present * (present - 1), SIZE * (SIZE - 1))
+    assert waiting_cluster("malicious", selections).learner.progress == expected
+    assert waiting_cluster("curious", selections).learner.progress is None
+
+
+def test_it_offers_no_reports_so_far_if_there_are_none():
+    said = []
+    LearnerStatus(DEADLINES, said.append, patience=86_400).look_at_waits(waiting_cluster().learner, 200.0)
+    assert "to end the round without any report" in said[-1]
+
+
+def test_no_cluster_counts_as_waiting_while_members_still_take_their_rosters():
+    learner = waiting_cluster().learner
+    learner._signer.early._news_at = 190.0  # as if a member of another cluster had just accepted its roster
+    assert not learner.awaited(200.0)
+    assert learner.awaited(230.0)
+
+
+def test_the_members_of_a_pool_that_was_just_fixed_are_not_called_missing():
+    learner = waiting_cluster().learner
+    learner._pools.recall(Pooled(peer="learner", at=200.0, cluster=0, pool=bytes([0b11111000])))
+    assert not learner.awaited(230.0)
+    assert learner.awaited(270.0)

@@ -27,6 +27,7 @@ have left, or were not ready, that there can be no pool.
 These times affect only the number of reports. The guarantee holds for every pool.
 """
 
+import math
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -35,6 +36,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import AuthenticationFailed, ProtocolError, cause
 from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol import pool
+from p2p_labeldp.protocol.learner.calling_pauses import CallingPauses
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.pool_choice import Choice, best_pool
 from p2p_labeldp.protocol.messages import GetPool, Message, PoolReply, Refusal
@@ -95,6 +97,7 @@ class ClusterPool:
 
         # The agreement
         self._pool = b""
+        self._pooled_at = -math.inf
         self._endorsements: dict[bytes, bytes] = {}
         self._certificate: tuple[bytes, ...] = ()
         self._agreed_at: float | None = None
@@ -110,6 +113,12 @@ class ClusterPool:
         self._news_at = 0.0
         self._returns: Counter[bytes] = Counter()
         self._polled_at: dict[int, float] = {}
+        self.calling_pauses = CallingPauses(self._size)
+
+    @property
+    def has_pool(self) -> bool:
+        """Whether the pool is fixed."""
+        return bool(self._pool)
 
     @property
     def agreed(self) -> bool:
@@ -128,9 +137,25 @@ class ClusterPool:
         return 0 if self.done else self._size - self._finished.bit_count()
 
     @property
+    def calls(self) -> int:
+        """Number of calls that the learner can follow. Against a curious learner it sees none, as they are secret."""
+        return self._size * (self._size - 1) if self._is_malicious else 0
+
+    @property
+    def finished_calls(self) -> int:
+        """Number of ``calls`` that were answered or are no longer needed. All call all, so this shows no selection."""
+        if self._pool or self.done or not self._is_malicious:
+            return self.calls
+        return sum((reach & ~(1 << place)).bit_count() for place, reach in self._ever_reached.items())
+
+    @property
     def news_at(self) -> float:
-        """Time of the last progress."""
-        return max(self._news_at, self.waiting.signed_at, self._agreed_at or 0.0)
+        """Time of the last progress. It is later while members make a long pause that the learner has asked for."""
+        return max(self._news_at, self.calling_pauses.excused_until, self.waiting.signed_at, self._agreed_at or 0.0)
+
+    def has_stalled(self, since: float) -> bool:
+        """Whether there was no progress after ``since``. Members that have waited long need time to see their pool."""
+        return max(self.news_at, self._pooled_at + waiting.QUIET_SECONDS) <= since
 
     @property
     def missing(self) -> list[bytes]:
@@ -210,6 +235,7 @@ class ClusterPool:
             return
         if isinstance(event, Pooled):
             self._pool = event.pool
+            self._pooled_at = event.at
             self._awaited |= pool.members_of(event.pool, self._size)
         else:
             self._certificate = event.endorsements

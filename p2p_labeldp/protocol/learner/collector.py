@@ -28,7 +28,7 @@ from p2p_labeldp.protocol.learner.merging import Grouping
 from p2p_labeldp.protocol.learner.pools import Pools
 from p2p_labeldp.protocol.learner.report_intake import ReportIntake
 from p2p_labeldp.protocol.learner.roster_signer import RosterSigner
-from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState
+from p2p_labeldp.protocol.learner.state import TRANSITIONS, CollectorState, PhaseProgress
 from p2p_labeldp.protocol.learner.stragglers import Stragglers
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import (
@@ -396,8 +396,18 @@ class Collector(StateMachine):
             return Refusal("too_late")
         return None
 
+    @property
+    def progress(self) -> PhaseProgress | None:
+        """How far the long work of this phase is, for the operator; None if there is none."""
+        survey = self._signer.survey
+        if self.state is CollectorState.GATHERING and survey.began is not None:
+            return PhaseProgress("gossip", *survey.finished_clusters)
+        return self._pools.progress
+
     def awaited(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
+        if self._signer.early.is_delivering(now):  # the last clusters of a large round have not even begun
+            return {}
         return self._pools.awaited(now)
 
     def settled(self, now: float) -> Iterator[Settled]:

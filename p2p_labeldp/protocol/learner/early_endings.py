@@ -212,6 +212,10 @@ class EarlyEndings:
         if not self._to_deliver:
             self._machine.hasten_alarm(TIMETABLE_ALARM, now)
 
+    def is_delivering(self, now: float) -> bool:
+        """Whether a member has taken its roster or timetable a short while ago."""
+        return bool(self.informed) and now < self._news_at + waiting.QUIET_SECONDS
+
     def on_timetable(self, now: float) -> None:
         """Signs and sends the timetable. The second call, at the end of the exchange phase, stops all deliveries."""
         enough_have_accepted = all(self._count_accepted(members) >= minimum for minimum, members in self._clusters)

@@ -100,6 +100,12 @@ class GossipSurvey:
         return {member for cluster in clusters for member in cluster.complete | cluster.presumed}
 
     @property
+    def finished_clusters(self) -> tuple[int, int]:
+        """The number of clusters whose gossip the learner no longer waits for, and that of all clusters."""
+        finished = sum(not cluster.undecided for cluster in self._clusters.values())
+        return finished, len(list(self._records))
+
+    @property
     def is_undisturbed(self) -> bool:
         """Whether every member that was asked after its root was complete at once, and none is left to ask."""
         return not any(cluster.undecided or cluster.is_doubted for cluster in map(self._survey_of, self._records))

@@ -8,6 +8,7 @@ from p2p_labeldp.events import Pooled, Settled
 from p2p_labeldp.protocol.learner.cluster_pool import ClusterPool, Waiting
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.mail_pool import MailPool
+from p2p_labeldp.protocol.learner.state import PhaseProgress
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, Manifest
 from p2p_labeldp.protocol.messages import GetPool, Message, Post, Refusal
 from p2p_labeldp.protocol.stored_events import Abstained, Certified, GaveUp, Posted, Waited
@@ -98,7 +99,12 @@ class Pools:
             return Refusal("roster_mismatch")
         if self._out.over:
             return Refusal("too_late")
-        return self.of[roster.cluster].reply(poll, sender, now, pause=self.pause)
+        agreement = self.of[roster.cluster]
+        pause = self.pause
+        has_time = now + waiting.GONE_SECONDS < self._manifest.limit
+        if self._manifest.patience and has_time and not self._manifest.mail and not agreement.has_pool:
+            pause = agreement.calling_pauses.pause_of(sender, poll.reach, now, usual=pause)
+        return agreement.reply(poll, sender, now, pause=pause)
 
     def follow(self, timetable: Deadlines) -> None:
         """Applies the earlier deadlines of a timetable. Only the rosters against a curious learner have one."""
@@ -147,13 +153,20 @@ class Pools:
         """The members of all clusters that have neither reported nor said that they abstain."""
         return [member for agreement in self.of.values() for member in agreement.unfinished_members]
 
+    @property
+    def progress(self) -> PhaseProgress | None:
+        """How far the calls are, if there are any to follow."""
+        finished = sum(agreement.finished_calls for agreement in self._expected)
+        calls = sum(agreement.calls for agreement in self._expected)
+        return PhaseProgress("calls", finished, calls) if finished < calls else None
+
     def awaited(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each cluster waits, if that cluster has made no progress for a while."""
-        stalled_since = now - waiting.QUIET_SECONDS
+        stalled_since = now - waiting.QUIET_SECONDS - self.pause  # news arrive only with the next poll
         return {
             cluster: agreement.missing
             for cluster, agreement in self.of.items()
-            if agreement in self._expected and agreement.missing and agreement.news_at <= stalled_since
+            if agreement in self._expected and agreement.missing and agreement.has_stalled(stalled_since)
         }
 
     @property

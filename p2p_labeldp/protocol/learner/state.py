@@ -10,6 +10,7 @@
 """
 
 from enum import Enum, auto
+from typing import Literal, NamedTuple
 
 
 class CollectorState(Enum):
@@ -30,3 +31,11 @@ TRANSITIONS: dict[tuple[CollectorState, str], CollectorState] = {
     (CollectorState.ROSTERED, "end"): CollectorState.ENDED,
     (CollectorState.ACCEPTING, "end"): CollectorState.ENDED,
 }
+
+
+class PhaseProgress(NamedTuple):
+    """How much of the current work is done: clusters for ``gossip``, calls for ``calls``, and replies for ``sums``."""
+
+    work: Literal["gossip", "calls", "sums"]
+    done: int
+    total: int

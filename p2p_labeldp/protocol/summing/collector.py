@@ -23,7 +23,7 @@ from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.learner.state import CollectorState
+from p2p_labeldp.protocol.learner.state import CollectorState, PhaseProgress
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     GetManifest,
@@ -38,7 +38,7 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing import counts
-from p2p_labeldp.protocol.summing.adder import Adder
+from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.retries import Retries, Try
@@ -120,6 +120,15 @@ class SumCollector(Collector):
     def _on_join_deadline(self, now: float) -> None:
         super()._on_join_deadline(now)
         self.set_alarm(ALARM, max(now, self._deadlines.join))
+
+    @property
+    def progress(self) -> PhaseProgress | None:
+        """How far gossip or the sums are. Each member has one reply to give in each step."""
+        if not self._sums:
+            return super().progress
+        total = Step.ENDED * sum(len(roster.members) for roster in self.rosters.values())
+        missing = sum(group_sum.missing_replies for group_sum in self._sums.values())
+        return PhaseProgress("sums", total - missing, total)
 
     def awaited(self, now: float) -> dict[int, list[bytes]]:
         """Returns the members for which each group waits, if that group has made no progress for a while."""

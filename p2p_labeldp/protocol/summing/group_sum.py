@@ -122,6 +122,15 @@ class GroupSum:
         else:
             self._left_places.discard(place)
 
+    @property
+    def missing_replies(self) -> int:
+        """Number of replies that this step and the later ones still need, at most."""
+        adder = self.adder
+        if adder.step is Step.ENDED:
+            return 0
+        later_steps = Step.OPENING - adder.step
+        return len(adder.waiting) + later_steps * len(adder.parameters.members)
+
     def awaited(self, now: float) -> list[bytes]:
         """Returns the members whose reply is missing, if no other has come for a while."""
         is_stalled = self._retries is not None and now >= self._news_at + waiting.QUIET_SECONDS

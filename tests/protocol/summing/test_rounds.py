@@ -26,6 +26,7 @@ from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing import lists
+from p2p_labeldp.protocol.summing.collector import SumCollector
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.randomness import Secret, own_share_words
 from p2p_labeldp.runtime.virtual.faults import LEARNER, Crash
@@ -254,3 +255,19 @@ def test_a_deployed_peer_has_other_noise_for_each_label_round_and_roster():
         return found.of(0, 1, 4).tobytes()
 
     assert len({words(), words(), words(b"t"), words(label_id="b"), words(round_id=b"x"), words(roster=b"x")}) == 5
+
+
+def test_the_progress_of_the_sums_grows_with_each_reply(masked, monkeypatch):
+    seen = []
+    answered = SumCollector.answered
+
+    def note_progress(learner, *reply):
+        seen.append(learner.progress)
+        answered(learner, *reply)
+
+    monkeypatch.setattr(SumCollector, "answered", note_progress)
+    virtual.play(masked())
+    of_sums = {(progress.done, progress.total) for progress in seen if progress and progress.work == "sums"}
+    needed_replies = 3 * 15 + 9  # the last step ends as soon as enough members have sent their shares
+    assert of_sums == {(done, 4 * 15) for done in range(needed_replies)}
+    assert any(progress and progress.work == "gossip" for progress in seen)

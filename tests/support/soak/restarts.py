@@ -100,7 +100,8 @@ def is_ended(case: str, table: Path | None, label: str) -> str:
     with in_the_exchange(case, table, label) as (deployment, _):
         docker("stop", *map(deployment.container, deployment.services[::2]))
         wait_until(lambda: "waiting, at most until" in deployment.log(LEARNER), "the learner waited")
-        words = shlex.split(re.findall("so far, run `docker compose (.*)`", deployment.log(LEARNER))[-1])
+        advised = re.findall("to end the round .*, run `docker compose (.*)`", deployment.log(LEARNER))
+        words = shlex.split(advised[-1])
         subprocess.run([*deployment.program, *words], capture_output=True, check=True)
         wait_until(lambda: "the round is over; reports" in deployment.log(LEARNER), "the round was over")
         docker("wait", deployment.container(LEARNER))
