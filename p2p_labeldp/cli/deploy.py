@@ -11,11 +11,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
+from msgspec import structs
 
 from p2p_labeldp.cli.options import data_source, update_source
 from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.output import next_commands
+from p2p_labeldp.cli.output import next_commands, planned_effort
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
 from p2p_labeldp.config.uses import Use
@@ -47,7 +48,8 @@ Example:
 COMPOSE_HELP = """Write a Docker Compose file for one machine.
 
 Writes compose.yaml, the learner's settings and secrets/, which only its owner can read. Prints the next commands.
-Refuses more containers than Compose, a bridge network, the subnet or the memory allows.
+Says how much memory and time the round needs, and warns if that is too much for this computer. Refuses more containers
+than Compose, a bridge network or the subnet allows.
 
 Examples:
 
@@ -123,10 +125,14 @@ def compose(
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
     from p2p_labeldp.deployment.plan import IMAGE, SHARD_IMAGE, check_machine
 
+    machine = machine_limits.read()
+    memory_mib = machine.memory >> 20 if memory is None and machine.memory is not None else memory
+
     def hosts(peers: int, shards: int, updates: bool) -> list[str]:
-        free = machine_limits.read().memory
-        mib = free >> 20 if memory is None and free is not None else memory
-        check_machine(peers=peers, shards=shards, memory_mib=mib, subnet=_network(subnet), updates=updates)
+        # Too many containers for the memory are a mistake that is easily mended. Too many peers only get a warning.
+        with_usual_shards = needs.total_mib(peers=peers, shards=needs.SHARDS, updates=updates)
+        limit = memory_mib if memory_mib is not None and with_usual_shards <= memory_mib else None
+        check_machine(peers=peers, shards=shards, memory_mib=limit, subnet=_network(subnet), updates=updates)
         return [composing.shard_host(i) for i in range(shards)]
 
     _check_images(image, shard_image)
@@ -152,8 +158,11 @@ def compose(
         _note(next_commands.for_building_images())
     typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=scored)}")
     _note(next_commands.for_ending(out, kubernetes=False))
+    _note(planned_effort.summary(plan, cores=machine.cores))
     _note_losses(plan, chosen)
     _warn_about_machine(plan, this_one=memory is None)
+    if warning := planned_effort.warning_for_compose(plan, cores=machine.cores, memory_mib=memory_mib):
+        _warn(warning)
 
 
 @app.command("k8s", help=K8S_HELP)
@@ -205,7 +214,10 @@ def k8s(
     typer.echo(next_commands.for_kubernetes(out, table=scored, longest_seconds=plan.longest_seconds))
     _note_guarantee(plan, chosen)
     _note(next_commands.for_ending(out, kubernetes=True))
+    _note(planned_effort.summary(plan, cores=machine_limits.read().cores))
     _note_losses(plan, chosen)
+    if warning := planned_effort.warning_for_kubernetes(plan):
+        _warn(warning)
     if storage_class is None:
         _warn("without --storage-class, a lost pod loses its peers' round and their record of released labels")
 
@@ -246,10 +258,12 @@ def _plan(
                 replace(source, options={**source.options, **fields}), shards, examples, hosts, learner
             )
     source.check_keys(Use("deploy"))
+    chosen = source.config
     if "topology.kind" in source.given:  # its effect would be easy to miss, because it is only in the secret files
         _note(f"topology.kind {source.config.topology.kind!r} chooses the contacts in the files of the shards")
+    else:  # on a random graph, thousands of peers would not find their clusters in time
+        chosen = structs.replace(chosen, topology=structs.replace(chosen.topology, kind="seeds"))
     with renaming_field({**source.options, **fields}):
-        chosen = source.config
         if source.own:
             chosen, _ = table_notes.chosen_clusters(
                 chosen, seed=None, fixed=source.fixed, say=True, brief=True, file_bytes=file_bytes

@@ -189,15 +189,25 @@ def command(
         to_end = statuses.how_to_end(end_command, interruptible=interruptible)
         notice = statuses.signal_notice(exit_status=exit_status, has_key=store is not None, what=what, to_end=to_end)
         setup = replace(setup, watcher=page, announce=lambda _address: say(notice))
+        has_owners = not round_source.is_planned_by_deploy(configuration, chosen)
         if isinstance(chosen, PublicRun):
             update_learner.lead(
-                chosen, setup, stopping, say=say, out=directory, as_json=as_json, exit_status=exit_status
+                chosen,
+                setup,
+                stopping,
+                say=say,
+                out=directory,
+                as_json=as_json,
+                exit_status=exit_status,
+                has_owners=has_owners,
             )
             return
         chosen = with_signed_count(chosen, signed_manifest(setup))
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
         missing: list[Farewell] = []
-        setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say), on_missing=missing.append)
+        setup = replace(setup, on_missing=missing.append)
+        if has_owners:
+            setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say))
         with typed_lines() as terminal:
             organiser = Organiser(page)
             can_start = bool(prepared.deployed_terms.mail)

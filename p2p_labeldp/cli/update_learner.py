@@ -32,8 +32,12 @@ def lead(
     out: RunDirectory | None,
     as_json: bool,
     exit_status: bool,
+    has_owners: bool = True,
 ) -> None:
-    """Runs all rounds, prints the result, and then erases the run from the state file."""
+    """Runs all rounds, prints the result, and then erases the run from the state file.
+
+    If the run ``has_owners``, who start their own peers, it first prints their instructions.
+    """
     if out is None:
         say("warning: without --out, the model is not saved")
 
@@ -46,7 +50,9 @@ def lead(
             say(line)
 
     has_table = run.config.data.name not in datasets.known()
-    work = partial(deployed_learner.lead, run, setup, say=say, out=out, invite=invite if has_table else None)
+    work = partial(
+        deployed_learner.lead, run, setup, say=say, out=out, invite=invite if has_table and has_owners else None
+    )
     ended = event_loop.run(stopping.around(work, cancel=exit_status and setup.store is not None))
     if ended is None:
         statuses.end_stopped(say)

@@ -128,11 +128,21 @@ def _random(kind: str, size: int, degree: int, rng: random.Random) -> networkx.G
 
 
 def _seeds(size: int, degree: int, rng: random.Random) -> list[list[int]]:
-    """Returns a graph in which each peer knows a few bootstrap peers (seeds). A ring connects the seeds."""
-    count = min(size, max(_SEEDS, degree + 1))
-    contacts = min(degree, count - 1)
+    count = seed_count(size, degree)
     # Evenly spread, so that each process that holds a range of peers has some seeds.
     seeds = [step * size // count for step in range(count)]
+    return around_seeds(seeds, size, degree, rng)
+
+
+def seed_count(size: int, degree: int) -> int:
+    """Returns the usual number of seeds among ``size`` peers, each of which knows ``degree`` seeds."""
+    return min(size, max(_SEEDS, degree + 1))
+
+
+def around_seeds(seeds: Sequence[int], size: int, degree: int, rng: random.Random) -> list[list[int]]:
+    """Returns a graph in which each peer knows a few bootstrap peers (seeds). A ring connects the seeds."""
+    count = len(seeds)
+    contacts = min(degree, count - 1)
     graph = [sorted(rng.sample(seeds, contacts)) for _ in range(size)]
     for step, seed in enumerate(seeds):
         graph[seed] = sorted(seeds[(step + 1 + i) % count] for i in range(contacts))

@@ -10,6 +10,7 @@ it again, or replaces its pod. A pod without a claim must not be replaced, becau
 labels were released. So when such a pod is deleted, a hook first makes its peers leave the round, which is a success.
 """
 
+import math
 import shlex
 from typing import Any
 
@@ -64,7 +65,9 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
             field="--storage-class",
         )
     count = len(plan.shards)
-    secrets = [_secret(f"{PEERS}-{i}", f"shard-{i}.json", text) for i, text in enumerate(map(encoded, plan.shards))]
+    shard_files = list(map(encoded, plan.shards))
+    _check_secret_size(shard_files)
+    secrets = [_secret(f"{PEERS}-{i}", f"shard-{i}.json", text) for i, text in enumerate(shard_files)]
     sources = [{"secret": {"name": f"{PEERS}-{i}"}} for i in range(count)]
     pod = _pod(
         PEERS,
@@ -164,12 +167,18 @@ def _object(kind: str, name: str, **fields: object) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **fields}
 
 
-def _secret(name: str, key: str, text: str) -> dict[str, Any]:
-    if len(text.encode()) > SECRET_BYTES:
+def _check_secret_size(shard_files: list[str]) -> None:
+    largest = max(len(text.encode()) for text in shard_files)
+    if largest > SECRET_BYTES:
+        enough = math.ceil(1.1 * len(shard_files) * largest / SECRET_BYTES)  # more shards have longer host names
         raise ConfigurationError(
-            f"{key} would have {len(text.encode())} bytes, and a Secret can have {SECRET_BYTES}; use more shards",
+            f"the file of a shard would have {largest} bytes, and a Secret can have {SECRET_BYTES}; use more shards,"
+            f" such as {enough}",
             field="--shards",
         )
+
+
+def _secret(name: str, key: str, text: str) -> dict[str, Any]:
     return _object("Secret", name, type="Opaque", stringData={key: text})
 
 

@@ -4,6 +4,7 @@ The figures were measured with ``benchmarks/deployed_needs.py``; docs/reference/
 """
 
 import math
+from collections.abc import Sequence
 from pathlib import Path
 
 SHARDS = 8
@@ -14,6 +15,9 @@ PEER_MIB = 1.0
 LEARNER_MIB = 250
 """Memory of a shard without its peers, of one peer in it, and of a learner without its reports. The figure of a
 shard leaves out the libraries, which all shards of a computer share."""
+USUAL_MEMBERS = 150
+MEMBER_MIB = 0.003
+"""Size of a cluster that the memory of a peer covers, and what a peer needs for each further member."""
 SCIPY_MIB = 25
 """Memory that a shard of private updates needs in addition, because it imports SciPy."""
 REPORT_MIB = 0.05
@@ -36,6 +40,12 @@ USUAL_NEIGHBOURS = 1024
 def shard_mib(peers: int, *, updates: bool = False) -> float:
     """Returns the memory of a shard with so many peers, of private ``updates`` or of a round of labels."""
     return SHARD_MIB + (SCIPY_MIB if updates else 0) + PEER_MIB * peers
+
+
+def large_clusters_mib(sizes: Sequence[int]) -> float:
+    """Returns the further memory of all shards together for clusters of these sizes; 0 if they are of usual size."""
+    further_members = sum(size * (size - USUAL_MEMBERS) for size in sizes)
+    return MEMBER_MIB * max(further_members, 0)
 
 
 def learner_mib(peers: int, features: int = USUAL_FEATURES) -> float:

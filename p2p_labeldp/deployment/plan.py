@@ -10,7 +10,7 @@ import math
 import random
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from ipaddress import IPv4Network
 
 from msgspec.structs import replace
@@ -23,11 +23,13 @@ from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
-from p2p_labeldp.deployment import needs, peer_limits
+from p2p_labeldp.deployment import duration, first_contacts, needs, peer_limits
+from p2p_labeldp.deployment.duration import START_SECONDS as START_SECONDS
 from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.needs import PEER_FILES as PEER_FILES
 from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent
+from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks, public_round, tolerated_colluders
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
@@ -53,13 +55,11 @@ SECRET_BYTES = 1 << 20  # maximum size of a Kubernetes Secret, and of a ConfigMa
 ALLOWANCE = 2.0
 """Memory limit of a container, as a multiple of the measured memory."""
 
-START_SECONDS = 2.0
-"""CPU time until the peers of a container listen."""
 _EXCHANGE_SECONDS = 10.0
 _EXCHANGE_TIMES = 2.0
 """The exchange phase has a constant part and a multiple of a local run's length, because the peers of a container wait
-for its disk in turn. Against a malicious learner the local length already has the time for all calls, and it is not
-multiplied: if a container is lost, the others wait for the whole phase."""
+for its disk in turn. Against a malicious learner it has the measured time of all calls instead, without a margin: if a
+container is lost, the others wait for the whole phase, and if the calls take longer, the learner waits by itself."""
 _LEAST_SECONDS = {"join": 300.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
 """Shortest default of each phase. Containers can take minutes to start, and a lost message takes seconds to repeat.
 With a quorum, a round without faults does not wait for these deadlines."""
@@ -80,6 +80,7 @@ class Plan:
         cluster_sizes: Number of members of each cluster. They are spread evenly over the shards.
         tolerated_loss: Share of its members that a cluster may lose in this round.
         longest_seconds: Time after which the learner has ended at the latest, if it is not interrupted.
+        effort: Calls and time of the round if nothing fails.
     """
 
     settings: tuple[str, ...]
@@ -90,6 +91,7 @@ class Plan:
     cluster_sizes: tuple[int, ...] = ()
     tolerated_loss: float = 0.0
     longest_seconds: float = 0.0
+    effort: duration.Effort = field(default_factory=duration.Effort)
 
     @property
     def peers(self) -> int:
@@ -123,7 +125,22 @@ class Plan:
     @property
     def shard_mib(self) -> int:
         """Memory limit of a container of peers, in MiB."""
-        return round(ALLOWANCE * needs.shard_mib(self.largest, updates=self.updates))
+        for_large_clusters = needs.large_clusters_mib(self.cluster_sizes) / len(self.shards)
+        return round(ALLOWANCE * (needs.shard_mib(self.largest, updates=self.updates) + for_large_clusters))
+
+    @property
+    def total_mib(self) -> int:
+        """Memory that all containers need together, in MiB."""
+        return round((self.learner_mib + len(self.shards) * self.shard_mib) / ALLOWANCE)
+
+    @property
+    def empty_mib(self) -> int:
+        """The part of ``total_mib`` that the containers would need without any peer."""
+        return needs.total_mib(peers=0, shards=len(self.shards), updates=self.updates)
+
+    def seconds_on(self, cores: float) -> float:
+        """Returns roughly how long the round takes on so many cores. A shard can use only one."""
+        return self.effort.seconds(min(cores, len(self.shards)))
 
     @property
     def learner_mib(self) -> int:
@@ -213,7 +230,7 @@ def make(
         learner: Host name of the learner.
         examples: Features and label of each peer; by default rows of the configuration's data set.
         settings: Changes to the configuration file, as given on the command line.
-        cores: Number of cores that start the containers.
+        cores: Number of cores that run the containers.
 
     Raises:
         ConfigurationError: The deployment is impossible.
@@ -257,9 +274,14 @@ def make(
     sizes = tuple(sorted(Counter(clusters).values()))
     limits = peer_limits.of_round(prepared, sizes, colluders)
     office = Keys(secure().identity())
+    peers_by_shard = [dealt[shard :: len(hosts)] for shard in range(len(hosts))]
+    neighbours = study.neighbours
+    if chosen.topology.kind == "seeds":
+        degree = chosen.topology.degree
+        neighbours = first_contacts.through_seeds(peers_by_shard, degree=degree, rng=random.SystemRandom())
 
     def member(i: int) -> Member:
-        contacts = [str(addresses[j]) for j in study.neighbours[i]]
+        contacts = [str(addresses[j]) for j in neighbours[i]]
         enrolment = admission.enrol(addresses[i].peer_id, office).hex()
         return Member(key=keys[i], port=addresses[i].port, example=examples[i], contacts=contacts, enrolment=enrolment)
 
@@ -269,11 +291,14 @@ def make(
             classes=list(parameters.classes),
             host=host,
             limits=limits,
-            peers=[member(i) for i in dealt[shard :: len(hosts)]],
+            peers=[member(i) for i in peers_by_shard[shard]],
         )
         for shard, host in enumerate(hosts)
     )
-    timing, longest_seconds = _timing(prepared, start_seconds=START_SECONDS * len(hosts) / max(cores, 1.0))
+    effort = _effort(prepared, sizes, shards=len(hosts))
+    start_seconds = START_SECONDS * len(hosts) / max(cores, 1.0)
+    call_seconds = duration.CALL_SECONDS * effort.calls / min(max(cores, 1.0), len(hosts))
+    timing, longest_seconds = _timing(prepared, start_seconds=start_seconds, call_seconds=call_seconds)
     colluder_settings = [f"mechanism.colluders={colluders}"] if colluders > 0 else []
     # The key is in quotes, because an id could be read as a number.
     fixed_settings = (*timing, *colluder_settings, f'policy.enrolment_key="{office.peer_id.hex()}"')
@@ -287,10 +312,35 @@ def make(
         cluster_sizes=sizes,
         tolerated_loss=prepared.deployed_terms.tolerated_loss,
         longest_seconds=longest_seconds,
+        effort=effort,
     )
 
 
-def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[tuple[str, ...], float]:
+def _effort(prepared: experiment.PreparedRun, sizes: Sequence[int], *, shards: int) -> duration.Effort:
+    """Returns the effort of a round with clusters of these sizes."""
+    parameters = prepared.study.terms
+    peers = sum(sizes)
+    calls = 0
+    pairs = 0
+    timed_seconds = 0.0
+    if parameters.masking is not None:
+        pairs = phase_lengths.calls_among([peers] if parameters.masking.one_group else sizes)
+    elif parameters.adversary == "malicious":
+        calls = phase_lengths.calls_among(sizes)
+    else:
+        calls = peers
+        timed_seconds = prepared.pace.exchange
+    if not parameters.quorum:  # joining then lasts until its deadline
+        timed_seconds += prepared.config.exchange.deadlines.join or max(prepared.pace.join, _LEAST_SECONDS["join"])
+    period = prepared.pace.gossip_period
+    return duration.of_labels(
+        peers=peers, shards=shards, calls=calls, pairs=pairs, gossip_period=period, timed_seconds=timed_seconds
+    )
+
+
+def _timing(
+    prepared: experiment.PreparedRun, *, start_seconds: float, call_seconds: float
+) -> tuple[tuple[str, ...], float]:
     """Returns the settings of the round's timing, and the seconds that it can last at most.
 
     A value of the configuration is kept. The learner's own defaults would depend on its cores, and it may have to
@@ -298,10 +348,13 @@ def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[
     """
     pace = prepared.pace
     configured = prepared.config.exchange.deadlines
-    exchange_factor = 1.0 if prepared.config.exchange.adversary == "malicious" else _EXCHANGE_TIMES
+    exchange_seconds = _EXCHANGE_TIMES * pace.exchange
+    if prepared.deployed_terms.adversary == "malicious":
+        without_calls = phase_lengths.phases(peers=int(prepared.sizes.sum()), engine="processes")
+        exchange_seconds = without_calls.exchange + call_seconds
     needed = {
         "join": pace.join + start_seconds,
-        "exchange": _EXCHANGE_SECONDS + exchange_factor * pace.exchange,
+        "exchange": _EXCHANGE_SECONDS + exchange_seconds,
         "closing": pace.closing,
         "report": pace.report,
     }

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from p2p_labeldp.config import unused_keys
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.deployment import duration
 from p2p_labeldp.deployment.plan import LEARNER_PORT, Plan, check_examples, id_of
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError
@@ -71,8 +72,17 @@ def make(prepared: Prepared, *, hosts: Sequence[str], learner: str, examples: Se
     run = replace(run, config=replace(run.config, policy=replace(policy, enrolment_key=office.peer_id.hex())))
     # The first round also waits for peers to join, and after the last one the learner hands out the model.
     longest = run.join_seconds + run.patience + (local_run.terms.rounds + 1) * local_run.terms.round_seconds
+    parameters = local_run.terms
+    effort = duration.of_updates(
+        peers=len(members), shards=len(hosts), rounds=parameters.rounds, poll_seconds=parameters.poll_seconds
+    )
     return Plan(
-        settings=(), learner_key=learner_key, shards=shards, public_round=run.to_json(), longest_seconds=longest
+        settings=(),
+        learner_key=learner_key,
+        shards=shards,
+        public_round=run.to_json(),
+        longest_seconds=longest,
+        effort=effort,
     )
 
 

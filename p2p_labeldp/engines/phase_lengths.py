@@ -33,7 +33,9 @@ CLUSTERS_A_PERIOD = 5  # further clusters per additional period; without it, 500
 COMMITS_A_SECOND = 40  # peers that check their roster (15 ms of CPU time) and request a label (about as much)
 CLOSINGS_A_SECOND = 25  # peers that finish about six exchanges (15 ms of CPU time); half of the time stays free
 REPORTS_A_SECOND = 150
-CALLS_A_SECOND = 1000  # a call takes about 1 ms of CPU time at both ends together
+# About what three cores manage. A learner resumes only a round with the deadlines that it would choose itself, so this
+# number must stay. ``deploy`` writes its deadlines down, and so can follow the cores and the measured cost.
+CALLS_A_SECOND = 1000
 PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3 ms of CPU time); half stays free
 # Shortest phases with message loss or delay. With a join phase of 60 s, the last of 455 peers sometimes came too late
 # for a timetable at 20 % loss. A deployment has at least these lengths.

@@ -12,6 +12,7 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.cli.manifest import proposal_in
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.cli.options.study import keys_in
+from p2p_labeldp.deployment import duration
 from p2p_labeldp.deployment import plan as planning
 from p2p_labeldp.engines import phase_lengths, virtual
 from p2p_labeldp.errors import ConfigurationError
@@ -105,7 +106,9 @@ def test_deployed_exchange_has_time_for_the_calls_and_no_more():
     plan = planning.make(chosen, peers=736, hosts=list("abcdefgh"), learner="l", examples=None, settings=[], cores=2)
     seconds = config.load("digits", plan.settings).exchange.deadlines.exchange
     assert plan.tolerated_loss == 0.25
-    assert phase_lengths.calls_among(plan.cluster_sizes) / 1000 + 736 / 40 < seconds < 120
+    call_seconds = phase_lengths.calls_among(plan.cluster_sizes) * duration.CALL_SECONDS / 2
+    roster_seconds = 736 / 40
+    assert 0 < seconds - call_seconds - roster_seconds < 20
 
 
 def signed_by_0_2_0(*settings, resumed):

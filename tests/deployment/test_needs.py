@@ -110,7 +110,7 @@ def test_many_notes_on_columns_become_one_line_and_the_warning_comes_last(deploy
     assert "notes on how the columns are read" in said[0]
     assert "'zip' may identify a person" in said[2]  # after the note that the classes become public
     assert said[-1].startswith("warning: one shard holds")
-    assert len(said) == 10  # the others are on the held-out rows, the secrets, the guarantee and further commands
+    assert len(said) == 11  # the others are on held-out rows, secrets, the guarantee, the effort and further commands
 
 
 def test_in_our_images_no_hint_names_a_path_of_the_container(monkeypatch):

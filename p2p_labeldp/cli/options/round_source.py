@@ -12,6 +12,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source, update_source
 from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.config import Config
 from p2p_labeldp.config.given import Given
 from p2p_labeldp.config.public_features import UPDATES_SUFFIX, not_for_labels, refuse_updates
 from p2p_labeldp.config.reading import gives_tolerated_loss
@@ -21,7 +22,6 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
-    from p2p_labeldp.config import Config
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.network.store import Store
@@ -203,3 +203,10 @@ def learner_store(key: str, *, state: str | None, used: str | None, new_state: b
     from p2p_labeldp.network import key_state
 
     return key_state.open_beside(Path(key), peer_id=keys_of(key)[1], state=state, used=used, new_state=new_state)
+
+
+def is_planned_by_deploy(source: str, chosen: Config | PublicRound | PublicRun) -> bool:
+    """Whether the learner's file is one that ``deploy`` writes, and the round is closed, so that no owner can join."""
+    if isinstance(chosen, Config) or not source.endswith((_PUBLIC, UPDATES_SUFFIX)):
+        return False
+    return chosen.config.policy.enrolment_key is not None

@@ -1,0 +1,70 @@
+"""What ``deploy`` says about the calls, the memory and the time of the round that it has planned."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING
+
+from p2p_labeldp.wording import counted
+
+if TYPE_CHECKING:
+    from p2p_labeldp.deployment.plan import Plan
+
+LONG_SECONDS = 1800.0
+
+
+def summary(plan: Plan, *, cores: float) -> str:
+    """Says what the round needs, and how long it takes on this computer, which has ``cores``."""
+    calls = f"{plan.effort.calls:,} calls" if plan.effort.calls else "no calls"
+    time = _rough_time(plan.seconds_on(cores))
+    return (
+        f"the round needs {calls} between peers and about {plan.total_mib:,} MiB of memory; it takes roughly {time} on"
+        f" this computer's {cores:g} {'core' if cores == 1 else 'cores'}"
+    )
+
+
+def warning_for_compose(plan: Plan, *, cores: float, memory_mib: int | None) -> str | None:
+    """Returns the warning for a round that is too long or too large for one computer, or None."""
+    seconds = plan.seconds_on(cores)
+    problems = []
+    if memory_mib is not None and plan.total_mib > memory_mib:
+        problems.append(
+            f"does not fit into the {memory_mib:,} MiB of memory that are available, so containers can be killed after"
+            " labels are spent"
+        )
+    if seconds > LONG_SECONDS:
+        problems.append(f"takes roughly {_rough_time(seconds)} here")
+    if not problems:
+        return None
+    remedies = [_fewer_peers(plan, seconds=seconds, memory_mib=memory_mib)]
+    if seconds > LONG_SECONDS and len(plan.shards) < int(cores):
+        remedies.append(f"use all cores with --shards {int(cores)}")
+    remedies.append("or spread more shards over several computers with Kubernetes (`deploy k8s`)")
+    return f"this round {', and it '.join(problems)}; {', '.join(remedies)}"
+
+
+def warning_for_kubernetes(plan: Plan) -> str | None:
+    """Returns the warning for a round that is long even if each shard gets a core, or None."""
+    seconds = plan.seconds_on(math.inf)
+    if seconds <= LONG_SECONDS:
+        return None
+    fewer_peers = _fewer_peers(plan, seconds=seconds, memory_mib=None)
+    time = _rough_time(seconds)
+    return f"this round takes roughly {time} even with a core for each shard; {fewer_peers}, or raise --shards"
+
+
+def _fewer_peers(plan: Plan, *, seconds: float, memory_mib: int | None) -> str:
+    """Advises a number of peers. It names the shards too, because with --peers alone each peer gets a container."""
+    share = LONG_SECONDS / seconds
+    if memory_mib is not None:
+        share = min(share, (memory_mib - plan.empty_mib) / (plan.total_mib - plan.empty_mib))
+    peers = int(share * plan.peers)
+    if peers < max(len(plan.shards), plan.smallest_cluster):
+        return "use fewer --peers and --shards"
+    unit = 10 ** int(math.log10(peers))
+    return f"deploy fewer rows, as with --peers {peers // unit * unit} --shards {len(plan.shards)}"
+
+
+def _rough_time(seconds: float) -> str:
+    minutes = math.ceil(seconds / 60)
+    return counted(minutes, "minute") if minutes < 120 else counted(round(minutes / 60), "hour")
