@@ -166,7 +166,7 @@ class LearnerStatus:
 
     def _look_at_absence(self, collector: Collector, now: float) -> None:
         if collector.puts_off_rosters:
-            line = "some peers have stopped coming; the rosters wait until others show that the learner can be reached"
+            line = "some peers have stopped coming; the rosters wait until they return or count as absent"
         elif collector.left_out:
             peers = _number(collector.left_out, "peer")
             line = f"the rosters leave out {peers} that had stopped coming or found no room"
