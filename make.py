@@ -42,7 +42,7 @@ def run(*command, settings=None, quiet=False):
     print(subprocess.list2cmdline(words), flush=True)
     output = subprocess.PIPE if quiet else None
     # The words come from this file or from the Makefile, and no shell reads them.
-    done = subprocess.run(words, env={**os.environ, **(settings or {})}, stdout=output, check=False)  # noqa: S603
+    done = subprocess.run(words, env={**os.environ, **(settings or {})}, stdout=output, check=False)  # noqa: S603  our own commands
     if done.returncode:
         sys.stdout.buffer.write(done.stdout or b"")
         sys.exit(done.returncode if done.returncode > 0 else 128 - done.returncode)

@@ -69,7 +69,7 @@ async def test_a_roster_that_nobody_can_accept_is_no_part_of_the_guarantee(caplo
     assert "5, one for each member of a roster that is large enough" in losses.lines(result)[0]
     assert "2 peers cannot report" in caplog.text
     assert "In a new round, clusters=1 gives the share" in caplog.text
-    assert len(json.loads(Path("out/evidence.json").read_bytes())["rosters"]) == 1  # noqa: ASYNC240
+    assert len(json.loads(Path("out/evidence.json").read_bytes())["rosters"]) == 1  # noqa: ASYNC240  small file
     assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
     assert main(["report", "out"]) == 0
 
@@ -134,7 +134,7 @@ async def test_a_masked_sum_without_patience_does_not_await_a_member_that_has_re
         ends = await asyncio.gather(*peers)
         await learner.result()
     assert [end.outcome for end in ends] == ["refused"] + ["reported"] * 7
-    events = map(json.loads, Path("out/facts.jsonl").read_bytes().splitlines())  # noqa: ASYNC240
+    events = map(json.loads, Path("out/facts.jsonl").read_bytes().splitlines())  # noqa: ASYNC240  small file
     [counted] = [event for event in events if "counts" in event]
     assert counted["at"] < settings["exchange.deadlines.join"]
 
