@@ -56,6 +56,8 @@ TOPICS = {
         Entry("ReleasedLabels", returned=True),
         Entry("simulate"),
         Entry("api.simulation.Simulated", returned=True),
+        Entry("load_model"),
+        Entry("api.saved_classifier.SavedClassifier", returned=True),
         Entry("federate"),
         Entry("FederatedModel", returned=True, internal=("of", "run")),
     ),

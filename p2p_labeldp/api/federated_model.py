@@ -14,6 +14,7 @@ import numpy.typing as npt
 from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import own_errors
+from p2p_labeldp.api.fitted_classifier import ResultWithModel
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables.column_readings import Floats
@@ -28,10 +29,10 @@ from p2p_labeldp.updates.shared_result import Finished, SharedResult
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False, eq=False)
-class FederatedModel(Tabular):
+class FederatedModel(Tabular, ResultWithModel):
     """Result of ``federate``: a model from rounds of private updates, with its guarantees.
 
-    It predicts like a scikit-learn classifier. ``frame()`` has a row for each adversary.
+    scikit-learn's tools accept it as a fitted classifier. ``frame()`` has a row for each adversary.
 
     Args:
         run: The finished run. It holds no protected row.
@@ -141,7 +142,7 @@ class FederatedModel(Tabular):
         If there are two classes and one is rare, the rare class is predicted whenever its score exceeds a threshold.
         Choosing the more probable class instead would miss most of its cases.
         """
-        return np.asarray(self.classes_[self.run.model.predicted(self.predict_proba(X))])
+        return np.asarray(self.classes_[self._predict_indices(X)])
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
         """Returns the accuracy on true labels. It reads them, so the result is not private."""
@@ -160,6 +161,12 @@ class FederatedModel(Tabular):
                 saved_run.save(self.run, claimed, keys=self._keys, manifest=self._manifest)
             else:
                 claimed.write_files(self._files)
+
+    def _predict_indices(self, X: Any) -> npt.NDArray[np.int64]:
+        return self.run.model.predicted(self.predict_proba(X))
+
+    def _label_values(self) -> npt.NDArray[Any]:
+        return self.classes_
 
     def _rows(self) -> list[dict[str, Any]]:
         central = self.result.central

@@ -10,12 +10,12 @@ import numpy as np
 import numpy.typing as npt
 from msgspec.structs import replace
 
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.errors import ConfigurationError, renaming_field, warn_caller
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from p2p_labeldp.data.user_tables import TableReading
+    from p2p_labeldp.data.user_tables import NewRows, TableReading
 
 
 def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
@@ -75,7 +75,6 @@ def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float
 
 
 def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
-    from p2p_labeldp.api import array_warnings
     from p2p_labeldp.data.user_tables.column_readings import NumberColumn
     from p2p_labeldp.data.user_tables.table import rows_of
 
@@ -86,8 +85,13 @@ def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
     )
     with renaming_field({"data.csv": "X"}):
         encoded = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")
+    return features_of_all(encoded)
+
+
+def features_of_all(encoded: NewRows) -> npt.NDArray[np.float64]:
+    """Returns the features of the rows of ``X``. Refuses rows that were not converted, and warns of unusual values."""
     if encoded.problems:
         raise ConfigurationError(f"{encoded.problems[0]}; correct or remove these rows", field="X")
     messages = [finding.text for finding in encoded.findings if finding.kind in ("outside", "fractions")]
-    array_warnings.warn(messages, UserWarning)
+    warn_caller(messages, UserWarning)
     return encoded.features

@@ -14,7 +14,7 @@ import numpy.typing as npt
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
-from p2p_labeldp.api import array_warnings, own_mechanism
+from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import (
     ARGUMENTS,
@@ -26,6 +26,7 @@ from p2p_labeldp.api.arguments import (
     warn_of_unused,
 )
 from p2p_labeldp.api.chosen_data import check_given, chosen_data, overrides_beside, with_settings
+from p2p_labeldp.api.fitted_classifier import ResultWithModel
 from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config import tolerated_loss as default_loss
@@ -33,7 +34,6 @@ from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms import kinds
@@ -60,20 +60,23 @@ _TEXT_WARNING = (
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
-class Simulated(Tabular):
+class Simulated(Tabular, ResultWithModel):
     """Result of ``simulate``: the guarantees, the noisy reports, and the model that was trained on them.
 
-    It predicts like a scikit-learn classifier. ``frame()`` has a row for each cluster.
+    scikit-learn's scorers, displays and ``permutation_importance`` accept it as a fitted classifier. They get the
+    classes sorted and with the type of ``y``, as they require. ``frame()`` has a row for each cluster.
 
     Args:
         result: The summary: outcomes, clusters, guarantees, accuracy and notes.
         noisy: The reports that the learner received. Other models can be trained on them at no privacy cost.
-        model: A scikit-learn model trained on the reports; None if there were none.
+        model: A scikit-learn model trained on the reports; None if there were none. It takes encoded rows like
+            ``noisy.features``, so give a frame to ``predict`` instead.
         label_space: The classes.
         values: What ``predict`` returns for each class, shape (K,). Default: the names of the classes.
         reading: How the columns were read if ``X`` was a frame. Later frames are read in the same way.
         accountant: Privacy cost of the round; None if the true labels were released.
         _warns_of_texts: Whether ``predict`` warns that its texts cannot equal the values of ``y``.
+        _values_of_y: The classes as scikit-learn's tools need them. Default: as ``predict`` returns them.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -94,6 +97,7 @@ class Simulated(Tabular):
     reading: TableReading | None = None
     accountant: Accountant | None = None
     _warns_of_texts: bool = False
+    _values_of_y: npt.NDArray[Any] | None = None
 
     @property
     def epsilon(self) -> float:
@@ -161,15 +165,13 @@ class Simulated(Tabular):
             scores[:, model.classes_.astype(np.int64)] = model_scores
         return scores
 
-    def score(self, X: Any, y: npt.ArrayLike) -> float:
+    def score(self, X: Any, y: npt.ArrayLike, sample_weight: npt.ArrayLike | None = None) -> float:
         """Share of rows that are predicted correctly. Numbers are compared by value: 1, 1.0 and "1" are one class."""
-        index_of_class = {_normalise_label(name): index for index, name in enumerate(self.label_space.classes)}
-        labels = np.asarray(y, dtype=object).ravel().tolist()
-        true_indices = [index_of_class.get(_normalise_label(label), -1) for label in labels]
-        predicted_indices = self._predict_indices(X)
-        if len(true_indices) != len(predicted_indices):
-            raise ConfigurationError(f"{len(true_indices)} labels given for {len(predicted_indices)} rows", field="y")
-        return float(np.mean(np.array(true_indices) == predicted_indices))
+        return class_values.accuracy(self.label_space.classes, self._predict_indices(X), y, sample_weight)
+
+    def _label_values(self) -> npt.NDArray[Any]:
+        values = getattr(self, "_values_of_y", None)  # a result that an earlier version pickled lacks it
+        return self.classes_ if values is None else values
 
     def _require_model(self) -> Any:
         if self.model is None:
@@ -349,18 +351,21 @@ def simulate(
     table_notes = user_table.worded_notes if user_table else ()
     python_wording = {note: for_python(note) for note in table_notes}
     notes = [python_wording.get(note, note) for note in run.result.notes]
-    class_values = None
-    if labels != "text" and y is not None:
-        class_values = _class_values(label_space, y, classes)
+    if y is None:
+        values = class_values.as_pandas_reads(label_space.classes)
+    else:
+        values = class_values.as_given(label_space.classes, y, classes)
+    asks_for_texts = labels == "text" and labels is not _TEXT
     return Simulated(
         result=msgspec.structs.replace(run.result, notes=notes, plain_notes=None),
         noisy=run.noisy,
         model=run.model,
         label_space=label_space,
-        values=class_values,
+        values=values if labels == "as given" and y is not None else None,
         reading=None if table is None else table.reading,
         accountant=account_of(run, kind, seeded=run_seed is not None),
         _warns_of_texts=labels is _TEXT and y is not None and not _has_texts(y),
+        _values_of_y=None if asks_for_texts else values,
     )
 
 
@@ -413,23 +418,3 @@ def _is_full_cluster(roster: CollectedRoster) -> bool:
 
 def _has_texts(y: npt.ArrayLike) -> bool:
     return any(isinstance(value, str) for value in np.asarray(y, dtype=object).ravel())
-
-
-def _class_values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
-    """Returns the value of each class as it occurs in ``y``, or as in ``classes`` if ``y`` lacks that class."""
-    labels = np.asarray(y).ravel()  # it can be a column, such as table[['ill']]
-    declared_classes = label_space.classes if classes is None else classes
-    value_by_spelling = {_normalise_label(value): value for value in [*declared_classes, *labels.tolist()]}
-    values = np.array([value_by_spelling[_normalise_label(name)] for name in label_space.classes])
-    if values.dtype.kind == labels.dtype.kind:
-        return values.astype(labels.dtype)
-    return values
-
-
-def _normalise_label(value: object) -> str:
-    """Normalises a label for comparison, so that 1 equals 1.0 and Yes equals yes."""
-    text = folded(str(value))
-    try:
-        return f"{float(text):.15g}"
-    except ValueError:
-        return text

@@ -13,7 +13,9 @@ from __future__ import annotations
 
 import io
 import zipfile
+import zlib
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
 from pathlib import Path
 from typing import Any
@@ -23,13 +25,14 @@ import numpy as np
 import numpy.typing as npt
 from scipy.special import softmax
 
-from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.data.user_tables import NewRows, TableReading
+from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.learning import cluster_means
 from p2p_labeldp.learning.calibration import Calibration, score_of_shares
 from p2p_labeldp.learning.class_calibration import ClassCalibration, scores_of_shares
 from p2p_labeldp.learning.terms import Terms
-from p2p_labeldp.results.result import NoisyReports
+from p2p_labeldp.results.result import NoisyReports, from_json
 
 COLUMNS = "columns.json"
 MODEL = "model.npz"
@@ -83,13 +86,17 @@ class SavedModel:
         percent = f"{100 * float(f'{calibration.threshold:.2g}'):g} %"
         return f"{self.reading.classes[calibration.case]!r} is predicted above a risk of {percent}; scores are risks"
 
+    def convert(self, rows: Rows, *, decimal: str | None = None) -> NewRows:
+        """Converts new rows to the features of this model. ``decimal`` is their decimal sign, if it is known."""
+        return self.reading.apply(rows, decimal=decimal, others=self.knows_others)
+
     def predicted(self, scores: Floats) -> Array:
         """Returns the index of each row's predicted class: by the threshold, otherwise that with the highest score."""
         calibration = self.calibration
         return scores.argmax(axis=1) if calibration is None else calibration.predicted(scores)
 
     def scores(self, features: Floats) -> Floats:
-        """Returns the score of each class, shape (m, K), for rows as ``TableReading.apply`` gives them. Rows sum to 1.
+        """Returns the score of each class, shape (m, K), for rows as ``convert`` gives them. Rows sum to 1.
 
         With the method ``risk``, a score estimates the probability of the true class. Otherwise it does not, because
         the model was fitted to noisy labels.
@@ -166,10 +173,7 @@ def load(directory: str | Path) -> SavedModel:
     """
     folder = Path(directory)
     if not (folder / MODEL).is_file():
-        raise ConfigurationError(
-            f"{str(directory)!r} has no {MODEL}; give the directory that `run TABLE --label COLUMN --out DIR` wrote",
-            field="DIR",
-        )
+        raise ConfigurationError(f"{str(directory)!r} {_why_no_model(folder)}", field="DIR")
     try:
         reading = msgspec.json.decode((folder / COLUMNS).read_bytes(), type=TableReading)
         with zipfile.ZipFile(folder / MODEL) as packed:
@@ -182,7 +186,7 @@ def load(directory: str | Path) -> SavedModel:
         model = SavedModel(reading=reading, arrays=arrays)
         if fits and not later:  # one row shows whether the arrays fit each other
             model.predicted(model.scores(np.zeros((1, len(reading.features)))))
-    except (OSError, ValueError, LookupError, EOFError, TypeError, zipfile.BadZipFile) as exc:
+    except (OSError, ValueError, LookupError, EOFError, TypeError, zipfile.BadZipFile, zlib.error) as exc:
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise ConfigurationError(f"the model in {str(directory)!r} cannot be read: {reason}", field="DIR") from exc
     if later:
@@ -192,6 +196,13 @@ def load(directory: str | Path) -> SavedModel:
     if not fits:
         raise ConfigurationError(f"{COLUMNS} and {MODEL} in {str(directory)!r} belong to different runs", field="DIR")
     return model
+
+
+def _why_no_model(folder: Path) -> str:
+    with suppress(OSError, ValueError, LabelDPError):  # the folder need not hold a run at all
+        if not from_json((folder / "result.json").read_bytes()).outcomes.get("reported"):
+            return "has no model, because its round had no reports; `report` shows what happened"
+    return f"has no {MODEL}; give the directory that `run TABLE --label COLUMN --out DIR` wrote"
 
 
 def _latest_version(arrays: Mapping[str, Array]) -> int:

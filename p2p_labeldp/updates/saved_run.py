@@ -41,7 +41,7 @@ def load(directory: str | Path) -> tuple[Finished, dict[str, bytes]]:
     if not (folder.is_dir() and pipelines.is_of_updates(folder)):
         raise ConfigurationError(
             f"{str(directory)!r} holds no run of private updates; give the directory that `save` or"
-            " `federate --out` wrote",
+            " `federate --out` wrote; `load_model` reads the model of any run",
             field="DIR",
         )
     fault = statement.fault_of(folder)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -308,9 +308,14 @@ def rows_of(frame: Any, text_of: Callable[[object], str] | None = None) -> Rows:
 
     ``text_of`` converts a cell, by default as ``cell_text`` does.
     """
-    series = [one for _, one in frame.items()] if hasattr(frame, "items") else [frame[name] for name in frame.columns]
-    columns = [Cells.of(map(text_of or cell_text, one.to_list() if hasattr(one, "to_list") else one)) for one in series]
+    columns = [Cells.of(map(text_of or cell_text, values)) for values in columns_of(frame)]
     return Rows(names=unique([str(name) for name in frame.columns])[0], columns=columns, separator=";", notes=[])
+
+
+def columns_of(frame: Any) -> Iterator[list[Any]]:
+    """Yields the values of each column of a data frame."""
+    series = [one for _, one in frame.items()] if hasattr(frame, "items") else [frame[name] for name in frame.columns]
+    return (one.to_list() if hasattr(one, "to_list") else list(one) for one in series)
 
 
 def cell_text(value: object) -> str:

@@ -1,0 +1,90 @@
+"""scikit-learn's tools give correct numbers for results, and programs keep the order of their classes."""
+
+import asyncio
+import pickle
+
+import numpy as np
+import pytest
+from sklearn.frozen import FrozenEstimator
+from sklearn.metrics import get_scorer
+from sklearn.pipeline import make_pipeline
+from support.network import own_clock
+from support.results.scikit_learn_tools import check_tools
+
+from p2p_labeldp import ConfigurationError, federate, load_model, open_round, simulate, take_part
+from p2p_labeldp.api import fitted_classifier
+
+RANDOM = np.random.default_rng(0)
+X = RANDOM.normal(size=(300, 2))
+RANKS = (X.sum(axis=1) + RANDOM.normal(size=300) / 2).argsort().argsort()
+UNSORTED = ["well", "ill"]
+
+
+def labels_of(classes):
+    return np.array(classes)[RANKS * len(classes) // len(RANKS)]
+
+
+def simulated(classes, **arguments):
+    return simulate(X=X, y=labels_of(classes), classes=classes, epsilon=8.0, clusters=5, seed=1, **arguments)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("arguments", [{}, {"labels": "as given"}], ids=["default", "as given"])
+@pytest.mark.parametrize(
+    "classes", [UNSORTED, [0, 1], [1, 0], [True, False], [2.0, 10.0], ["2", "10"], ["low", "medium", "high"]], ids=str
+)
+def test_the_tools_are_right_for_any_type_and_order_of_classes(classes, arguments):
+    done = pickle.loads(pickle.dumps(simulated(classes, **arguments)))
+    assert list(map(str, done.classes_)) == list(map(str, classes))
+    check_tools(done, X, labels_of(classes), classes)
+
+
+def test_without_the_sorted_classes_a_scorer_would_reverse_the_auc(monkeypatch):
+    done = simulated(UNSORTED)
+    auc = get_scorer("roc_auc")(done, X, labels_of(UNSORTED))
+    assert auc > 0.8
+    monkeypatch.setattr(fitted_classifier, "_DEPEND_ON_CLASSES", ())
+    assert get_scorer("roc_auc")(done, X, labels_of(UNSORTED)) == pytest.approx(1 - auc)
+
+
+@pytest.mark.parametrize("wrap", [FrozenEstimator, make_pipeline])
+def test_the_classes_and_scores_of_a_wrapper_agree(wrap):
+    done = simulated(UNSORTED)
+    assert wrap(done).classes_.tolist() == ["ill", "well"]
+    assert np.array_equal(wrap(done).predict_proba(X), done.predict_proba(X)[:, ::-1])
+
+
+def test_a_result_is_not_fitted_to_true_labels():
+    with pytest.raises(ConfigurationError, match="cannot be fitted again"):
+        simulated(UNSORTED).fit(X, labels_of(UNSORTED))
+
+
+@pytest.mark.slow
+def test_the_tools_are_right_for_private_updates(tmp_path):
+    model = federate(X=X, y=labels_of(UNSORTED), classes=UNSORTED, settings={"updates.rounds": 20}, seed=0)
+    check_tools(model, X, labels_of(UNSORTED), UNSORTED)
+    model.save(tmp_path / "run")
+    assert np.array_equal(load_model(tmp_path / "run").predict_proba(X), model.predict_proba(X)[:, ::-1])
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::UserWarning")  # the round is open, and its delta is large
+def test_the_tools_are_right_for_a_real_round(tmp_path, own_state):
+    """The model separates the classes unless a label is flipped, which happens less than once in a million runs."""
+    ages = [[age] for age in (20, 21, 22, 23, 70, 71, 72, 73)]
+    labels = np.repeat(UNSORTED, 4).tolist()
+    common = {"classes": UNSORTED, "listen": "127.0.0.1:0"}
+    settings = {"clusters.minimum_size": 3, "mechanism.flip_probability": 1e-7}
+    results = []
+
+    async def play():
+        arguments = {"epsilon": 20.0, "peers": 8, "clusters": 2, "settings": settings, "out": tmp_path / "run"}
+        async with open_round(ages, **arguments, **common) as learner:
+            own = {"learner": learner.address, "max_epsilon": 20.0, "max_local_epsilon": 20.0, "minimum_size": 3}
+            peers = [take_part(ages[i], labels[i], key=tmp_path / f"{i}.key", **own, **common) for i in range(8)]
+            await asyncio.gather(*peers)
+            results.append(await learner.result())
+
+    own_clock.run(play(), step=0.5, limit=10**5)
+    check_tools(results[0], ages, labels, UNSORTED)
+    assert load_model(tmp_path / "run").predict_proba(ages) == pytest.approx(results[0].predict_proba(ages)[:, ::-1])
