@@ -29,7 +29,7 @@ from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_classes, check_flip_probability
-from p2p_labeldp.remedies import Wording, with_options
+from p2p_labeldp.remedies import Wording
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.results import central_mechanisms
 
@@ -171,12 +171,12 @@ def audit(
         honest: For ``masked_counts``, the number of honest members whose noise is in the sum. Default: the smallest
             number for which the guarantee holds.
         clock: ``simulated`` or ``real``, for the engine ``processes``.
-        conditions: Message loss, delay and regions on the virtual engine, by their keys in ``[conditions]``.
+        conditions: Message loss, delay and regions among real peers, by their keys in ``[conditions]``.
         steps: Length of umbrella sampling; 0 turns it off.
         progress: Gets the state of the work as text, very often.
         adversary: ``curious``, the default, or ``malicious``: the rule that the peers of ``virtual`` or ``processes``
             follow, as ``exchange.adversary``.
-        pool: Number of members that stay and form the pool, on the engine ``population`` or ``virtual``. Default: all.
+        pool: Number of members that stay and form the pool. Default: all.
         num_classes: Number of classes, 2 to 256. More than two need built-in resampling on the engine ``population``,
             without ``pool``, and get a lower bound but no estimate.
 
@@ -197,7 +197,7 @@ def audit(
         trials = RELEASES
     resampling_itself = code is None and kind == resampling.KIND
     if pool is not None:
-        _check_pool(pool, cluster_size, engine, resampling_itself=resampling_itself)
+        _check_pool(pool, cluster_size, resampling_itself=resampling_itself)
     has_many_classes = check_classes(num_classes) > 2
     if has_many_classes and (has_peers or not resampling_itself or pool not in (None, cluster_size)):
         raise ConfigurationError(
@@ -268,13 +268,10 @@ def audit(
     return _result(cluster.of_resampling(network, flip)[1])
 
 
-def _check_pool(pool: int, size: int, engine: str, *, resampling_itself: bool) -> None:
+def _check_pool(pool: int, size: int, *, resampling_itself: bool) -> None:
     check_integer(pool, "pool", least=1, most=size)
     if not resampling_itself:
         raise ConfigurationError(f"{pool} given, but only built-in resampling has a pool; leave it out", field="pool")
-    if table.named(engine).has_processes:
-        problem = f"{pool} given, but no process leaves its round"
-        raise ConfigurationError(problem + with_options("; use {}", "--engine virtual"), field="pool")
     if size > pools.LARGEST_SIZE:
         raise ConfigurationError(
             f"{size} given; with a pool, it must be at most {pools.LARGEST_SIZE}", field="cluster_size"

@@ -181,7 +181,7 @@ def _value(fault: str, key: str, value: Any, field: str, nodes: int) -> object:
 
 
 def without_effect(given: Mapping[str, float], faults: Sequence[NodeFault], seconds: float) -> Iterator[str]:
-    """Yields a warning for each setting of the virtual network that cannot change the run.
+    """Yields a warning for each setting of the simulated network that cannot change the run.
 
     A partner key that is given as 0 is the first point of a sweep, and gets none, as in a configuration.
     """

@@ -190,7 +190,8 @@ class Simulated(Tabular, ResultWithModel):
         result = self.result
         reported = result.outcomes.get("reported", 0)
         peers = result.peers + count_stranded(result.turnout)
-        text = f"{reported} of {peers} peers reported"
+        bad_network = losses.of_bad_network(result)
+        text = f"{peers} peers" if bad_network else f"{reported} of {peers} peers reported"
         if result.views:
             sizes = [cluster.size for cluster in result.clusters]
             text += (
@@ -201,7 +202,7 @@ class Simulated(Tabular, ResultWithModel):
         if result.learner is not None:
             text += f"; trained with the method {result.learner.method}"
 
-        lines = [*summary.question(result), text]
+        lines = [*bad_network, *summary.question(result), text]
         claims = privacy_answer.decided(result)
         if claims.rule is not None:
             lines.append(" ".join([f"{claims.rule}", *claims.caveats]))
@@ -212,7 +213,7 @@ class Simulated(Tabular, ResultWithModel):
         if result.seed is not None:
             lines.append("No privacy: the random values come from a known seed.")
         lines += summary.shares(result)
-        lines += losses.lines(result)
+        lines += losses.of_real_round(result)
         lines += summary.unconverged(result)
         return "\n".join(lines)
 
@@ -286,7 +287,7 @@ def simulate(
             operating system.
         labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``. If
             it is not given and ``y`` has no texts, ``predict`` warns that its texts do not equal the values of ``y``.
-        conditions: Keys of ``[conditions]`` for the virtual engine, such as ``message_loss`` or ``outage_share``.
+        conditions: Keys of ``[conditions]``, such as ``message_loss``, for the engines ``virtual`` and ``processes``.
             ``result.conditions`` then has their effects.
         adversary: For resampling, the learner against which epsilon holds: ``curious`` or ``malicious``, as
             ``exchange.adversary``. Default: as ``data`` says, otherwise ``curious``.

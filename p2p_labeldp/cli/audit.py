@@ -30,7 +30,7 @@ processes or virtual, real peers run the rounds, and the interval is computed fr
 then has as many clusters as --peers allows, and in a third of the clusters all members have label 1.
 
 With --pool M, only M of the members stay, and a member sends no report if it has selected one of the others. The
-measured and the exact epsilon are then those of these M members. On the virtual engine, the other peers really leave.
+measured and the exact epsilon are then those of these M members. In rounds of real peers, the others really leave.
 
 With --classes above 2, one member has label 0 or 1, and all others have label 2. The attack compares the numbers of
 reports of 0 and of 1. The output has the accountant's upper bound and the attack's lower bound, but no estimate.

@@ -1,4 +1,4 @@
-"""The section ``[conditions]``: what goes wrong on the simulated network of the virtual engine."""
+"""The section ``[conditions]``: what goes wrong on the network of a simulated round."""
 
 from typing import Annotated
 
@@ -10,8 +10,8 @@ from p2p_labeldp.remedies import with_options
 
 
 class Conditions(Section, frozen=True, kw_only=True):
-    """Faults of the simulated network on the engine ``virtual``. By default there are none. Where they would have no
-    effect, these keys are an error. Only ``without_port`` applies to the engine ``processes`` too."""
+    """Simulated faults of the network, on the engines ``processes`` and ``virtual``. By default there are none. Where
+    they would have no effect, these keys are an error."""
 
     message_loss: Annotated[float, Real(at_least=0, below=1, unit="probability")] = 0.0
     """Probability that a message is lost. The probability applies to each request and to each reply."""

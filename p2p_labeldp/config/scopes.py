@@ -61,7 +61,8 @@ _DEPLOY = uses.of("deploy")
 _FEDERATE, _UPDATE_LEARNER, _UPDATE_DEPLOY = (
     uses.of(command, pipeline="updates") for command in ("federate", "learner", "deploy")
 )
-_POPULATION, _VIRTUAL, _PROCESSES = (uses.on(engine) for engine in ("population", "virtual", "processes"))
+_POPULATION = uses.on("population")
+_PROCESSES = uses.on("processes")
 
 _LABELS = _RUN | _COMPARE | _MEASURE | _LEARNER | _DEPLOY  # an audit makes up its own labels
 _UPDATES = _FEDERATE | _UPDATE_LEARNER | _UPDATE_DEPLOY
@@ -70,7 +71,7 @@ _EVERYWHERE = _WITH_DATA | _AUDIT
 _LEARNERS = _LEARNER | _UPDATE_LEARNER
 _PEERS = (_RUN - _POPULATION) | _DEPLOY  # these start peers of labels, and so configure them
 _NETWORK = _PEERS | _LEARNER
-_FAULTS = (_RUN | _AUDIT) & _VIRTUAL
+_FAULTS = (_RUN | _AUDIT) - _POPULATION
 
 
 def _kinds(*kinds: str) -> Need:
@@ -185,13 +186,13 @@ SCOPES: dict[str, Scope] = {
     **_each("network", "discovery fan_out", Scope(_NETWORK, refused=_RUN | _COMPARE | _FEDERATE | _UPDATE_DEPLOY)),
     **_each("conditions", "message_loss delay region_delay", Scope(_FAULTS, refused=_EVERYWHERE)),
     "conditions.leaving": Scope(
-        (_RUN & _VIRTUAL) | (_MEASURE - _PROCESSES),
+        (_RUN - _POPULATION) | _MEASURE,
         refused=_EVERYWHERE,
         advice=_POOL,
     ),
-    "conditions.outage_share": Scope(_RUN & _VIRTUAL, refused=_EVERYWHERE, advice=_POOL),
+    "conditions.outage_share": Scope(_RUN - _POPULATION, refused=_EVERYWHERE, advice=_POOL),
     "conditions.outage_seconds": Scope(
-        _RUN & _VIRTUAL,
+        _RUN - _POPULATION,
         (_above_zero("outage_share"),),
         refused=_EVERYWHERE - _FAULTS,
     ),

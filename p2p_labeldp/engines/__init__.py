@@ -2,7 +2,8 @@
 
 population.py       with NumPy arrays, without messages
 virtual.py          with the state machines on an in-memory network
-virtual_nodes.py    a user's own nodes on that network; link_faults.py gives both the faults of ``[conditions]``
+virtual_nodes.py    a user's own nodes on that network
+link_faults.py      the faults of ``[conditions]``, for that network and for processes
 processes/          with real processes and sockets
 
 ``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs.

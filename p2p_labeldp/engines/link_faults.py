@@ -1,12 +1,12 @@
-"""Turns the section ``[conditions]`` into faults of the virtual network."""
+"""Turns the section ``[conditions]`` into faults of links, for the engines ``virtual`` and ``processes``."""
 
 from collections.abc import Iterator
 
 from p2p_labeldp.config.conditions import Conditions
-from p2p_labeldp.runtime.virtual.faults import Latency, LinkFault, Loss, Outages, Regions
+from p2p_labeldp.runtime.virtual.faults import ConditionFault, Latency, Loss, Outages, Regions
 
 
-def faults_of(conditions: Conditions) -> Iterator[LinkFault]:
+def faults_of(conditions: Conditions) -> Iterator[ConditionFault]:
     """Yields the faults that the section asks for."""
     if conditions.message_loss:
         yield Loss(probability=conditions.message_loss)

@@ -127,6 +127,8 @@ def calls_among(sizes: Sequence[int]) -> int:
 def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs: int = 0, calls: int = 0) -> Pace:
     """Returns the length of each phase: the value in ``config`` if it is set, otherwise the default of ``phases``. On
     the engine ``processes``, the defaults are extended by the time for ``pairs`` pairwise masks and for ``calls``."""
+    if config.conditions.affect_messages and config.network.clock == "simulated":
+        engine = "virtual"  # the deadlines decide what a lossy round loses, and that must not depend on the cores
     masking = pairs / PAIRS_A_SECOND if table.named(engine).has_processes else 0.0
     given = config.exchange.deadlines
     default = phases(

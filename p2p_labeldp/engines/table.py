@@ -16,7 +16,7 @@ class EngineKind(NamedTuple):
 
     @property
     def has_virtual_network(self) -> bool:
-        """Whether messages stay in memory, where the clock is virtual and ``[conditions]`` can lose or delay them."""
+        """Whether messages stay in memory, where the clock is virtual."""
         return self.has_peers and not self.has_processes
 
 

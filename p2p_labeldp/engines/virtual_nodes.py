@@ -44,6 +44,11 @@ class NodeRun:
     watch: Watch | None
     every: float | None
 
+    def draw_leaving(self) -> frozenset[int]:
+        """Returns the nodes that never start. They are the same on both engines."""
+        rng = node_generator(self.seed, Stream.FAULTS, LEAVING)
+        return frozenset(index for index in range(len(self.values)) if rng.random() < self.conditions.leaving)
+
 
 def play(run: NodeRun) -> dict[int, Any]:
     """Returns the results of the nodes that are not down at the end. Raises the first error of the user's code."""
@@ -75,22 +80,21 @@ class _Nodes:
         numbers = range(len(run.values))
         self._addresses = [Address(index.to_bytes(32, "little"), "node", 1) for index in numbers]
         self._group = Group(run.node, self._addresses, run.neighbours)
+        link_faults = [fault for fault in run.faults if not isinstance(fault, Down)]
         self._network = VirtualNetwork(
             rng=node_generator(run.seed, Stream.FAULTS, NETWORK),
             latency=run.latency,
-            faults=[*faults_of(run.conditions), *(fault for fault in run.faults if not isinstance(fault, Down))],
+            faults=[*faults_of(run.conditions), *link_faults],
             places={index: address.peer_id for index, address in enumerate(self._addresses)},
             traced=False,
         )
         self._machine_class = (
             _CopyingMachine if any(isinstance(fault, Duplication) for fault in run.faults) else NodeMachine
         )
-        leaving = node_generator(run.seed, Stream.FAULTS, LEAVING)
+        leaving = run.draw_leaving()
         # A restarted node goes on with its generator, so that it does not repeat its choices.
         self._kept_across_crashes = {
-            index: (node_generator(run.seed, Stream.GOSSIP, index), Kept())
-            for index in numbers
-            if leaving.random() >= run.conditions.leaving
+            index: (node_generator(run.seed, Stream.GOSSIP, index), Kept()) for index in numbers if index not in leaving
         }
         self._machines: dict[int, NodeMachine] = {}  # of the nodes that are not down
         self._started: dict[int, Node] = {}  # those of them whose on_start has returned

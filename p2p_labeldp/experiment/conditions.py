@@ -1,4 +1,4 @@
-"""Counts what ``[conditions]`` did to a round on the virtual engine."""
+"""Counts what ``[conditions]`` did to a simulated round."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.config import Conditions
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.interface import EngineResult
-from p2p_labeldp.events import Ended, Held, Listed, Name, Reason, Tallied
+from p2p_labeldp.events import Ended, Held, Left, Listed, Name, Tallied
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.results import turnout
@@ -20,23 +21,27 @@ from p2p_labeldp.results.result import ConditionsResult
 
 
 def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | None:
-    """Returns the round's conditions and their effects; None unless it ran on the virtual engine."""
-    if not table.named(prepared.engine).has_virtual_network:
-        return None
+    """Returns the round's conditions and their effects; None for a round of processes without any conditions."""
     conditions = prepared.config.conditions
+    if table.named(prepared.engine).has_processes and conditions == Conditions():
+        return None
     reports = played.collected.reports
     ends = {event.peer: event.reason or event.outcome for event in played.facts if isinstance(event, Ended)}
-    left = {peer for peer, end in ends.items() if end is Reason.CRASHED}
-    in_vain = Counter(
-        str(ends.get(peer, "failed")) for peer in played.spent.difference(report.peer for report in reports)
-    )
+    left = {event.peer for event in played.facts if isinstance(event, Left)}
+    without_report = set(range(len(prepared.study))).difference(report.peer for report in reports)
+
+    def count_by_reason(peers: set[int]) -> dict[str, int]:
+        reasons = Counter(str(ends.get(peer, "failed")) for peer in sorted(peers))
+        return dict(reasons.most_common())
+
     large_enough = np.flatnonzero(prepared.sizes >= prepared.study.terms.minimum_size).tolist()
     lost = sorted(set(large_enough).difference(report.cluster for report in reports))
     return ConditionsResult(
         **msgspec.structs.asdict(conditions),
         left=len(left),
         reports=len(reports),
-        spent_without_report=dict(in_vain.most_common()),
+        missing=count_by_reason(without_report - left),
+        spent_without_report=count_by_reason(without_report & played.spent),
         lost_clusters=lost,
         tolerated_loss_needed=_tolerated_loss_needed(prepared, played, lost, left) if lost else None,
         outside_proof=conditions.affect_messages

@@ -3,6 +3,7 @@
 peers.py, learner.py     run the peers of a process, or a learner
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 manifest_request.py      asks the learner for the manifest, and for the description of its columns
+simulated_faults.py      what a peer of a local run does on a bad network
 secret_or_id.py          notices an id that is given as a key, and a key that is given as an id
 own_features.py          converts or checks the row of a peer's owner with that description
 peer_causes.py           says why a peer did not report; visits.py says when it must come back

@@ -6,9 +6,9 @@ The terminal, the report page, the dashboard and Python results show these lines
 from collections.abc import Sequence
 
 from p2p_labeldp.config import Conditions
-from p2p_labeldp.events import SHORT_ID
+from p2p_labeldp.events import SHORT_ID, Outcome, Reason
 from p2p_labeldp.remedies import Reader, Wording, joined
-from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.result import ConditionsResult, Result
 from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, count_stranded, tolerated_loss_for_all
 
 _MOST_LISTED = 15  # clusters in a line
@@ -32,13 +32,52 @@ _CAUSES = {
     Cause.UNKNOWN: ("the members do not tell the learner why", "the last line of each peer's output has its reason"),
 }
 """What happened, and what to try apart from a larger tolerated loss."""
+_WHY_MISSING: dict[str, str] = {
+    Outcome.UNREACHABLE: "the peer got no roster from the learner",
+    Outcome.LATE: "the round had gone on without the peer",
+    Reason.NOT_IN_POOL: "the peer or a member that it needed had dropped out",
+    Reason.NO_POOL: "too few members of the cluster stayed in contact",
+    Reason.NOT_READY: "the peer was not ready in time",
+    Reason.ROSTER_MISMATCH: "the peer could not confirm its roster",
+    Reason.CLUSTER_TOO_SMALL: "too few members of the cluster joined",
+    Reason.POLICY: "the round did not meet the peer's own limits",
+    Reason.NO_RECEIPT: "the report did not reach the learner in time",
+    Reason.CRASHED: "the peer's process ended unexpectedly",
+    Reason.NOT_SUMMED: "the masked sum went on without the peer",
+    Reason.TOO_FEW_DEALT: "too few members began the masked sum",
+    Reason.TOO_FEW_SUMMED: "too few masked values arrived",
+    Reason.NOT_CONFIRMED: "too few members stayed to unmask the sum",
+}
+"""Why the learner has no report of a simulated peer that stayed, by that peer's reason or outcome."""
 
 
 def lines(result: Result, reader: Reader = str) -> list[str]:
     """Returns what the simulated conditions did, or what a real learner knows; empty for any other round."""
-    return list(
-        map(reader, _simulated_loss_lines(result) if result.turnout is None else _real_loss_lines(result.turnout))
-    )
+    return of_real_round(result, reader) or of_bad_network(result, reader)
+
+
+def of_bad_network(result: Result, reader: Reader = str) -> list[str]:
+    """Returns the lines with which the result of a simulated bad network begins; empty for any other round."""
+    return list(map(reader, _simulated_loss_lines(result)))
+
+
+def of_real_round(result: Result, reader: Reader = str) -> list[str]:
+    """Returns what a real learner knows about the losses of its round; empty for a simulated round."""
+    return [] if result.turnout is None else list(map(reader, _real_loss_lines(result.turnout)))
+
+
+def outcomes(result: Result) -> dict[str, int]:
+    """Counts the peers by how their round ended. For a bad network, the words are those of ``of_bad_network``.
+
+    The peers' own outcomes would differ from those lines: a peer that left has ``failed``, and a peer whose receipt was
+    lost does not know that the learner has its report.
+    """
+    conditions = _bad_network(result)
+    if conditions is None:
+        return (result.turnout or result).outcomes
+    missing = result.peers - conditions.reports - conditions.left
+    counts = {"reported": conditions.reports, "left": conditions.left, "missing": missing}
+    return {name: count for name, count in counts.items() if count}
 
 
 def listed(ids: Sequence[int]) -> str:
@@ -53,16 +92,32 @@ def as_ids(ids: Sequence[int]) -> str:
     return f"{noun} {listed(ids)}"
 
 
-def _simulated_loss_lines(result: Result) -> list[str]:
+def _bad_network(result: Result) -> ConditionsResult | None:
+    """Returns the simulated conditions and their effects, unless none was set and no label was wasted."""
     conditions = result.conditions
     if conditions is None or (conditions.settings == Conditions() and not conditions.spent_without_report):
+        return None
+    return conditions
+
+
+def _missing_line(reason: str, count: int) -> str:
+    subject = "1 report is" if count == 1 else f"{count:,} reports are"
+    because = _WHY_MISSING.get(reason, "the peer ended without one")
+    return f"{subject} missing because {because} ({reason})."
+
+
+def _simulated_loss_lines(result: Result) -> list[str]:
+    conditions = _bad_network(result)
+    if conditions is None:
         return []
-    reasons = ", ".join(f"{count:,} {reason}" for reason, count in conditions.spent_without_report.items())
+    # Earlier versions saved a reason only for the peers that had spent their label.
+    missing = conditions.spent_without_report if conditions.missing is None else conditions.missing
+    left = f"{conditions.left:,}" if conditions.left else "none"
     lines = [
-        f"conditions: {_describe_conditions(conditions.settings)}; {conditions.left:,} left, and the learner has"
-        f" {conditions.reports:,} reports of {result.peers:,}",
-        f"labels spent without a report: {sum(conditions.spent_without_report.values()):,}"
-        + (reasons and f" ({reasons})"),
+        f"{conditions.reports:,} of {result.peers:,} peers reported, and {left} left.",
+        *(_missing_line(reason, count) for reason, count in missing.items()),
+        f"conditions: {_describe_conditions(conditions.settings)}",
+        f"labels spent without a report: {sum(conditions.spent_without_report.values()):,}",
     ]
     if conditions.lost_clusters:
         would = "would probably" if conditions.settings.affect_messages else "would"  # other messages would be lost

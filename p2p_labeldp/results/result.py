@@ -157,6 +157,8 @@ class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
     """Number of peers that left."""
     reports: int
     """Number of reports that the learner has."""
+    missing: dict[str, int] | None = None
+    """Number of peers that stayed although the learner has no report of them, by reason; null in earlier versions."""
     spent_without_report: dict[str, int]
     """Number of peers that spent their label although the learner has no report of them, by reason."""
     lost_clusters: list[int]
@@ -224,7 +226,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """``simulated`` or ``real`` for a local run on the engine ``processes``; otherwise left out. Events have the times
     of this clock, but ``seconds`` is real time."""
     conditions: ConditionsResult | None = None
-    """The conditions of the network and their effects, in every run on the virtual engine; otherwise left out."""
+    """The conditions of the network and their effects, if any is set or the engine is virtual; otherwise left out."""
     rule: str = ""
     """Sentences that name the weakest rule of the clusters, and say when epsilon holds and whether that is proved. Left
     out for mechanisms other than resampling."""

@@ -200,7 +200,6 @@ class Shadowing(Message, tag=True):
         ({"seed": -1}, "seed: -1 given"),
         ({"engine": "population"}, "engine: 'population' given; it must be 'virtual' or 'processes'"),
         ({"conditions": {"loss": 0.1}}, "conditions.*loss"),
-        ({"conditions": {"delay": 0.1}, "engine": "processes"}, "conditions: given, but only engine='virtual'"),
         ({"node": node_with(Note), "engine": "processes"}, "node: it cannot pass between processes"),
     ],
 )

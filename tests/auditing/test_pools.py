@@ -116,7 +116,6 @@ def test_the_command_names_the_pool(capsys):
     [
         ({"pool": 0}, "pool: 0 given"),
         ({"mechanism": "uniform_rr"}, "pool: 4 given, but only built-in resampling"),
-        ({"engine": "processes"}, "pool: 4 given, but .* engine='virtual'"),
         ({"engine": "virtual", "adversary": "malicious"}, "pool: a pool of 4 of 8 members cannot report"),
         ({"engine": "virtual", "conditions": {"delay": 0.1}}, "pool: 4 given, but a pool needs a perfect network"),
         ({"delta": 0}, "delta: 0 given"),

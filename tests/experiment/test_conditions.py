@@ -1,4 +1,4 @@
-"""``[conditions]`` acts on the virtual engine, explains its effects, and is refused elsewhere."""
+"""``[conditions]`` acts on the virtual engine, explains its effects, and is refused where no peer is simulated."""
 
 import io
 import json
@@ -47,7 +47,7 @@ def test_conditions_of_zero_change_neither_the_hash_nor_the_result():
 
 
 @pytest.mark.slow
-def test_every_virtual_run_has_its_conditions_in_the_json_and_no_other_run(capsys):
+def test_every_virtual_run_has_its_conditions_in_the_json_and_no_run_without_peers(capsys):
     found = {}
     for engine in ("virtual", "population"):
         assert main(["run", "--engine", engine, "--json", *options(*SMALL)]) == 0
@@ -77,7 +77,7 @@ def test_peers_come_back_after_short_outages_but_long_ones_cost_reports():
     settings = "conditions.outage_share=0.2", "mechanism.tolerated_loss=0.4"
     short, long = (run(*settings, f"conditions.outage_seconds={seconds}").result for seconds in (0.2, 10_000))
     assert short.conditions.reports > 55 > long.conditions.reports > 0
-    assert "offline for 0.2 of the time in outages of 0.2 s" in losses.lines(short)[0]
+    assert "offline for 0.2 of the time in outages of 0.2 s" in "\n".join(losses.lines(short))
 
 
 def test_the_delay_between_regions_is_added_to_requests_and_to_replies():
@@ -238,7 +238,6 @@ def test_simulate_names_a_wrong_condition(given, said):
     "command",
     [
         "run iris --engine population",
-        "run iris --engine processes",
         "compare iris",
         "measure --sizes 8 --engine processes --out measured",
         "audit --cluster-size 4 --flip 0.1 --trials 10",
@@ -248,6 +247,8 @@ def test_simulate_names_a_wrong_condition(given, said):
     ],
 )
 def test_other_engines_and_deployed_parties_refuse_each_key_by_name(command, key, capsys, tmp_path, monkeypatch):
+    if command.startswith("measure") and key == "leaving":
+        pytest.skip("`measure` lets peers leave on every engine")
     monkeypatch.chdir(tmp_path)
     value = 2 if key == "regions" else 0.1
     assert main([*command.format(port=free_ports(1)[0]).split(), *options(f"conditions.{key}={value}")]) == 2

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 import typer
 
 from p2p_labeldp.cli.help_layout import CommandWithHeadings
-from p2p_labeldp.config.conditions import Conditions
 from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
@@ -95,16 +94,6 @@ def check_watchable(place: str | None, engine: str) -> None:
     if place is not None and not table.named(engine).has_processes:
         raise ConfigurationError(
             f"given, but a round of the {engine} engine ends at once; use --engine processes", field=OPTION
-        )
-
-
-def check_conditions_watchable(place: str | None, conditions: Conditions) -> None:
-    """Refuses ``--dashboard`` for a bad network. Check this first, because no choice of the engine would help."""
-    if place is not None and conditions != Conditions(without_port=conditions.without_port):
-        raise ConfigurationError(
-            "given, but a bad network cannot be watched: it needs the virtual engine, whose round ends at once; leave"
-            " this option out, run with --engine virtual --out DIR, and `p2p-labeldp report DIR` shows how it went",
-            field=OPTION,
         )
 
 

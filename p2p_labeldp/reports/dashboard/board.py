@@ -20,7 +20,7 @@ from typing import Any
 import msgspec
 
 from p2p_labeldp import events
-from p2p_labeldp.events import Event, Name, Outcome
+from p2p_labeldp.events import Event, Name, Outcome, Reason
 from p2p_labeldp.protocol.messages import Digest, Push
 
 LEARNER = "learner"
@@ -185,10 +185,14 @@ class Board:
                 self._roster(event)
             case events.Pooled():
                 self._cluster(event.cluster)["pool"] = int.from_bytes(event.pool).bit_count()
+            case events.Left():
+                self._end(event.peer, "left")
             case events.Ended():
-                self._end(event)
+                self._end(event.peer, event.outcome.value, event.reason)
             case events.Exchanged():
                 self._bump("traffic", requests=1, bytes=event.sent + event.received)
+                if not event.received:
+                    self._bump("traffic", unanswered=1)
                 if event.about in GOSSIP:
                     self._mark(at, "gossip", event.sent + event.received)
                     self._draw_exchange(event)
@@ -338,15 +342,16 @@ class Board:
         if self._cells["round"]["graph"] and isinstance(event.peer, int):
             self._draw(event.peer, step, selected=event.mate if isinstance(event, events.Asked) else None)
 
-    def _end(self, event: events.Ended) -> None:
-        if event.peer in self._ended:
+    def _end(self, peer: Name, outcome: str, reason: Reason | None = None) -> None:
+        """Counts a peer's first outcome. So a peer that has left is not also counted as failed."""
+        if peer in self._ended:
             return
-        self._ended.add(event.peer)
-        self._bump("outcomes", **{event.outcome.value: 1})
-        if event.reason is not None:
-            self._bump("reasons", **{event.reason.value: 1})
-        if self._cells["round"]["graph"] and isinstance(event.peer, int) and event.outcome is not Outcome.REPORTED:
-            self._draw(event.peer, event.outcome.value)
+        self._ended.add(peer)
+        self._bump("outcomes", **{outcome: 1})
+        if reason is not None:
+            self._bump("reasons", **{reason.value: 1})
+        if self._cells["round"]["graph"] and isinstance(peer, int) and outcome != Outcome.REPORTED:
+            self._draw(peer, outcome)
 
     def _draw(self, peer: int, step: str, *, selected: Name | None = None) -> None:
         """Updates a peer's node in the graph: its cluster, last step, whom it asked, and whether it has an answer."""

@@ -3,8 +3,14 @@
 const IN = new Set(["committed", "asked"]);
 const HELD = new Set(["holding", "ready", "pooled"]);
 const LOST = new Set(["abstained", "refused", "unreachable", "late", "invalid", "failed"]);
-const lookOf = (step) => IN.has(step) ? "in" : HELD.has(step) ? "held" : step === "reported" || step === "accepted"
-  ? "reported" : LOST.has(step) ? "lost" : "";
+
+function lookOf(step) {
+  if (IN.has(step)) return "in";
+  if (HELD.has(step)) return "held";
+  if (LOST.has(step)) return "lost";
+  if (step === "reported" || step === "accepted") return "reported";
+  return step === "left" ? "left" : "";
+}
 
 function groups() {
   const found = new Map();
@@ -111,6 +117,7 @@ function drawLegend() {
   const looks = [["", "started or joined"], ["in", "in a roster"],
     ["held", cells.get("rules").earlier ? "has an answer" : "has an answer or its pool"],
     ["reported", "reported"], ["lost", "did not report"]];
+  if (cells.get("outcomes").left) looks.push(["left", "left"]);
   byId("legend").replaceChildren(...looks.map(([look, text]) => make("li", {}, legend(node(14, 9, 6, look)), text)),
     make("li", {}, legend(draw("path", { class: "ask", d: "M2 9H26" })), "requested a label"),
     make("li", {}, legend(draw("path", { class: "ask held", d: "M2 9H26" })), "has the answer"));

@@ -13,7 +13,7 @@ const DRAWN = [
   [drawGossip, ["gossip", "round"]],
   [drawClusters, ["cluster", "round", "convergence", "rules"]],
   [drawGraph, ["peer", "round", "rules"]],
-  [drawLegend, ["rules"]],
+  [drawLegend, ["rules", "outcomes"]],
 ];
 
 function render() {

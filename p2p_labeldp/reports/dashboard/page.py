@@ -51,6 +51,7 @@ def closing_of(result: Result) -> dict[str, Any]:
 
     ``privacy`` answers in words how private the labels are. ``guarantee`` is a list of (adversary, epsilon, delta), and
     ``remarks`` are notes that must be shown with it. The page highlights the remarks that are also in ``warnings``.
+    ``network`` says what a simulated bad network did, and comes first.
     """
     remarks = []
     claims = privacy_answer.decided(result)
@@ -64,18 +65,20 @@ def closing_of(result: Result) -> dict[str, Any]:
         remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
     caveats = claims.caveats if claims.outside_proof else []
     warnings = [*remarks, *caveats, *summary.unconverged(result)]
-    if (lost := result.turnout or result.conditions) is not None and lost.lost_clusters:
-        warnings += losses.lines(result)
+    if result.turnout is not None and result.turnout.lost_clusters:
+        warnings += losses.of_real_round(result)
     remarks += [*summary.question(result), *summary.shares(result)]
     if claims.rule is not None:
         remarks += [str(claims.rule), *claims.caveats]
     remarks += [*map(str, claims.about_masks), *claims.admission]
     warnings += claims.admission if result.open_to_all else []
-    remarks += [*summary.gossip(result), *losses.lines(result), *summary.unconverged(result)]
+    remarks += [*summary.gossip(result), *losses.of_real_round(result), *summary.unconverged(result)]
     if result.seed is None and result.accuracy.private is not None:
         remarks.append(HELD_OUT)
+    bad_network = losses.of_bad_network(result)
     return {
-        "outcomes": result.outcomes,
+        "network": bad_network,
+        "outcomes": losses.outcomes(result) if bad_network else result.outcomes,
         "guarantee": [_row(protection) for protection in privacy_answer.protections(result)],
         "privacy": [(one.claim, one.reason) for one in privacy_answer.statements(result)],
         "scale": epsilon_scale.DESCRIPTION,

@@ -162,7 +162,8 @@ function drawOutcomes() {
   const item = ([name, count]) =>
     make("li", { class: name }, `${whole(count)} ${name.replaceAll("_", " ")}`);
   const parts = [make("ul", { "aria-label": "Outcomes" }, ...outcomes.map(item))];
-  if (reasons.length) {
+  const resultHasReasons = cells.get("result")?.network.length;
+  if (reasons.length && !resultHasReasons) {
     parts.push(make("h3", {}, "Why not reported"), make("ul", { "aria-label": "Reasons" }, ...reasons.map(item)));
   }
   place.replaceChildren(...parts);
@@ -185,6 +186,7 @@ function drawResources() {
   }
   rows.push([learner ? "Requests of the learner" : "Requests", whole(traffic.requests)],
     ["Bytes of their bodies", bytes(traffic.bytes)], ["Messages refused", whole(traffic.refused)]);
+  if (traffic.unanswered) rows.push(["Requests without a reply", whole(traffic.unanswered)]);
   if (over) rows.push(["Signed messages in all", whole(traffic.messages)]);
   byId("resources").replaceChildren(...rows.flatMap(([name, value]) => [make("dt", {}, name), make("dd", {}, value)]));
 }
@@ -193,6 +195,7 @@ function drawResult() {
   const result = cells.get("result");
   byId("result").hidden = !result;
   if (!result) return;
+  byId("network").replaceChildren(...result.network.map((text) => make("p", {}, text)));
   byId("privacy").replaceChildren(...result.privacy.map(([claim, reason]) =>
     make("p", {}, make("strong", {}, `${claim}:`), ` ${reason}.`)));
   say("scale", result.scale);

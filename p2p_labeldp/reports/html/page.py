@@ -7,7 +7,7 @@ took place. Its first lines are in ``templates/first_lines.html``.
 from collections.abc import Sequence
 
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.reports import privacy_answer, result_warnings, summary
+from p2p_labeldp.reports import losses, privacy_answer, result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup, sections
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results.result import Accuracy
@@ -49,7 +49,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         ("Mechanism", *(run.mechanism.replace("_", " ") for run in runs)),
         ("Trusted with true labels", *(TRUSTED.get(run.mechanism, "not known") for run in runs)),
         ("Participants", *(f"{run.result.peers:,}" for run in runs)),
-        ("Reported", *(f"{run.result.outcomes.get('reported', 0):,}" for run in runs)),
+        ("Reported", *(f"{losses.outcomes(run.result).get('reported', 0):,}" for run in runs)),
         ("Clusters", *(f"{len(of):,}" for of in sizes)),
         ("Smallest cluster", *(f"{min(of):,}" if of else "-" for of in sizes)),
         ("Label changed", *(sections.flips(run.result.clusters).split(",")[0] for run in runs)),

@@ -35,7 +35,16 @@ def render(result: Result, *, title: str) -> RenderableType:
     model = [*accuracy_lines(result), *summary.training(result)]
     sizes = [*_clusters(result.clusters), *_round(result, title)]
     blocks = (summary.shares(result), risks, model, _guarantees(result), sizes)
-    return Group(*_verdict(result), *(Text("\n".join(["", *lines])) for lines in blocks if lines))
+    details = [Text("\n".join(["", *lines])) for lines in blocks if lines]
+    return Group(*_bad_network(result), *_verdict(result), *details)
+
+
+def _bad_network(result: Result) -> list[Text]:
+    """Returns what a simulated bad network did. It comes first, because that is what such a run is made for."""
+    lines = losses.of_bad_network(result)
+    if not lines:
+        return []
+    return [Text(lines[0], style="bold"), *map(Text, lines[1:]), Text()]
 
 
 def _verdict(result: Result) -> list[Text]:
@@ -114,7 +123,7 @@ def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
 
 
 def _round(result: Result, title: str) -> list[str]:
-    outcomes = ", ".join(f"{count:,} {name}" for name, count in (result.turnout or result).outcomes.items())
+    outcomes = ", ".join(f"{count:,} {name}" for name, count in losses.outcomes(result).items())
     peers = result.peers + count_stranded(result.turnout)
     parts = [f"{title}: {peers:,} peers" + (f", {outcomes}" if outcomes else "")]
     if result.messages is not None:
@@ -127,4 +136,4 @@ def _round(result: Result, title: str) -> list[str]:
         groups = counted(len(result.groups), "group")
         clusters = counted(len(result.sums), "cluster")
         lines.append(f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked")
-    return [*lines, *summary.gossip(result), *losses.lines(result)]
+    return [*lines, *summary.gossip(result), *losses.of_real_round(result)]

@@ -49,6 +49,11 @@ _READ_BYTES = 1 << 16
 _log = logging.getLogger("p2p_labeldp.engines.processes.local_round_clock")  # the name that programs have configured
 
 
+def step_seconds(period: float) -> float:
+    """Returns the step of the simulated clock, for a protocol whose shortest period or phase is so many seconds."""
+    return min(period / _STEPS_A_PERIOD, _MAX_STEP_SECONDS)
+
+
 class Signals:
     """Wakes and kills the processes of a table. SIGURG wakes them, because any other process would ignore it."""
 
@@ -91,7 +96,7 @@ class Timekeeper:
         self.hung: set[int] = set()  # rows of the processes that were killed
         self._table = table
         self._rows = np.asarray(table.body).reshape(-1, COLUMNS)
-        self._step = min(period / _STEPS_A_PERIOD, _MAX_STEP_SECONDS)
+        self._step = step_seconds(period)
         self._timers: list[shared_clock.Timer] = []
 
         self._awake_seconds = 0.0  # real seconds in which the launcher ran

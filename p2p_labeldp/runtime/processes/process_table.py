@@ -1,8 +1,8 @@
 """Table in shared memory with one row for each process of a local run: its id, how it ended, and its part of the clock.
 
 The table reaches a process only as an inherited descriptor, whose number is the last argument: ``--table=FD``. In the
-file, the table is followed by room for the traceback of each process. A forked round starts before the table is
-written: its processes wait for a lock on the file.
+file, the table is followed by room for the traceback of each process, and by the ``BadNetwork`` if the run has one. A
+forked round starts before the table is written: its processes wait for a lock on the file.
 """
 
 from __future__ import annotations
@@ -21,7 +21,10 @@ from contextlib import suppress
 from functools import cache, partial
 from ipaddress import IPv4Address
 
+import msgspec
+
 from p2p_labeldp.runtime.processes import loopback_addresses, orders, pipes
+from p2p_labeldp.runtime.processes.bad_network import BadNetwork
 from p2p_labeldp.runtime.sockets.shared_clock import BUSY, DUE, EPOCH, PEERS, Numbers, SharedClock
 
 COLUMNS = 8  # of 8 bytes, so that each row has its own cache line
@@ -69,13 +72,24 @@ class ProcessTable:
         memory = memoryview(mmap.mmap(fd, 0))
         rows_end = _ROW_BYTES * (1 + self._rows)
         numbers = memory[:rows_end].cast("d")
-        self._tracebacks = memory[rows_end:]
+        tracebacks_end = rows_end + _TRACEBACK_BYTES * self._rows
+        self._tracebacks = memory[rows_end:tracebacks_end]
+        self._network = memory[tracebacks_end:]
         self.head = numbers[:COLUMNS]
         self.body = numbers[COLUMNS:]
         self.simulated = bool(self.head[_SIMULATED])
 
     @classmethod
-    def create(cls, fd: int, *, peers: int, packed: int, simulated: bool, learner: tuple[str, int]) -> ProcessTable:
+    def create(
+        cls,
+        fd: int,
+        *,
+        peers: int,
+        packed: int,
+        simulated: bool,
+        learner: tuple[str, int],
+        network: BadNetwork | None = None,
+    ) -> ProcessTable:
         """Writes the table of a round to the ``unwritten`` file ``fd``. All its processes are busy."""
         rows = FIRST_PEER + math.ceil(peers / packed)
         numbers = memoryview(bytearray(_ROW_BYTES * (1 + rows))).cast("d")
@@ -91,6 +105,9 @@ class ProcessTable:
         with open(fd, "wb", closefd=False) as file:
             file.write(numbers)
             file.truncate(numbers.nbytes + _TRACEBACK_BYTES * rows)
+            if network is not None:
+                file.seek(0, os.SEEK_END)
+                file.write(msgspec.msgpack.encode(network))
             file.seek(0)  # the lock begins here
         if sys.platform != "win32":
             os.lockf(fd, os.F_ULOCK, 0)
@@ -101,6 +118,11 @@ class ProcessTable:
         """Host and port of the learner."""
         host, port = divmod(int(self.head[_LEARNER_PLACE]), 1 << 16)
         return str(IPv4Address(host)), port
+
+    @property
+    def network(self) -> BadNetwork | None:
+        """What goes wrong between the processes; None if nothing does."""
+        return msgspec.msgpack.decode(self._network, type=BadNetwork) if self._network else None
 
     def row(self, number: int) -> Numbers:
         """Returns the shared numbers of one process."""
@@ -138,6 +160,12 @@ def inherited() -> ProcessTable | None:
     if not os.fstat(fd).st_size:  # the launcher was killed
         sys.exit(1)
     return ProcessTable(fd)
+
+
+def inherited_network() -> BadNetwork | None:
+    """Returns the bad network that the launcher of this process simulates, if there is one."""
+    table = inherited()
+    return None if table is None else table.network
 
 
 def inherited_gateways() -> dict[tuple[str, int], tuple[str, int]]:

@@ -21,6 +21,8 @@ from p2p_labeldp.errors import TransportError
 from p2p_labeldp.events import Ended, Event, Outcome, Reason, Traffic
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.processes import loopback_addresses, spawns
+from p2p_labeldp.runtime.processes.bad_network import BadNetwork
+from p2p_labeldp.runtime.processes.local_round_clock import step_seconds
 from p2p_labeldp.runtime.processes.pipes import PIPE_BYTES as PIPE_BYTES  # programs import it from here
 from p2p_labeldp.runtime.processes.process_table import ProcessTable
 from p2p_labeldp.runtime.processes.round_processes import Processes
@@ -62,6 +64,7 @@ def conduct(
     on_fact: OnFact,
     prepare: Callable[[], msgspec.Struct | None] = lambda: None,
     simulated_period: float | None = None,
+    network: BadNetwork | None = None,
 ) -> ProcessOutput:
     """Starts the modules ``learner`` and ``zygote``, sends them their data, and collects events until all have ended.
 
@@ -74,10 +77,13 @@ def conduct(
         on_fact: Called with each event as it arrives.
         prepare: Called while the processes start. Its result goes to all processes with peers, before their own data.
         simulated_period: For the simulated clock, the protocol's shortest period in seconds. Default: the real clock.
+        network: What goes wrong between the processes. Default: nothing.
 
     Raises:
         TransportError: The learner or the zygote did not start, or crashed.
     """
+    if network is not None and simulated_period is not None:
+        network = msgspec.structs.replace(network, clock_step=step_seconds(simulated_period))
     with ExitStack() as stack:
         stack.callback(block.claim.close)
         learner_place = block.address(0)
@@ -87,7 +93,7 @@ def conduct(
         processes.leave_cores(0)  # before the table is written: only then do they start threads or fork
         simulated = simulated_period is not None
         table = ProcessTable.create(
-            processes.table_fd, peers=peers, packed=packed, simulated=simulated, learner=learner_place
+            processes.table_fd, peers=peers, packed=packed, simulated=simulated, learner=learner_place, network=network
         )
         opening = processes.begin(table, period=simulated_period or math.inf, peers=peers, order=order)
         processes.feed(prepare, specs, packed)

@@ -35,7 +35,8 @@ from p2p_labeldp.runtime.sockets.computer_sleep import SleepCounter
 from p2p_labeldp.runtime.sockets.http import HttpClient, HttpServer, Rate
 from p2p_labeldp.runtime.sockets.http.client import TrafficCount, fault_in, reports_transit
 from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
-from p2p_labeldp.runtime.sockets.http.server import SENDER_RATE, TOTAL_RATE, Reply, Uncounted
+from p2p_labeldp.runtime.sockets.http.server import SENDER_RATE, TOTAL_RATE, Reply, Uncounted, refuse_as_gone
+from p2p_labeldp.runtime.sockets.lossy_sender import LossySender
 from p2p_labeldp.runtime.sockets.shared_clock import NEVER_SECONDS, SharedClock
 from p2p_labeldp.runtime.sockets.tls import Tls
 
@@ -52,6 +53,13 @@ class Sender(Protocol):
     traffic: TrafficCount
 
     async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes: ...
+
+
+class SimulatedCrash(OSError):
+    """Raised by the sink of a host to stop its party at once, while the other parties of the process go on.
+
+    As after an error of the disk, no further effect is carried out, and ``Host.finished`` raises it.
+    """
 
 
 class Host:
@@ -73,7 +81,7 @@ class Host:
         last_failure: The latest error, other than a timeout, of a request that may be logged. Any reply empties it.
 
     Raises:
-        ConfigurationError: A party with a store was given the simulated clock.
+        ConfigurationError: A party with a store was given the simulated clock or a simulated network.
     """
 
     def __init__(
@@ -94,6 +102,8 @@ class Host:
 
             codec = CODEC
         self._codec = codec
+        if store is not None and isinstance(client, LossySender):
+            raise ConfigurationError("a party with a state file cannot use a simulated network", field="conditions")
         if clock is None:
             self.server = HttpServer(
                 key, self.handle, max_connections=max_connections, sender_rate=sender_rate, total_rate=total_rate
@@ -126,6 +136,7 @@ class Host:
         self._clock = clock
         self._key = key
         self._client = client
+        self._real_client = client.client if isinstance(client, LossySender) else client
         self._sink = sink
         self._store = store
 
@@ -258,6 +269,12 @@ class Host:
 
     def handle(self, sender: bytes, body: bytes) -> bytes:
         """Returns the reply to a message whose sender is verified."""
+        if not isinstance(self._broken, SimulatedCrash):
+            with suppress(SimulatedCrash):
+                return self._reply_to(sender, body)
+        return refuse_as_gone(sender, body)
+
+    def _reply_to(self, sender: bytes, body: bytes) -> bytes:
         if sender == self.awaited:
             self.reached.set()
         message = self._codec.decode(body)
@@ -292,7 +309,7 @@ class Host:
         if send.message._padding:
             self._client.traffic.bytes_sent += send.message._padding
         post = self._client.post
-        if not send.counted and isinstance(self._client, HttpClient):
+        if not send.counted and isinstance(self._client, HttpClient | LossySender):
             post = partial(self._client.post, counted=False)
         if send.queued:
             on_move = partial(self._report_move, machine, send.send_id)
@@ -318,8 +335,8 @@ class Host:
 
     def _tell_queue_share(self, machine: StateMachine) -> None:
         """Applies backpressure (``runtime.outgoing``). The simulated clock needs none, as it waits for all requests."""
-        if self._clock is None and reports_transit(self._client) and isinstance(machine, StateMachine):
-            machine.queue_share = self._client.queue_share
+        if self._clock is None and reports_transit(self._real_client) and isinstance(machine, StateMachine):
+            machine.queue_share = self._real_client.queue_share
 
     def _report_move(self, machine: StateMachine, send_id: int, transit: Transit) -> None:
         if self._broken is None:
@@ -386,5 +403,4 @@ class Host:
                     self._tasks.add(task)
                     task.add_done_callback(self._tasks.discard)
                     if self._clock is not None:
-                        self._clock.hold()
-                        task.add_done_callback(self._clock.release)
+                        self._clock.hold_during(task)

@@ -2,7 +2,8 @@
 
 The time is in shared memory, where each process also has a row. The row says ``BUSY`` while the process runs a timer or
 waits for a reply. Otherwise it has the time of the next timer. A receiver updates its row before it replies, and the
-sender is busy until the reply has arrived. So no message is on its way when no row is busy.
+sender is busy until the reply has arrived. So no message is on its way when no row is busy. A simulated delay is a
+timer like any other (``lossy_sender``).
 
 Deployed parties never take this clock. The rows show who is active when, and a phase ends as soon as all have their
 answers. That is acceptable only because the launcher of a local run has every label anyway.
@@ -17,6 +18,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
 if TYPE_CHECKING:
+    import asyncio
+
     Numbers: TypeAlias = memoryview[float]
 else:
     Numbers = memoryview  # it takes a subscript only from Python 3.14 on
@@ -77,6 +80,11 @@ class SharedClock:
         """Stops the clock until ``release``."""
         self._holds += 1
         self._publish_due_time()
+
+    def hold_during(self, task: asyncio.Task[None]) -> None:
+        """Stops the clock until a task is done."""
+        self.hold()
+        task.add_done_callback(self.release)
 
     def release(self, _task: object = None) -> None:
         """Ends one ``hold``."""

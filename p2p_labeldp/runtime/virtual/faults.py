@@ -4,11 +4,13 @@ A party is the index of a peer or site, ``LEARNER``, ``STRANGER`` or ``RELAY``. 
 from the opening of the round.
 """
 
-import math
 import random
+from collections.abc import Sequence
 from typing import TypeAlias
 
 import msgspec
+
+from p2p_labeldp.runtime.virtual.outages import DrawnOutages, ScheduledOutages
 
 LEARNER = -1
 STRANGER = -2  # a malicious peer that is not part of the round
@@ -220,15 +222,26 @@ AnyFault: TypeAlias = (
 )
 LinkFault: TypeAlias = AnyFault | Outages | Regions
 """What a network takes: the faults of scenarios, and two that only ``[conditions]`` has."""
+ConditionFault: TypeAlias = Loss | Latency | Outages | Regions
+"""What ``[conditions]`` can ask for."""
 NodeFault: TypeAlias = Latency | Loss | Duplication | Reordering | Partition | Down | Stop
 """What ``run_nodes`` takes."""
 
 
 class Links:
-    """Delays, repeats and loses messages. The arguments are those of ``VirtualNetwork``."""
+    """Delays, repeats and loses messages, in memory or between processes.
+
+    ``VirtualNetwork`` explains the arguments. All links with the same ``outage_seed`` agree on when a peer is offline.
+    """
 
     def __init__(
-        self, rng: random.Random, latency: tuple[float, float], faults: list[LinkFault], ids: dict[int, bytes]
+        self,
+        rng: random.Random,
+        latency: tuple[float, float],
+        faults: Sequence[LinkFault],
+        ids: dict[int, bytes],
+        *,
+        outage_seed: int | None = None,
     ) -> None:
         self._rng = rng
         self._min_latency = latency[0]
@@ -244,9 +257,13 @@ class Links:
         ]
 
         peers = [ids[i] for i in sorted(ids) if i >= 0]
-        self._outages = next((fault for fault in faults if isinstance(fault, Outages)), None)
-        # When each peer was last looked at, and whether it was offline then.
-        self._last_seen = dict.fromkeys(peers if self._outages else (), (-math.inf, False))
+        outages = next((fault for fault in faults if isinstance(fault, Outages)), None)
+        self._outages: DrawnOutages | ScheduledOutages | None = None
+        if outages and outage_seed is not None:
+            self._outages = ScheduledOutages(outages.share, outages.seconds, outage_seed)
+        elif outages:
+            self._outages = DrawnOutages(outages.share, outages.seconds, rng)
+        self._index_of = {peer: index for index, peer in enumerate(peers)} if self._outages else {}
         regions = next((fault for fault in faults if isinstance(fault, Regions)), None)
         self._region_delay = regions.seconds if regions else 0.0
         self._region_of = {peer: i * regions.count // len(peers) for i, peer in enumerate(peers)} if regions else {}
@@ -285,24 +302,18 @@ class Links:
         regions = self._region_of
         return self._region_delay if regions and regions.get(sender, 0) != regions.get(to, 0) else 0.0
 
-    def _draw_offline(self, party: bytes, now: float) -> bool:
-        """Draws whether a party is in an outage. The times of successive calls must not decrease.
+    def delay(self, sender: bytes, to: bytes) -> float:
+        """Draws the seconds that a message takes between these two parties."""
+        return self.latency() + self.distance(sender, to)
 
-        With exponential lengths, a peer is a Markov chain with two states. Its state now depends only on the state at
-        the last call, so the outages in between need not be drawn, however short they are.
-        """
-        if self._outages is None or party not in self._last_seen:
+    def _is_offline(self, party: bytes, now: float) -> bool:
+        if self._outages is None or party not in self._index_of:
             return False
-        share = self._outages.share
-        last_seen_at, was_offline = self._last_seen[party]
-        memory = math.exp((last_seen_at - now) / (self._outages.seconds * (1 - share)))
-        offline = self._rng.random() < share + (was_offline - share) * memory
-        self._last_seen[party] = now, offline
-        return offline
+        return self._outages.is_offline(self._index_of[party], now)
 
     def partitioned(self, sender: bytes, to: bytes, now: float) -> bool:
         """Whether a partition or an outage keeps the messages of ``sender`` from ``to``."""
-        if self._outages and (self._draw_offline(sender, now) or self._draw_offline(to, now)):
+        if self._outages and (self._is_offline(sender, now) or self._is_offline(to, now)):
             return True
         for cut, sources, targets in self._partitions:
             if cut.start <= now < cut.start + cut.seconds and (

@@ -49,13 +49,10 @@ def test_engine_that_ends_at_once_is_refused(capsys, engine):
     )
 
 
-@pytest.mark.parametrize("engine", ["processes", "virtual", "population"])
-@pytest.mark.parametrize("condition", ["message_loss=0.2", "leaving=0.1", "regions=2"])
-def test_a_bad_network_gets_one_remedy_on_every_engine(capsys, engine, condition):
-    assert main(["run", "--dashboard", "--engine", engine, "--set", f"conditions.{condition}"]) == 2
-    error = capsys.readouterr().err
-    assert error.startswith("p2p-labeldp: --dashboard: given, but a bad network cannot be watched")
-    assert "leave this option out, run with --engine virtual --out DIR" in error
+@pytest.mark.parametrize("engine", ["virtual", "population"])
+def test_a_bad_network_is_sent_to_the_one_engine_that_can_be_watched(capsys, engine):
+    assert main(["run", "--dashboard", "--engine", engine, "--set", "conditions.message_loss=0.2"]) == 2
+    assert capsys.readouterr().err.endswith("ends at once; use --engine processes\n")
 
 
 @pytest.mark.parametrize("command", ["run", "learner"])

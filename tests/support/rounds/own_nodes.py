@@ -33,6 +33,23 @@ class Asking(Node):
         self.result[other] = reply and reply.numbers, reason
 
 
+class Timing(Node):
+    """Sends node 0 as many requests as its value says, and notes when each has ended."""
+
+    messages = Note
+
+    def on_start(self, now):
+        self.result = []
+        for _ in range(self.value):
+            self.request(0, Note([]), now, self.note_time)
+
+    def on_message(self, message, sender, now):
+        return message
+
+    def note_time(self, reply, reason, now):
+        self.result.append(now)
+
+
 class Insisting(Node):
     """Node 0 counts how often it asks node 1, which has ended."""
 

@@ -30,8 +30,7 @@ import logging
 import math
 import time
 from collections.abc import Awaitable, Callable
-from functools import partial
-from typing import cast
+from typing import NoReturn, cast
 
 import aiohttp
 from aiohttp import web
@@ -97,6 +96,11 @@ class Uncounted(Reply):
     """A reply that must not appear in the traffic that its server has sent."""
 
 
+def refuse_as_gone(_sender: bytes, _body: bytes) -> NoReturn:
+    """Handles a request to a party of a local run that has ended. To the sender, this is the same as a closed port."""
+    raise Unfit(503, "busy")
+
+
 class HttpServer(Listener):
     """Server of one peer or learner. One process can have thousands.
 
@@ -155,16 +159,17 @@ class HttpServer(Listener):
 
         self._buffered = 0
         self._guests: dict[str, HttpServer] = {}  # servers that share this listener, by their field Host
-        self._leave: Callable[[], object] = lambda: None
+        self._is_guest = False
 
     def start_behind(self, gateway: HttpServer, host: str, port: int) -> None:
         """Instead of listening, takes the requests for ``host`` and ``port`` that arrive at ``gateway``."""
         gateway._guests[authority(host, port)] = self
-        self._leave = partial(gateway._guests.pop, authority(host, port), None)
+        self._is_guest = True
 
     async def close(self) -> None:
-        """Stops listening, or leaves the gateway."""
-        self._leave()
+        """Stops listening. Behind a gateway, which goes on listening for others, it refuses all further requests."""
+        if self._is_guest:
+            self._handler = refuse_as_gone
         await super().close()
 
     def refuse_invalid(self) -> web.Response:
