@@ -16,7 +16,7 @@ from typing import IO, TYPE_CHECKING
 
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.phase_lengths import Pace
-from p2p_labeldp.events import Committed, Event, Listening, Ready, Reported, Took
+from p2p_labeldp.events import Committed, Event, Listening, Name, Ready, Reported, Took
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
@@ -59,6 +59,7 @@ class ProgressLine:
     def __post_init__(self) -> None:
         self._peers = 0
         self._counts = dict.fromkeys(COUNTED.values(), 0)
+        self._counted: set[tuple[str, Name]] = set()
         self._waiting: dict[str, float] = {}  # time of the last event of each phase that has no line yet
         self._updated = self.clock()
 
@@ -76,8 +77,9 @@ class ProgressLine:
     def happened(self, fact: Event) -> None:
         """Counts an event, and prints the phases that are over."""
         name = COUNTED.get(type(fact))
-        if name is None:
+        if name is None or (name, fact.peer) in self._counted:  # a peer of a seeded run has both Took and Ready
             return
+        self._counted.add((name, fact.peer))
         now = self.clock()
         self._counts[name] += 1
         if self._counts[name] == 1 or name in self._waiting:

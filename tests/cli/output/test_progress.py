@@ -1,12 +1,15 @@
 """Progress counts events and prints one line for each phase."""
 
 import io
+import itertools
 import re
 
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.cli.output.progress import ProgressLine, watching
 from p2p_labeldp.engines.phase_lengths import phases
-from p2p_labeldp.events import Committed, Joined, Listening, Ready, Reported
+from p2p_labeldp.events import Committed, Joined, Listening, Ready, Reported, Took
+
+NEW_PEERS = itertools.count()
 
 
 class Clock:
@@ -30,9 +33,17 @@ def test_start_of_a_round_names_the_clock_of_processes():
 
 
 def complete(watcher, phase, peers):
-    """Passes on the event with which each of so many peers completes a phase. Only its type is read."""
+    """Passes on the event with which each of so many peers completes a phase."""
     for _ in range(peers):
-        watcher.happened(phase(**dict.fromkeys(phase.__struct_fields__, 0)))
+        fields = dict.fromkeys(phase.__struct_fields__, 0) | {"peer": next(NEW_PEERS)}
+        watcher.happened(phase(**fields))
+
+
+def test_a_peer_with_two_events_for_the_exchange_counts_once():
+    watcher, *_ = begin()
+    watcher.happened(Took(peer=0, pool=b""))
+    watcher.happened(Ready(peer=0, holding=True))
+    assert watcher.line() == "1 of 3 done with the exchange"
 
 
 def test_each_phase_gets_one_line_when_all_peers_have_completed_it():
