@@ -77,6 +77,17 @@ def test_planning_sizes_together_gives_the_same_plans_as_alone():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("rule", ["curious", "malicious"])
+@pytest.mark.parametrize(("num_classes", "epsilon"), [(3, 0.3), (10, 1.0), (40, 4.0)])
+def test_a_plan_for_many_classes_does_not_depend_on_the_guess_from_smaller_sizes(rule, num_classes, epsilon):
+    planning._plans.clear()
+    sizes = [18, 19, 20, 21, 27, 58, 59, 60, 85]  # at 20 and 60, one more member may leave
+    for plan in planning.plan_rosters(sizes, epsilon, 0.05, num_classes=num_classes, rule=rule):
+        planning._plans.clear()
+        assert planning.plan_roster(plan.size, epsilon, 0.05, num_classes=num_classes, rule=rule) == plan
+
+
+@pytest.mark.slow
 def test_plans_of_random_rosters_hold_by_the_exact_accountant_and_are_nearly_the_smallest():
     """Sizes, losses and epsilons from a fixed seed; ``roster_profile`` shares no bound with the planner."""
     rng = random.Random(19)
