@@ -12,5 +12,8 @@ AUDIT_CONFIDENCE = 0.99
 MAX_FAN_OUT = 16
 """Most gossip partners in a period. With this limit, a learner cannot make peers flood each other."""
 
+MAX_LEARNER_CONNECTIONS = 4096
+"""Most connections that a learner accepts. After the join deadline, all peers connect at about the same time."""
+
 MAX_ACCOUNTED_SIZE = 10**7
 """Largest cluster whose epsilon is calculated, in some seconds. So no option or file can cause unlimited work."""

@@ -33,6 +33,9 @@ from types import FrameType
 
 from p2p_labeldp.remedies import worded, wordings_of
 
+TOO_LARGE_FOR_PEERS = "too large for peers"
+"""Code of a ``ConfigurationError`` for a size that the protocol cannot carry, but the population engine can."""
+
 
 class LabelDPError(Exception):
     """Base class of all exceptions that this package raises on purpose.

@@ -67,11 +67,13 @@ def command(
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
     with answers.refusing(**source.options):
         comparing.check(config, seed=source.seed, trials=trials)
-        if source.own:
+        if source.own and source.fixed:
+            table_notes.read_aloud(config, say=not quiet)
+        elif source.own:
             config, suggestion = table_notes.chosen_clusters(
-                config, seed=source.seed, fixed=source.fixed, say=not quiet, engine="population"
+                config, seed=source.seed, fixed=False, say=not quiet, engine="population"
             )
-            if not quiet and not source.fixed:
+            if not quiet:
                 typer.echo(f"note: {table_notes.sentence(suggestion, noise=True)}", err=True)
         else:
             table_notes.warn_of_revealing_columns(config, say=not quiet)

@@ -264,9 +264,11 @@ def _plan(
     else:  # on a random graph, thousands of peers would not find their clusters in time
         chosen = structs.replace(chosen, topology=structs.replace(chosen.topology, kind="seeds"))
     with renaming_field({**source.options, **fields}):
-        if source.own:
+        if source.own and source.fixed:
+            table_notes.read_aloud(chosen, say=True, brief=True)
+        elif source.own:
             chosen, _ = table_notes.chosen_clusters(
-                chosen, seed=None, fixed=source.fixed, say=True, brief=True, file_bytes=file_bytes
+                chosen, seed=None, fixed=False, say=True, brief=True, file_bytes=file_bytes
             )
         else:
             table_notes.warn_of_revealing_columns(chosen)

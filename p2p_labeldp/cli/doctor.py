@@ -17,7 +17,8 @@ if TYPE_CHECKING:
     from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
 HELP = """\
-On Linux each peer counts as one process. On Windows and macOS the peers share a few, as they do in a run.
+On Linux each peer counts as one process, also for --peers. The line `sharing` says how many fit into a few processes,
+which a run uses if memory is short. On Windows and macOS the peers always share a few.
 Memory and processes are those that are free now on this machine, or in the container or control group (version 1 or 2)
 of this process. Cores set no limit: with more peers a round only takes longer.
 The line `deploy` is for containers with many peers each. It does not affect the exit status.
@@ -63,6 +64,8 @@ def command(
         typer.echo("\n".join([*_lines(limits, fits), _deploy_line(limits, peers or _USUAL_PEERS)]))
     if not enough:
         why = f"the limit on {fits.bound_by} allows {fits.peers:,}"
+        if peers is not None and peers <= _if_sharing(limits).peers:
+            why += " with a process each; they fit if they share processes"
         typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {why}", err=True)
     return 0 if enough else NOT_ENOUGH
 
@@ -87,17 +90,27 @@ def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
         line("addresses", limits.addresses, lambda count: f"{count:,} local network addresses"),
         f"clock        {clock}; a peer whose clock is more than {ALLOWED_SKEW_SECONDS:g} s off cannot take part",
         f"cores        {limits.cores:g}",
-        *_sharing_lines(fits.shared_processes),
+        _sharing_line(limits, fits.shared_processes),
         f"largest      {largest}",
     ]
 
 
-def _sharing_lines(processes: int | None) -> list[str]:
+def _if_sharing(limits: MachineLimits) -> Capacity:
+    from p2p_labeldp.engines.processes import capacity, sharing
+
+    return capacity.of(limits, shared=sharing.default_processes())
+
+
+def _sharing_line(limits: MachineLimits, processes: int | None) -> str:
     from p2p_labeldp.engines.processes.capacity import SHARING_PEER_BYTES
     from p2p_labeldp.runtime.processes import SPAWNED_BYTES
 
+    if processes is None:
+        shared = _if_sharing(limits)
+        fit = f"{shared.peers:,} peers fit if they share {shared.shared_processes} processes"
+        return f"sharing      {fit}; the other lines count a process for each peer"
     costs = f"a process needs {SPAWNED_BYTES / 1e6:.0f} MB here, and each of its peers {SHARING_PEER_BYTES / 1e6:g} MB"
-    return [] if processes is None else [f"sharing      the peers share {processes} processes; {costs}"]
+    return f"sharing      the peers share {processes} processes; {costs}"
 
 
 def _deploy_line(limits: MachineLimits, peers: int) -> str:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import IO, TYPE_CHECKING, Annotated
 
 import typer
@@ -40,7 +41,7 @@ the rows is held out and not protected: classes, categories, scales and the verd
 `predict`, `verify` and `report`.
 
 By default each peer is a process. The other engines run the same rounds in memory or as arrays; the same seed gives the
-same model.
+same model. Without --engine, a table with too many rows for processes runs on another engine, and a note says so.
 
 The output has the model's accuracy and two guarantees: `central` holds against an adversary that sees the models, and
 `local` against the learner, which sees the updates. The value `reconstruction` of --json is no guarantee of the run: it
@@ -96,12 +97,13 @@ def command(
         ),
     ] = None,
     engine: Annotated[
-        str,
+        str | None,
         typer.Option(
             metavar="processes|virtual|population",
-            help="How to run the rounds: in real processes, in memory, or as arrays.",
+            help="How to run the rounds: in real processes, in memory, or as arrays. Default: processes, unless there"
+            " are too many peers for them.",
         ),
-    ] = "processes",
+    ] = None,
     seed: Annotated[
         int,
         typer.Option(
@@ -133,10 +135,14 @@ def command(
             "updates.public_table": ("--public-table", public_table),
         },
     )
+    depends_on_size = engine is None and source.config.data.csv is not None
+    engine = engines.DEFAULT if engine is None else engine
     with renaming_field(source.options):
         engines.named(engine)
-    source.check_keys(Use("federate", "updates", engine))
+    use = Use("federate", "updates", engine)
+    source.check_keys(use)
 
+    from p2p_labeldp.cli.options import default_engine
     from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.data.user_tables import UnsettledTable
     from p2p_labeldp.results import run_directory
@@ -148,12 +154,15 @@ def command(
         with renaming_field(source.options):
             if out is not None:
                 experiment.refuse_masks(chosen)
+            prepare = partial(experiment.prepare, seed=source.seed, data_directory=data_dir, given=given)
             try:
-                prepared = experiment.prepare(
-                    chosen, engine=engine, seed=source.seed, data_directory=data_dir, given=given
-                )
+                prepared = prepare(chosen, engine=engine)
             except UnsettledTable as exc:
                 raise table_notes.unsettled(exc) from exc
+            if depends_on_size:  # only preparing tells how many rows are peers
+                engine, chosen = default_engine.announced(source, use, peers=len(prepared.study))
+                if (engine, chosen) != (prepared.engine, source.config):
+                    prepared = prepare(chosen, engine=engine)
             prepared.check_processes()
         trained = _run_rounds(prepared, quiet=quiet)
         done = None

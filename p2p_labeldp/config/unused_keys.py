@@ -5,6 +5,7 @@ warnings in its own way. Code that only gets a finished ``Config`` calls ``refus
 """
 
 import reprlib
+from dataclasses import replace
 
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.given import KEYS, Given, changed, value_of
@@ -50,6 +51,19 @@ def refuse(config: Config, use: Use) -> None:
     for key in changed(config):
         if use in SCOPES[key].refused and not SCOPES[key].includes(config, use):
             raise _error(key, config, use)
+
+
+def lost_on(engine: str, config: Config, use: Use, given: Given | None = None) -> list[str]:
+    """Returns the given keys that have an effect in this use, but would have none on another ``engine``."""
+    given = Given.guessed(config) if given is None else given
+    other = replace(use, engine=engine)
+    effective = [key for key in KEYS if key in given and SCOPES[key].includes(config, use)]
+    return [key for key in effective if not SCOPES[key].includes(config, other)]
+
+
+def needing_peers(config: Config, use: Use, given: Given | None = None) -> list[str]:
+    """Returns the given keys that have an effect on this command only if its peers exchange messages."""
+    return lost_on("population", config, replace(use, engine="virtual"), given)
 
 
 def _must_not_be_typed(key: str, config: Config, use: Use) -> bool:

@@ -26,6 +26,8 @@ _TABLE = {
     "population": EngineKind(has_peers=False, has_processes=False),
 }
 ENGINES = tuple(_TABLE)
+DEFAULT = "processes"
+"""Engine of ``run`` and ``federate``, unless the round is too large for it."""
 MAX_PROCESSES = 1500
 """Largest number of peer processes for a user's table. Their round takes a few minutes on two cores."""
 
@@ -44,17 +46,38 @@ def check_peers(engine: str, peers: int | None) -> None:
         raise ConfigurationError(f"{peers} given; it needs " + engines, field="peers")
 
 
-def check_processes(engine: str, *, peers: int, packed: int, most: int = MAX_PROCESSES) -> None:
-    """Refuses a table whose rows would be more than ``most`` processes, with ``packed`` peers in each."""
+def check_processes(
+    engine: str, *, peers: int, packed: int, most: int = MAX_PROCESSES, needs_peers: bool = False
+) -> None:
+    """Refuses a table whose rows would be more than ``most`` processes, with ``packed`` peers in each.
+
+    ``needs_peers`` says that the population engine is no remedy, because a setting would have no effect there.
+    """
     processes = -(-peers // packed)
     if named(engine).has_processes and processes > most:
         from p2p_labeldp.engines.processes import sharing
 
-        pack_more = f"network.peers_per_process={-(-peers // most)}"
-        use_fewer_peers = f"data.peers={most}"
-        settings = Wording(
-            f", or --set {pack_more}, or --set {use_fewer_peers}", python=f", or {pack_more}, or {use_fewer_peers}"
-        )
         unit = "peers on one computer" if sharing.is_automatic(packed) else "processes"
         problem = f"{peers} rows for training would be {processes} {unit}, more than {most}"
-        raise ConfigurationError(problem + with_options("; use {}", "--engine population") + settings, field="engine")
+        remedies = with_options("; use {}", "--engine virtual" if needs_peers else "--engine population")
+        for setting in settings_that_fit(peers=peers, packed=packed, most=most):
+            remedies += Wording(f", or --set {setting}", python=f", or {setting}")
+        raise ConfigurationError(problem + remedies, field="engine")
+
+
+def settings_that_fit(*, peers: int, packed: int, most: int = MAX_PROCESSES) -> list[str]:
+    """Returns settings, each of which makes a round of too many processes small enough for this computer."""
+    from p2p_labeldp.engines.processes import capacity, fitting, sharing
+    from p2p_labeldp.runtime.processes import machine_limits
+
+    limits = machine_limits.read()
+    settings = []
+    shared = sharing.in_few_processes(peers)
+    if fitting.shortage(limits, peers, shared) is None:
+        settings.append(f"network.peers_per_process={shared}")
+    fewer = fitting.most_peers(limits, packed, at_most=most)
+    if fewer < most:
+        fewer = fewer * 9 // 10  # so that they still fit if the free memory changes a little
+    if fewer >= capacity.LEAST_PEERS:
+        settings.append(f"data.peers={fewer}")
+    return settings

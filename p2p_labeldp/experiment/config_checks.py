@@ -193,4 +193,6 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
             " use fewer clusters" + _OR_SMALLER,
             field="clusters.count",
         )
-    table.check_processes(engine, peers=peers, packed=config.network.peers_per_process, most=MAX_PROCESSES)
+    packed = config.network.peers_per_process
+    needs_peers = bool(unused_keys.needing_peers(config, Use("run")))
+    table.check_processes(engine, peers=peers, packed=packed, most=MAX_PROCESSES, needs_peers=needs_peers)

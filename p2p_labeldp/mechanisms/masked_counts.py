@@ -28,7 +28,7 @@ from typing import Any, ClassVar
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
+from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError, check_integer, check_number
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of, summary_of
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -105,6 +105,7 @@ class Group:
                 f"a group has {self.size} members, but a masked sum allows at most {MAX_GROUP} peers; use smaller "
                 "clusters with one group each, or the population engine",
                 field="one_group",
+                code=TOO_LARGE_FOR_PEERS,
             )
         # Members send their vectors before they compare any list, so the learner can give one member a list of dealers
         # of its own. If that list could avoid all members of a quorum, the quorum would reveal the mask keys of all the

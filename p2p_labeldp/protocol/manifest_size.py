@@ -10,7 +10,7 @@ from collections.abc import Sequence
 import msgspec
 
 from p2p_labeldp.crypto.envelope import OVERHEAD_BYTES
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
 from p2p_labeldp.protocol.manifest import Manifest, encoded
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 
@@ -49,4 +49,5 @@ def _too_many(count: int, features: int, classes: Sequence[str]) -> Configuratio
         f"{count} given, but the centres of so many clusters with {features} features do not fit into the manifest"
         f" that peers receive; {advice}",
         field="clusters.count",
+        code=TOO_LARGE_FOR_PEERS,
     )

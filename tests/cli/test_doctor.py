@@ -7,7 +7,7 @@ import pytest
 from p2p_labeldp.cli import main
 from p2p_labeldp.engines.processes import capacity, sharing
 from p2p_labeldp.engines.processes.capacity import PEER_BYTES, SHARED_BYTES, SHARING_PEER_BYTES
-from p2p_labeldp.runtime.processes import SPAWNED_BYTES, machine_limits, spawns
+from p2p_labeldp.runtime.processes import SPAWNED_BYTES, machine_limits
 
 
 @pytest.fixture(params=["forked", "spawned"])
@@ -35,14 +35,24 @@ def test_exit_status_says_whether_so_many_peers_can_run(room_for_fifty, capsys, 
     assert main(["doctor", "--peers", str(peers)]) == status
     out, err = capsys.readouterr()
     assert "largest      50 peers, limited by memory" in out
-    assert err == ("p2p-labeldp: 51 peers can't run here: the limit on memory allows 50\n" if status else "")
+    remedy = "" if capacity.spawns() else " with a process each; they fit if they share processes"
+    assert err == (f"p2p-labeldp: 51 peers can't run here: the limit on memory allows 50{remedy}\n" if status else "")
 
 
 def test_every_resource_has_a_line(capsys):
     assert main(["doctor"]) == 0
     words = [line.split()[0] for line in capsys.readouterr().out.splitlines()]
-    shared = ["sharing"] * spawns()
-    assert words == ["memory", "processes", "descriptors", "addresses", "clock", "cores", *shared, "largest", "deploy"]
+    assert words == [
+        "memory",
+        "processes",
+        "descriptors",
+        "addresses",
+        "clock",
+        "cores",
+        "sharing",
+        "largest",
+        "deploy",
+    ]
 
 
 def test_zero_peers_are_refused(capsys):

@@ -166,9 +166,15 @@ def test_a_good_auc_on_few_rows_says_how_many_would_confirm_it(capsys):
 def test_a_large_table_is_not_started_as_processes(capsys, monkeypatch):
     monkeypatch.setattr(experiment, "play", lambda *_, **__: pytest.fail("the rounds began"))
     Path("t.csv").write_text(patient_table.text(patient_table.rows(2000)), encoding="utf-8")
-    assert main(["federate", "t.csv", "--label=outcome", *patient_table.QUICK]) == 2
+    assert main(["federate", "t.csv", "--label=outcome", "--engine=processes", *patient_table.QUICK]) == 2
     too_many = "1600 processes" if FORKS else "1600 peers"
     assert capsys.readouterr().err.startswith(f"p2p-labeldp: --engine: 1600 rows for training would be {too_many}")
+
+
+def test_without_an_engine_a_large_table_is_computed_with_arrays(capsys):
+    Path("t.csv").write_text(patient_table.text(patient_table.rows(2000)), encoding="utf-8")
+    assert main(["federate", "t.csv", "--label=outcome", *patient_table.QUICK]) == 0
+    assert "1,600 peers are too many for a process each, so they run on the population" in capsys.readouterr().err
 
 
 def restate(change, keys=None):

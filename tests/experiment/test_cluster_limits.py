@@ -61,7 +61,7 @@ async def opened(**more):
 
 
 COMMANDS = [
-    ["run", *LABELLED],
+    ["run", *LABELLED, "--engine", "processes"],
     ["run", *LABELLED, "--engine", "virtual"],
     ["learner", *FEATURES],
     ["manifest", "create", *FEATURES, "--key", "k", "--out", "m"],
@@ -76,6 +76,13 @@ def test_a_command_suggests_what_fits_and_refuses_more_before_it_clusters(comman
     assert re.search(f"--clusters: {REFUSAL}", capsys.readouterr().err)
     main(command)
     assert counts == [5]
+
+
+@pytest.mark.usefixtures("_small_manifest")
+def test_without_an_engine_run_takes_more_clusters_to_the_population_engine(counts, capsys):
+    main(["run", *LABELLED, "--clusters", "12"])
+    assert re.search(f"note: the round runs on the population engine.*{REFUSAL}", capsys.readouterr().err)
+    assert counts == [12]
 
 
 @pytest.mark.usefixtures("_small_manifest")

@@ -6,9 +6,9 @@ no limit: with more peers the phases are longer (``phase_lengths``).
 
 from dataclasses import dataclass
 
+from p2p_labeldp.defaults import MAX_LEARNER_CONNECTIONS
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.processes import sharing
-from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.runtime.processes import SPAWNED_BYTES, spawns
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
@@ -22,6 +22,7 @@ PEER_DESCRIPTORS = 32  # open files of a peer process: its listener, event loop,
 SHARED_DESCRIPTORS = 64  # open files of the learner, besides one connection for each peer
 SPAWNED_THREADS = 4  # the main one, and those for orders, CPU time and looking up addresses
 SHARING_PEER_BYTES = 1_000_000  # an estimate for a peer in a process that it shares
+SHARING_PEER_DESCRIPTORS = 2  # its listener, and a connection to it
 LEAST_PEERS = 3
 
 
@@ -44,20 +45,26 @@ class Capacity:
     shared_processes: int | None = None
 
 
-def of(limits: MachineLimits) -> Capacity:
-    """Computes the maximum number of peers within these limits."""
+def of(limits: MachineLimits, *, shared: int | None = None) -> Capacity:
+    """Computes the maximum number of peers within these limits, if they share ``shared`` processes or as by default."""
     by = {"addresses": max(limits.addresses, 0)}
-    shared = sharing.default_processes() if spawns() else None
+    if shared is None and spawns():
+        shared = sharing.default_processes()
+    process_bytes, threads = (SPAWNED_BYTES, SPAWNED_THREADS) if spawns() else (PEER_BYTES, PEER_PROCESSES)
     if limits.memory is not None:
-        left = limits.memory - SHARED_BYTES - (shared or 0) * SPAWNED_BYTES
+        left = limits.memory - SHARED_BYTES - (shared or 0) * process_bytes
         by["memory"] = max(left // (SHARING_PEER_BYTES if shared else PEER_BYTES), 0)
     if limits.processes is not None and shared is None:
         by["processes"] = max((limits.processes - SHARED_PROCESSES) // PEER_PROCESSES, 0)
-    elif limits.processes is not None and limits.processes < SHARED_PROCESSES + (shared or 0) * SPAWNED_THREADS:
+    elif limits.processes is not None and limits.processes < SHARED_PROCESSES + (shared or 0) * threads:
         by["processes"] = 0
     # With more descriptors, the learner's own limit holds.
-    if limits.descriptors is not None and limits.descriptors < MAX_CONNECTIONS + SHARED_DESCRIPTORS:
+    if limits.descriptors is not None and limits.descriptors < MAX_LEARNER_CONNECTIONS + SHARED_DESCRIPTORS:
         by["descriptors"] = max(limits.descriptors - SHARED_DESCRIPTORS, 0)
+    elif limits.descriptors is not None and shared:
+        most = shared * (limits.descriptors - SHARED_DESCRIPTORS) // SHARING_PEER_DESCRIPTORS
+        if most < limits.addresses:
+            by["descriptors"] = most
     bound_by = min(by, key=lambda name: by[name])
     peers = by[bound_by] if by[bound_by] >= LEAST_PEERS else 0
     return Capacity(

@@ -9,7 +9,7 @@ import time
 import msgspec
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.processes import sharing
+from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.runtime.processes import loopback_addresses
 from p2p_labeldp.runtime.processes.supervisor import OnFact, conduct, handed_over
 from p2p_labeldp.updates.engines.interface import Trained, TrainedModel, UpdateStudy, specs_of
@@ -23,6 +23,7 @@ def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Traine
         TransportError: The learner or the zygote did not start, or crashed.
     """
     local = study
+    packed = fitting.peers_per_process(len(local), local.peers_per_process)
     order = msgspec.msgpack.encode(Order(terms=local.terms, seed=local.seed))
     output = conduct(
         learner="updates.engines.learner",
@@ -31,7 +32,7 @@ def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Traine
         peers=len(local),
         order=lambda _waited: (order, None),  # the learner decides how long rounds take
         specs=lambda where: specs_of(local, learner=where),
-        packed=sharing.peers_per_process(len(local), local.peers_per_process),
+        packed=packed,
         on_fact=on_fact,
         simulated_period=min(local.terms.poll_seconds, local.terms.round_seconds) if local.simulated_clock else None,
     )

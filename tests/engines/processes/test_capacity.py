@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 
 import pytest
+from support.computer import PLENTY
 from support.features import needs
 from support.rounds.launched_round import EARLY, SIZES, held_still, processes_of, simulated
 
@@ -12,18 +13,6 @@ from p2p_labeldp.engines.processes import capacity, launcher, sharing
 from p2p_labeldp.events import Held
 from p2p_labeldp.runtime.processes import SPAWNED_BYTES
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
-
-PLENTY = {
-    "memory": 10**12,
-    "memory_of": "machine",
-    "processes": 10**6,
-    "processes_of": "machine",
-    "descriptors": 10**6,
-    "addresses": 10**5,
-    "cores": 2.0,
-    "clock_step_seconds": 1e-9,
-    "clock_error_seconds": None,
-}
 
 
 def fits(**limits):

@@ -1,0 +1,132 @@
+"""Chooses the engine of ``run`` and ``federate`` if ``--engine`` is not given.
+
+A round runs on real processes unless it is too large for them. It then runs on the fastest engine on which all given
+settings keep their effect, and one note says so. An engine that the user has named is never replaced.
+"""
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import NamedTuple, TypeVar
+
+import typer
+from msgspec import structs
+
+from p2p_labeldp.cli.options.data_source import Subject
+from p2p_labeldp.cli.output import progress
+from p2p_labeldp.config import Config, unused_keys
+from p2p_labeldp.config.fields import Default
+from p2p_labeldp.config.uses import Use
+from p2p_labeldp.engines import table
+from p2p_labeldp.engines.processes import fitting, sharing
+from p2p_labeldp.errors import TOO_LARGE_FOR_PEERS, ConfigurationError
+from p2p_labeldp.results.central_mechanisms import RUN_BY_PEERS
+from p2p_labeldp.runtime.processes import machine_limits
+from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
+
+T = TypeVar("T")
+
+# Memory of a peer on the virtual engine, with a reserve. Against a malicious learner it calls its whole cluster.
+_VIRTUAL_PEER_BYTES = 300_000
+_CALLING_PEER_BYTES = 800_000
+
+
+class Choice(NamedTuple):
+    """An engine, the configuration to run on it, and a note for the user if either is not the usual one."""
+
+    engine: str
+    config: Config
+    note: str = ""
+
+
+def announced(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -> tuple[str, Config]:
+    """Returns the engine and the configuration of ``choose``. Prints its note, and warns of keys that it drops."""
+    engine, config, note = choose(source, use, peers=peers, is_watched=is_watched)
+    if note:
+        typer.echo(f"note: {note}", err=True)
+    for key in unused_keys.lost_on(engine, config, replace(use, engine=table.DEFAULT), source.given):
+        typer.echo(f"warning: {key} has no effect on the {engine} engine", err=True)
+    return engine, config
+
+
+def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -> Choice:
+    """Chooses the engine for so many peers. ``use`` names the command, and ``is_watched`` stands for ``--dashboard``.
+
+    Raises:
+        ConfigurationError: The settings need an engine on which the peers do not fit into this computer.
+    """
+    config = source.config
+    setting = config.network.peers_per_process
+    limits = machine_limits.read()
+    exceeds_limit = config.data.csv is not None and peers > table.MAX_PROCESSES * setting
+    if not exceeds_limit and _starts_as_processes(limits, peers, setting):
+        return Choice("processes", config)
+
+    if is_watched or config.network.clock == "real":
+        return _on_shared_processes(config, limits, peers, needed_by="--dashboard" if is_watched else "network.clock")
+
+    engine = "population"
+    note = f"{peers:,} peers are too many for a process each, so they run on the "
+    if keys := unused_keys.needing_peers(config, use, source.given):
+        _check_virtual_memory(config, limits, peers, needed_by=keys[0])
+        engine = "virtual"
+        note += f"virtual engine, which {keys[0]} needs"
+    else:
+        note += "population engine"
+    settings = table.settings_that_fit(peers=peers, packed=setting)
+    if settings and config.mechanism.kind in RUN_BY_PEERS:
+        note += "; for real processes, add " + " or ".join(f"--set {one}" for one in settings)
+    return Choice(engine, config, note)
+
+
+def run_or_fall_back(run: Callable[..., T], engine: str, source: Subject, *, say: bool) -> tuple[T, str]:
+    """Calls ``run`` with the engine, or else with ``population``. Returns its result and the engine that gave it.
+
+    Some limits of real peers, such as the size of a masked sum, show only when the clusters are known. That is still
+    before any label is used.
+    """
+    use = Use("run", engine=engine)
+    try:
+        # The virtual engine shows no progress of its own, and is chosen only for thousands of peers.
+        with progress.long_step("simulating the round", say=say and engine == "virtual"):
+            return run(engine=engine), engine
+    except ConfigurationError as exc:
+        if exc.code != TOO_LARGE_FOR_PEERS or unused_keys.lost_on("population", source.config, use, source.given):
+            raise
+        reason = f"{source.options.get(exc.field or '', exc.field)}: {exc.message}"
+    typer.echo(f"note: the round runs on the population engine, because real peers refuse it ({reason})", err=True)
+    return run(engine="population"), "population"
+
+
+def _starts_as_processes(limits: MachineLimits, peers: int, setting: int) -> bool:
+    """Whether the peers fit, or the user has asked for processes by saying how the peers share them."""
+    return not isinstance(setting, Default) or fitting.shortage(limits, peers, setting) is None
+
+
+def _on_shared_processes(config: Config, limits: MachineLimits, peers: int, *, needed_by: str) -> Choice:
+    setting = config.network.peers_per_process
+    packed = sharing.in_few_processes(peers)
+    if not isinstance(setting, Default) or fitting.shortage(limits, peers, packed):
+        remedies = "".join(f", or --set {one}" for one in table.settings_that_fit(peers=peers, packed=setting))
+        raise ConfigurationError(
+            f"given, which needs real processes, but {peers:,} peers are too many for them; leave it out{remedies}",
+            field=needed_by,
+        )
+    shared = structs.replace(config, network=structs.replace(config.network, peers_per_process=packed))
+    note = (
+        f"{peers:,} peers are too many for a process each, and {needed_by} needs real processes, so they share"
+        f" {sharing.processes(peers, packed)}; the round is much faster without it"
+    )
+    return Choice("processes", shared, note)
+
+
+def _check_virtual_memory(config: Config, limits: MachineLimits, peers: int, *, needed_by: str) -> None:
+    if limits.memory is None:
+        return
+    calls_all = config.exchange.adversary == "malicious" or config.exchange.mail
+    most = limits.memory // (_CALLING_PEER_BYTES if calls_all else _VIRTUAL_PEER_BYTES)
+    if peers > most:
+        raise ConfigurationError(
+            f"given, which needs peers that send messages, but the free memory is enough for only about {most:,} of"
+            f" {peers:,}; leave it out, or choose fewer with --set data.peers=N",
+            field=needed_by,
+        )

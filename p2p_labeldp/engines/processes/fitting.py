@@ -1,0 +1,77 @@
+"""Fits a round of processes into this computer.
+
+A forked peer needs about twelve times the memory of a peer that shares its process. So if a process for each peer would
+not fit, the peers share a few, as they always do where processes are spawned (``sharing``). A number that the user has
+set is never changed. Throughout, ``setting`` is the value of ``network.peers_per_process``.
+"""
+
+import bisect
+import logging
+import math
+
+from p2p_labeldp.config.fields import Default
+from p2p_labeldp.engines.processes import capacity, sharing
+from p2p_labeldp.runtime.processes import machine_limits, spawns
+from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
+
+_RESOURCES = {
+    "memory": "the free memory",
+    "processes": "the limit on processes",
+    "descriptors": "the limit on open files",
+    "addresses": "the number of local addresses",
+}
+
+_log = logging.getLogger(__name__)
+
+
+def peers_per_process(peers: int, setting: int) -> int:
+    """Returns the number of peers in each process of a round that starts now, and logs it if a resource is short.
+
+    Call it once for a round, because the free memory changes. A round that seems too large still starts, since its
+    needs are estimates.
+    """
+    limits = machine_limits.read()
+    wanted = sharing.peers_per_process(peers, setting)
+    packed = _packed(limits, peers, setting)
+    processes = math.ceil(peers / packed)
+    if packed != wanted:
+        _log.warning(
+            "note: the %s peers share %d processes, because %s does not allow one for each; network.peers_per_process"
+            " sets another number",
+            f"{peers:,}",
+            processes,
+            shortage(limits, peers, wanted),
+        )
+    resource = shortage(limits, peers, packed)
+    if resource and not spawns():  # spawned processes have a warning of their own
+        sharing_helps = shortage(limits, peers, Default.ONE) is None
+        remedy = "leave network.peers_per_process out" if sharing_helps else "lower data.peers, or use another engine"
+        _log.warning(
+            "warning: %s may not be enough for %s peers; if the round fails, %s", resource, f"{peers:,}", remedy
+        )
+    return packed
+
+
+def shortage(limits: MachineLimits, peers: int, setting: int) -> str | None:
+    """Names the resource that is too scarce for so many peers, as part of a sentence. None if they fit."""
+    scarce = _scarce(limits, peers, _packed(limits, peers, setting))
+    return _RESOURCES[scarce[0]] if scarce else None
+
+
+def most_peers(limits: MachineLimits, setting: int, *, at_most: int) -> int:
+    """Returns the largest number of peers that fit, up to ``at_most``."""
+    return bisect.bisect(range(1, at_most + 1), False, key=lambda peers: shortage(limits, peers, setting) is not None)
+
+
+def _packed(limits: MachineLimits, peers: int, setting: int) -> int:
+    wanted = sharing.peers_per_process(peers, setting)
+    if isinstance(setting, Default) and {"memory", "processes"} & set(_scarce(limits, peers, wanted)):
+        return sharing.in_few_processes(peers)
+    return wanted
+
+
+def _scarce(limits: MachineLimits, peers: int, packed: int) -> list[str]:
+    """Returns the resources that do not suffice with ``packed`` peers in each process."""
+    has_own_forks = packed == 1 and not spawns()
+    fits = capacity.of(limits, shared=None if has_own_forks else math.ceil(peers / packed))
+    return [resource for resource, most in fits.by.items() if most < peers]
