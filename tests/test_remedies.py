@@ -32,7 +32,7 @@ ONLY_FOR_COMMANDS = (
 """Code that no Python function reaches. ``data/user_tables`` puts its options together, so its notes are tested."""
 UNMARKED = {
     # Advice for the commands `audit` and `deploy`.
-    "config/scopes.py": ["--pool", "--flip", "--shards"],
+    "config/scopes.py": ["--flip", "--shards"],
     # Advice that a result stores as the commands print it.
     "results/verdict.py": ["--mechanism", "--engine"],
     "updates/advice.py": ["--public-table"],

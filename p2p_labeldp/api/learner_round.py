@@ -39,6 +39,7 @@ from p2p_labeldp.network.learner import Farewell, LearnerSetup, begun_envelope, 
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.remedies import for_python
+from p2p_labeldp.reports import early_warnings
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.runtime.address import Address
@@ -138,6 +139,7 @@ async def open_round(
 
     By default anyone can join a round of labels, also members that the learner makes up, so the peers can rely only on
     the local epsilon. The function warns of this, unless ``settings`` has another party's ``policy.enrolment_key``.
+    Before it opens a new round, it also warns if its epsilon or delta will be too large.
 
     If ``settings`` has a key of ``updates``, the learner runs private updates. ``features`` then give the centres and
     scales too, which every peer sees, so they must not be protected rows. ``epsilon`` is then the central epsilon, and
@@ -236,7 +238,8 @@ async def open_round(
             public = await asyncio.to_thread(public_side, table, clusters)
             prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
             keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
-            kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
+            with key_state.without_new_state():
+                kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
             store = None if kept is None else files.enter_context(closing(kept))
             resumed = None if store is None else stored_round(store)
             directory = None if out is None else files.enter_context(run_directory.claimed(out, resumed_round=resumed))
@@ -267,6 +270,9 @@ async def open_round(
                 assert prepared is not None
                 is_given = gives_tolerated_loss(None, overrides_of(settings))
                 prepared = deployed_learner.as_begun(prepared, public, setup, _log.warning, loss_is_given=is_given)
+                if envelope is None:  # the settings of a round that has begun can no longer change
+                    due = await asyncio.to_thread(early_warnings.of_real_round, prepared, has_fixed_count=not suggest)
+                    array_warnings.warn(map(for_python, due), UserWarning)
                 if warning := deployed_learner.open_round_warning(prepared, keys):
                     array_warnings.warn([warning], UserWarning)
                 lead = _lead_labels(

@@ -247,7 +247,19 @@ def _usage(error: Exception) -> str:
     """Returns typer's message and the command that explains the correct usage."""
     context = getattr(error, "ctx", None)
     command = NAME if context is None else context.command_path
-    return f"{_message(error).rstrip('.')}; see {command} --help"
+    message = _misplaced_option(error) or _message(error)
+    return f"{message.rstrip('.')}; see {command} --help"
+
+
+def _misplaced_option(error: Any) -> str | None:
+    """Returns the text for an unknown option that the command has under another name; None for any other error."""
+    if type(error).__name__ != "NoSuchOption" or error.ctx is None or error.ctx.parent is None:
+        return None
+    from p2p_labeldp.cli.options import misplaced
+
+    options = [option for parameter in error.ctx.command.params for option in parameter.opts]
+    meant = misplaced.meant_by(error.option_name, command=error.ctx.command_path.split()[1], options=options)
+    return meant and f"No such option: {error.option_name}; use {meant}"
 
 
 def _message(error: Any) -> str:

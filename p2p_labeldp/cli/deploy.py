@@ -160,6 +160,7 @@ def compose(
     _note(next_commands.for_ending(out, kubernetes=False))
     _note(planned_effort.summary(plan, cores=machine.cores))
     _note_losses(plan, chosen)
+    _warn(*plan.warnings)
     _warn_about_machine(plan, this_one=memory is None)
     if warning := planned_effort.warning_for_compose(plan, cores=machine.cores, memory_mib=memory_mib):
         _warn(warning)
@@ -216,6 +217,7 @@ def k8s(
     _note(next_commands.for_ending(out, kubernetes=True))
     _note(planned_effort.summary(plan, cores=machine_limits.read().cores))
     _note_losses(plan, chosen)
+    _warn(*plan.warnings)
     if warning := planned_effort.warning_for_kubernetes(plan):
         _warn(warning)
     if storage_class is None:
@@ -241,7 +243,7 @@ def _plan(
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.deployment import plan as planning
-    from p2p_labeldp.experiment import public_round
+    from p2p_labeldp.experiment import config_checks, public_round
 
     shortcuts = {"data.peers": ("--peers", peers)}
     fields = {} if peers is None else {"data.peers": "--peers"}
@@ -259,6 +261,7 @@ def _plan(
             )
     source.check_keys(Use("deploy"))
     chosen = source.config
+    config_checks.check_run_by_peers(chosen)  # before a table is read and clustered
     if "topology.kind" in source.given:  # its effect would be easy to miss, because it is only in the secret files
         _note(f"topology.kind {source.config.topology.kind!r} chooses the contacts in the files of the shards")
     else:  # on a random graph, thousands of peers would not find their clusters in time
@@ -287,6 +290,7 @@ def _plan(
             examples=held_examples,
             settings=source.changes,
             cores=cores,
+            has_fixed_count=source.fixed,
         )
     return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
 
@@ -401,9 +405,10 @@ def _note(text: str) -> None:
     typer.echo(f"note: {text}", err=True)
 
 
-def _warn(text: str) -> None:
-    """Prints what can make the round fail. The commands do so last, so that it stays in view."""
-    typer.echo(f"warning: {text}", err=True)
+def _warn(*texts: str) -> None:
+    """Prints what can make the round fail, or weakens it. The commands do so last, so that it stays in view."""
+    for text in texts:
+        typer.echo(f"warning: {text}", err=True)
 
 
 def _check_images(image: str, shard_image: str | None) -> None:

@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options import data_source, misplaced
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 
@@ -48,7 +48,8 @@ def command(
     if present is not None:
         raise ConfigurationError(f"{str(present)!r} exists already; choose a new directory", field="--out")
     data = {"name": name or DEFAULT} if csv is None else {"csv": csv, "label": label}
-    with renaming_field({**data_source.OF_A_TABLE, "data.name": "NAME", "data.peers": "--count"}):
+    fields = {**data_source.OF_A_TABLE, "data.name": "NAME", "data.peers": "--count"}
+    with misplaced.without_reading_options(), renaming_field(fields):
         split = experiment.split_of(config.from_mapping({"data": {**data, "peers": count}}), seed=None)
     with refusing_path(out, "written to", field="--out"):
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.cli.options import misplaced
 from p2p_labeldp.cli.options.study import SUFFIX, KeyFile, keys_in
 from p2p_labeldp.errors import ConfigurationError
 
@@ -32,7 +33,8 @@ def command(
 
     if not out.endswith(SUFFIX):
         raise ConfigurationError(f"{out!r} given; the name must end in {SUFFIX}", field="--out")
-    text = office.invite(Path(description), keys_in(key))
+    with misplaced.without_reading_options():
+        text = office.invite(Path(description), keys_in(key))
     made = invitation.opened(text)
     new_file.write(out, text.encode(), mode=0o644, field="--out", kind=new_file.INVITATION)
     typer.echo(f'{out}: "{made.study.title}", {len(made.study.sites)} sites')

@@ -206,8 +206,13 @@ def command(
         prepared = prepared_for(chosen, setup, say, loss_is_given=round_source.loss_is_given(configuration, overrides))
         missing: list[Farewell] = []
         setup = replace(setup, on_missing=missing.append)
-        if has_owners:
-            setup = replace(setup, announce=partial(_announce, notice, prepared, setup, say))
+        is_signed = signed_manifest(setup) is not None  # its settings can then no longer change
+        warnings = [] if is_signed else round_source.early_warnings(prepared, configuration, overrides, table)
+        # After a mere interruption, the same key would resume this round, and refuse other settings.
+        if warnings and has_owners and store is not None:
+            warnings[-1] += f". To change that, end this round before peers join ({to_end}), and use a new --out"
+        notices = [*(f"warning: {warning}" for warning in warnings), notice]
+        setup = replace(setup, announce=partial(_announce, notices, prepared, setup, say, has_owners=has_owners))
         with typed_lines() as terminal:
             organiser = Organiser(page)
             can_start = bool(prepared.deployed_terms.mail)
@@ -248,15 +253,22 @@ def command(
 
 
 def _announce(
-    notice: str, prepared: PreparedRun, setup: LearnerSetup, say: Callable[[str], None], address: Address
+    notices: list[str],
+    prepared: PreparedRun,
+    setup: LearnerSetup,
+    say: Callable[[str], None],
+    address: Address,
+    *,
+    has_owners: bool,
 ) -> None:
-    """Says how signals act and, for a user's table, how the owners take part in a round of labels."""
+    """Says the ``notices`` and, for a user's table, how the owners take part in a round of labels."""
     from p2p_labeldp.cli.dialogue import offer
     from p2p_labeldp.cli.output import owner_instructions
     from p2p_labeldp.data import user_tables
 
-    say(notice)
-    if prepared.reading is not None and prepared.split.name == user_tables.NAME:
+    for notice in notices:
+        say(notice)
+    if has_owners and prepared.reading is not None and prepared.split.name == user_tables.NAME:
         parameters = prepared.deployed_terms
         options = owner_instructions.options_for_labels(parameters)
         is_enrolled = parameters.enrolment_key is not None

@@ -40,6 +40,7 @@ Examples:
 """
 SCREEN_ONLY = " (on this screen only: it depends on single labels)"
 MOST = 40  # columns or remarks that are shown; --json has all
+_MOST_LABELS = 8  # columns that are listed as possible labels
 _OF_FINDING = ("kind", "text", "column", "answer", "open", "reads_labels")  # its keys in --json
 
 
@@ -78,7 +79,7 @@ def command(
             if answered is not None:
                 ready = examination.table if answered == choices else examination.again(answered).table
                 assert ready is not None  # no question is open
-                settings, notes = _for_few_rows(ready)
+                settings, notes = _for_cluster_size(ready)
                 examination = dataclasses.replace(examination, findings=(*examination.findings, *notes))
                 continued = ready_command.ready_command(file, label, answered, settings=settings)
     if page is not None:
@@ -121,12 +122,20 @@ def _finding_line(finding: Finding) -> str:
     return f"- {finding.text}{suffix}"
 
 
-def _for_few_rows(table: UserTable) -> tuple[list[str], list[Finding]]:
-    """Returns the setting that `run` needs if the table is too small for a usual cluster, and a note about it."""
+def _for_cluster_size(table: UserTable) -> tuple[list[str], list[Finding]]:
+    """Returns a setting for `run` and a note about it, if the table is too small or too large for usual clusters."""
     from p2p_labeldp.data.user_tables import Finding
+    from p2p_labeldp.reports import epsilon_scale
 
     usual_size = Clusters().minimum_size
     peers = len(table) - math.ceil(len(table) * Data(name="any").test_share)
+    needed_size = epsilon_scale.size_for_small_delta(peers)
+    if needed_size > usual_size:
+        text = (
+            f"delta should be below 1/{peers:,} for {peers:,} peers, which needs clusters of {needed_size} or more, so"
+            f" the command raises clusters.minimum_size; {epsilon_scale.COST_OF_LARGER_CLUSTERS}"
+        )
+        return [f"clusters.minimum_size={needed_size}"], [Finding(text=text, kind="delta")]
     if peers >= usual_size:
         return [], []
     text = (
@@ -184,8 +193,11 @@ def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:
     if found.label is not None:
         return "Settle the questions above, in the file or with the options that they name, and look again.", ""
     possible = [column.name for column in found.columns if column.can_be_label]
-    named = f" It can be one of {', '.join(map(repr, possible[:8]))}." if possible else ""
     label = possible[-1] if possible else "COLUMN"
+    listed = ", ".join(map(repr, [label, *possible[:-1]][:_MOST_LABELS]))
+    if len(possible) > _MOST_LABELS:
+        listed += f" and {len(possible) - _MOST_LABELS:,} more"
+    named = f" It can be one of {listed}." if possible else ""
     return (
         f"Which column is to be protected?{named} Name it and look again:",
         quoted(["p2p-labeldp", "look", file, "--label", label]),

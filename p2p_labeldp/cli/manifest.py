@@ -114,6 +114,8 @@ def create(
     config_checks.check_deployable(prepared.config)
     for note in config_checks.majority_notes(prepared.config):
         typer.echo(f"note: {note}", err=True)
+    for warning in round_source.early_warnings(prepared, configuration, overrides, table):
+        typer.echo(f"warning: {warning}", err=True)
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)
     manifest = parameters.manifest(round_key=Keys(secret).sealing_public, opened=time.time())

@@ -83,7 +83,11 @@ def _of_labels(directories: Sequence[str]) -> tuple[str, list[tuple[str, Caution
         _read_measurements(Path(directory), run.result.config_hash)
         for directory, run in zip(directories, runs, strict=True)
     ]
-    warnings = [(run.name, one) for run in runs for one in result_warnings.due(run.result)]
+    warnings = []
+    for run in runs:
+        count = run.config.get("clusters", {}).get("count")
+        due = result_warnings.due(run.result, cluster_count=count if isinstance(count, int) else 1)
+        warnings += [(run.name, one) for one in due]
     return page.render(runs, measured), warnings
 
 

@@ -14,7 +14,7 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import TrustLearner, warn, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.deployment.shard import Member, Shard, read
+from p2p_labeldp.deployment.shard import Member, Shard, ShardLimits, read
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.network.options import address_of, bind_of, bytes_of, learner_of, policy_of
@@ -71,6 +71,7 @@ def command(
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.output.visits import Returns
     from p2p_labeldp.cli.peer import take_part, tell_outcome
+    from p2p_labeldp.network import key_state
     from p2p_labeldp.runtime.processes.parent_death import raise_descriptor_limit
     from p2p_labeldp.runtime.sockets.stop_signals import Stopping
 
@@ -85,11 +86,15 @@ def command(
     bind = bind_of(serving.bind)
     raise_descriptor_limit()
     log = serving.open_log()
+
+    def say(line: str) -> None:
+        serving.say(_with_keys_of_file(line))
+
     on_event = None
     if log is not None:
-        on_event = Announcer(serving.say, log.hear)
+        on_event = Announcer(say, log.hear)
     elif not serving.quiet:
-        on_event = Announcer(serving.say, None)
+        on_event = Announcer(say, None)
     returns = Returns(on_event)
     spent = set()
     with statuses.locks_are_faults(exit_status or once), Stopping() as stopping, ExitStack() as stack:
@@ -97,7 +102,8 @@ def command(
             _for_updates(shard, policy, serving, once) if shard.updates else _for_labels(shard, policy, bind, once)
         )
         setups = [_party(shard, member, Path(state), open_peer) for member in shard.peers]
-        waiting = {party.name: party for party in map(stack.enter_context, setups)}
+        with key_state.without_new_state():
+            waiting = {party.name: party for party in map(stack.enter_context, setups)}
         if log is None:
             serving.say(
                 f"{len(waiting)} peers " + (f"at {shard.host}" if has_port or shard.updates else "without an open port")
@@ -134,6 +140,13 @@ def command(
         serving.say(statuses.INTERRUPTED)
     elif stopping.asked and not shard.updates:
         serving.say("stopped by a signal: the peers that had accepted a roster have left their round for good")
+
+
+def _with_keys_of_file(line: str) -> str:
+    """Replaces the limits of ``peer`` in a line by their keys in a shard's file."""
+    for key in ShardLimits.__struct_fields__:
+        line = line.replace(f"--{key.replace('_', '-')} ", f"FILE's limits.{key} ")
+    return line
 
 
 def _for_labels(shard: Shard, policy: Policy, bind: str | None, once: bool) -> _OpenPeer:

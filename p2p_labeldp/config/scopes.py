@@ -11,7 +11,7 @@ from typing import NamedTuple
 from p2p_labeldp.config import uses
 from p2p_labeldp.config.sections import Config
 from p2p_labeldp.config.uses import Use, Uses
-from p2p_labeldp.remedies import Wording
+from p2p_labeldp.remedies import Wording, with_options
 
 
 class Need(NamedTuple):
@@ -105,7 +105,10 @@ _RESAMPLES = Need("resampling without `permute`", lambda config, _: config.resam
 _OWN_LIMITS = {"learner": "a deployed peer gets its limits from its owner, as options of `peer`"}
 _SIZES = {"measure": Wording("--sizes", python="sizes=") + " decides the clusters"}
 _ALL_MECHANISMS = {"compare": "a comparison runs all mechanisms; leave it out"}
-_POOL = {"audit": "an audit needs the same members in every round; remove the key, and set their number with --pool"}
+_POOL = {
+    "audit": "an audit needs the same members in every round; remove the key, and set their number with "
+    + with_options("{}", "--pool")
+}
 _ONE_REPORT = "the epsilon of one report is the sum of updates.epsilon_direction and updates.epsilon_magnitude"
 
 

@@ -31,11 +31,12 @@ from p2p_labeldp.deployment.needs import SHARED_FILES as SHARED_FILES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent
 from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import config_checks, public_round, tolerated_colluders
+from p2p_labeldp.experiment import config_checks, public_round, single_cluster, tolerated_colluders
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.round_parameters import LONGEST_JOIN_SECONDS
 from p2p_labeldp.randomness import Secret, secure
+from p2p_labeldp.reports import early_warnings
 from p2p_labeldp.runtime.address import Address
 
 LEARNER_PORT = 7800
@@ -81,6 +82,9 @@ class Plan:
         tolerated_loss: Share of its members that a cluster may lose in this round.
         longest_seconds: Time after which the learner has ended at the latest, if it is not interrupted.
         effort: Calls and time of the round if nothing fails.
+        warnings: What the report of the round would warn of, as far as it is known already.
+        fixed_count: The number of clusters, unless it was suggested and so follows the number of peers.
+        minimum_size: Size below which clusters are merged; None unless delta depends on it.
     """
 
     settings: tuple[str, ...]
@@ -92,6 +96,9 @@ class Plan:
     tolerated_loss: float = 0.0
     longest_seconds: float = 0.0
     effort: duration.Effort = field(default_factory=duration.Effort)
+    warnings: tuple[str, ...] = ()
+    fixed_count: int | None = None
+    minimum_size: int | None = None
 
     @property
     def peers(self) -> int:
@@ -217,6 +224,7 @@ def make(
     examples: Sequence[ShardContent] | None,
     settings: Sequence[str],
     cores: float,
+    has_fixed_count: bool = True,
 ) -> Plan:
     """Creates all keys and assigns the peers to containers.
 
@@ -231,6 +239,7 @@ def make(
         examples: Features and label of each peer; by default rows of the configuration's data set.
         settings: Changes to the configuration file, as given on the command line.
         cores: Number of cores that run the containers.
+        has_fixed_count: False if the number of clusters in ``chosen`` was suggested.
 
     Raises:
         ConfigurationError: The deployment is impossible.
@@ -303,6 +312,9 @@ def make(
     # The key is in quotes, because an id could be read as a number.
     fixed_settings = (*timing, *colluder_settings, f'policy.enrolment_key="{office.peer_id.hex()}"')
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None
+    warnings = early_warnings.of_real_round(prepared, has_fixed_count=has_fixed_count)
+    if announcement := single_cluster.announcement(prepared):
+        warnings.append(announcement)
     return Plan(
         settings=_last_of_each((*settings, f"data.peers={peers}", *fixed_settings)) if in_image else fixed_settings,
         learner_key=learner_key,
@@ -313,6 +325,9 @@ def make(
         tolerated_loss=prepared.deployed_terms.tolerated_loss,
         longest_seconds=longest_seconds,
         effort=effort,
+        warnings=tuple(map(str, warnings)),
+        fixed_count=chosen.clusters.count if has_fixed_count else None,
+        minimum_size=chosen.clusters.minimum_size if chosen.resamples else None,
     )
 
 

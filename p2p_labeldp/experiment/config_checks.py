@@ -13,7 +13,7 @@ from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.mechanisms import kinds, no_privacy, randomized_response
+from p2p_labeldp.mechanisms import kinds, no_privacy, randomized_response, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
@@ -99,6 +99,25 @@ def majority_notes(config: Config) -> list[str]:
         f"mechanism.tolerated_loss is {loss:g}, but against a malicious learner a cluster still reports only if more"
         " than half of its members endorse its pool"
     ]
+
+
+def check_run_by_peers(config: Config) -> None:
+    """Refuses to deploy a mechanism or an exchange that exists only as a simulation."""
+    kind = config.mechanism.kind
+    simulation = Wording("`p2p-labeldp run --engine population`", python="`simulate`")
+    if kind not in central_mechanisms.RUN_BY_PEERS:
+        keys = " and ".join(map(repr, central_mechanisms.RUN_BY_PEERS))
+        advice: str = "choose one of them, or simulate this kind with " + simulation
+        if kind == uniform_rr.KIND.key:
+            advice = (
+                "flipping alone needs no peers, because each person can randomize their own answer in any survey tool"
+            )
+        raise ConfigurationError(f"{kind!r} given; peers run only {keys}; " + advice, field="mechanism.kind")
+    if config.exchange.kind == PERMUTE:
+        raise ConfigurationError(
+            f"{PERMUTE!r} given; peers can only 'resample'; leave it out, or simulate the shuffler with " + simulation,
+            field="exchange.kind",
+        )
 
 
 def check_deployable(config: Config) -> None:

@@ -38,7 +38,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         verdict = None
     name = prepared.config.learner.model
     if training.is_judged_by_auc(prepared):
-        verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {})
+        verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {}, is_deployed=True)
     open_to_all = admission.is_open_to_all(prepared.study.terms.enrolment_key, learner=keys.peer_id)
     traffic = [event for event in events if isinstance(event, Traffic)]
     gossip = gossip_spread.of_events(events, fan_out=prepared.study.terms.fan_out)

@@ -23,7 +23,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading, feature_columns, published_cells, table_layout
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import low_turnout, preparation, suggested_clusters
+from p2p_labeldp.experiment import config_checks, low_turnout, preparation, suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.wording import counted
@@ -64,6 +64,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         Raises:
             ConfigurationError: A setting is not allowed.
         """
+        config_checks.check_run_by_peers(self.config)
         fitted = clustering.Clustering.from_payload(self.clustering)
         names = self.reading.features
         if (fitted.count, fitted.dimension) != (len(self.sizes), len(names)):
@@ -296,4 +297,16 @@ def prepare_deployed(source: Config | PublicRound, *, seed: int | None = None) -
     """Prepares a new round of real parties. ``seed`` is for the split of a configuration's data."""
     if isinstance(source, PublicRound):
         return source.prepared()
-    return preparation.prepare(preparation.for_real_parties(source), engine="processes", seed=seed)
+    config_checks.check_run_by_peers(source)
+    config = _without_limit_on_processes(preparation.for_real_parties(source))
+    return preparation.prepare(config, engine="processes", seed=seed)
+
+
+def _without_limit_on_processes(config: Config) -> Config:
+    """Lifts the limit that a local run sets on the rows of a table, because a learner starts no process for them."""
+    if config.data.csv is None:
+        return config
+    peers = len(preparation.split_of(config, seed=preparation.PUBLIC_SEED).train_labels)
+    if peers <= config_checks.MAX_PROCESSES * config.network.peers_per_process:
+        return config
+    return msgspec.structs.replace(config, network=msgspec.structs.replace(config.network, peers_per_process=peers))

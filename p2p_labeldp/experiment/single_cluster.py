@@ -2,13 +2,19 @@
 
 from collections.abc import Iterable, Sequence
 
+import msgspec
+
+from p2p_labeldp.data import clustering
 from p2p_labeldp.errors import PrivacyError
 from p2p_labeldp.events import Event, Pooled
+from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.protocol.roster import plan_for
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
+from p2p_labeldp.remedies import remedy
 from p2p_labeldp.results.class_shares import ClassShare, Survey
 from p2p_labeldp.results.result import NoisyReports
+from p2p_labeldp.results.verdict import Usefulness, Verdict
 
 _LARGEST_PLANNED = 200  # a larger roster takes seconds to plan, and its few flips hardly change the interval
 
@@ -48,3 +54,32 @@ def announcement(prepared: PreparedRun) -> str:
         "with one cluster, the model cannot use the features. You will learn only the share of each class, within"
         f" about {max(round(100 * survey.margin()), 1)} percentage points if {peers:,} peers report"
     )
+
+
+def explained(verdict: Verdict, prepared: PreparedRun) -> Verdict:
+    """Returns the verdict on the reports of one cluster, with this cause in place of epsilon, and with its remedy."""
+    by_chance = "" if verdict.usefulness is Usefulness.NONE else " only by chance"
+    sentence = (
+        f"{verdict.usefulness.value}{by_chance} with a single cluster: the reported labels do not depend on the"
+        " features, at any epsilon"
+    )
+    return msgspec.structs.replace(verdict, sentence=sentence).advising([_way_to_more_clusters(prepared)])
+
+
+def _way_to_more_clusters(prepared: PreparedRun) -> str:
+    """Advises settings that have been tried on the features, because merging can leave one cluster again."""
+    if len(prepared.sizes) > 1:
+        return "a model needs reports from several clusters, so more of their members must take part"
+    features = prepared.split.train_features
+    usual_size = prepared.config.clusters.minimum_size
+    size = usual_size
+    while size >= prepared.config.policy.minimum_size:
+        count = suggested_clusters.count_for(len(features), size)
+        tried = clustering.clustered(features, count=count, minimum_size=size, seed=prepared.public_seed)
+        if tried.clustering.count > 1:
+            if size == usual_size:
+                return "use several clusters" + remedy(f": --clusters {count}")
+            options = remedy(f": --clusters {count} --set clusters.minimum_size={size}")
+            return "use more peers, or smaller clusters, which have a larger delta" + options
+        size = size * 3 // 4
+    return "use more peers, so that they form several clusters"

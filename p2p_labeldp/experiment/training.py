@@ -21,13 +21,14 @@ from p2p_labeldp.config.sections import LearnerMethod
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.experiment import config_checks
+from p2p_labeldp.experiment import config_checks, single_cluster
 from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun
 from p2p_labeldp.learning import cluster_means, convergence, erm, penalty
 from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.class_calibration import FlippedReports
 from p2p_labeldp.learning.label_sums import Integers, LabelSums
 from p2p_labeldp.learning.terms import Floats
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
@@ -35,7 +36,7 @@ from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results.result import Accuracy, LearnerResult, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
-from p2p_labeldp.results.verdict import Verdict, commonest_class, verdict_of
+from p2p_labeldp.results.verdict import Verdict, commonest_class, other_mechanisms, verdict_of
 
 
 def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) -> LearnerMethod:
@@ -233,20 +234,24 @@ def non_private_model(prepared: PreparedRun) -> Any:
 
 
 def held_out_verdict(
-    prepared: PreparedRun, model: Any, noisy: NoisyReports, flips: Mapping[int, float]
+    prepared: PreparedRun, model: Any, noisy: NoisyReports, flips: Mapping[int, float], *, is_deployed: bool = False
 ) -> Verdict | None:
     """Judges whether the model is useful; None without a model. Reads true labels of held-out rows only."""
     split = prepared.split
     if model is None or not len(split.test_labels):
         return None
-    return verdict_of(
+    verdict = verdict_of(
         erm.predictions(model, split.test_features),
         split.test_labels,
         label_space=split.label_space,
         commonest=commonest_class(noisy.labels, noisy.clusters, flips, len(split.label_space)),
         flip=max(flips.values(), default=0.0),
         risk=_risk_figures(prepared, model),
+        alternatives=[] if is_deployed else other_mechanisms(prepared.kind.key),
     )
+    if prepared.kind.key == kinds.RESAMPLING and len(np.unique(noisy.clusters)) == 1:
+        return single_cluster.explained(verdict, prepared)
+    return verdict
 
 
 def is_judged_by_auc(prepared: PreparedRun) -> bool:

@@ -103,7 +103,7 @@ class Group:
         if self.size > MAX_GROUP:
             raise ConfigurationError(
                 f"a group has {self.size} members, but a masked sum allows at most {MAX_GROUP} peers; use smaller "
-                "clusters with one group each, or the population engine",
+                "clusters with one group each, or simulate it on the population engine",
                 field="one_group",
                 code=TOO_LARGE_FOR_PEERS,
             )

@@ -10,6 +10,8 @@ releases its label a second time.
 
 import json
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from p2p_labeldp import durable_files
@@ -19,6 +21,20 @@ from p2p_labeldp.remedies import with_options
 
 STATE_SUFFIX = ".state"
 USED_SUFFIX = ".used"
+_SECOND_RELEASE = ", and the label can then be released a second time"
+_IF_LOST = with_options("if it is lost, {} creates a new one", "--new-state") + _SECOND_RELEASE
+
+
+@contextmanager
+def without_new_state() -> Iterator[None]:
+    """Replaces the remedy for a lost state file inside the block, for a caller whose user cannot give ``new_state``."""
+    try:
+        yield
+    except ConfigurationError as exc:
+        if not exc.message.endswith(_IF_LOST):
+            raise
+        problem = exc.message.removesuffix(_IF_LOST)
+        raise ConfigurationError(f"{problem}if it is lost, use a new key{_SECOND_RELEASE}", field=exc.field) from exc
 
 
 def open_beside(
@@ -45,17 +61,14 @@ def open_beside(
     path = Path(f"{key}{STATE_SUFFIX}" if state is None else state)
     mark = Path(f"{key}{USED_SUFFIX}" if used is None else used)
     known = _state_of(mark, peer_id)
-    remedy = with_options(
-        "if it is lost, {} creates a new one, and the label can then be released a second time", "--new-state"
-    )
     if known is not None and not path.exists() and not new_state:
-        raise ConfigurationError(f"{str(path)!r} is missing, but the key was used before; " + remedy, field="--state")
+        raise ConfigurationError(f"{str(path)!r} is missing, but the key was used before; " + _IF_LOST, field="--state")
     store = Store(path, peer_id=peer_id, another_roster=another_roster, label_budget=label_budget)
     try:
         if known != store.state_id:
             if known is not None and not new_state:
                 raise ConfigurationError(
-                    f"{str(path)!r} is not the state file that this key was used with; " + remedy, field="--state"
+                    f"{str(path)!r} is not the state file that this key was used with; " + _IF_LOST, field="--state"
                 )
             _mark(mark, peer_id, store.state_id)
     except BaseException:

@@ -9,6 +9,7 @@
 - ``privacy_answer``, ``epsilon_scale``: "How private are the labels?" in words, and which epsilon is strong or weak
 - ``losses``: members, clusters and labels that a round lost, and what would have saved them
 - ``explanations``, ``result_warnings``: guarantees in plain language, and the warnings that belong to a result
+- ``early_warnings``: those of these warnings that are known before the round
 - ``chances``: how often a guess or a test of one label can be right, for every text that says so
 - ``measurements``: a measured epsilon in words
 - ``rounding``: upper bounds, always rounded up

@@ -5,6 +5,7 @@ with 5 % false positives. At epsilon 1 it has at most 14 % true positives, which
 epsilon 3 it can have 95 %, so beyond that the guarantee excludes hardly anything.
 """
 
+import math
 from typing import Literal
 
 from p2p_labeldp.wording import rounded_up
@@ -23,6 +24,7 @@ DESCRIPTION = (
     f" above {WEAK_ABOVE:g}. With a delta above 1 in {_STRONG_ONE_IN}, it is at best moderate."
 )
 """The scale in words, for the readers of a page."""
+COST_OF_LARGER_CLUSTERS = "larger clusters can cost accuracy, and make a deployed round take longer"
 
 
 def is_weak(epsilon: float) -> bool:
@@ -40,6 +42,11 @@ def rating(epsilon: float, delta: float = 0.0) -> Literal["strong", "moderate", 
 def is_large_delta(delta: float) -> bool:
     """Returns whether a delta is above 1 in 400. The margin keeps 1/20^2 below that, however it was rounded."""
     return delta * _STRONG_ONE_IN > 1 + 1e-9
+
+
+def size_for_small_delta(peers: int) -> int:
+    """Returns the smallest size s of a cluster whose delta, 1/s^2, is below 1/peers."""
+    return math.isqrt(peers) + 1
 
 
 def delta_warning(delta: float, option: str) -> str:

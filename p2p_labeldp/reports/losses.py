@@ -15,7 +15,9 @@ _MOST_LISTED = 15  # clusters in a line
 _NAMED_MEMBERS = 3
 _WAIT_LONGER = Wording("raise exchange.patience", plain="let the round wait longer")
 _FEWER_CLUSTERS = Wording("use a smaller clusters.count", plain="use fewer clusters")
-_THEIR_IDS = Wording("result.json and --json have", plain="the saved result has") + " their ids"
+_THEIR_IDS = (
+    Wording("result.json and --json have", python="the result has", plain="the saved result has") + " their ids"
+)
 _CAUSES = {
     Cause.TOO_SMALL: ("too few members joined, so they refuse the roster", _FEWER_CLUSTERS),
     Cause.TOO_FEW_PRESENT: ("too many members fell silent", ""),

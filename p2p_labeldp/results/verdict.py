@@ -91,6 +91,7 @@ def verdict_of(
     flip: float,
     risk: RiskFigures | None = None,
     source: str = "held-out rows",
+    alternatives: Sequence[str] | None = None,
 ) -> Verdict:
     """Judges the predictions for held-out rows.
 
@@ -105,6 +106,7 @@ def verdict_of(
         flip: Largest flip probability of a cluster.
         risk: How well the model ranks these rows. If it is given, it decides instead of the recall.
         source: What the sentence calls these rows.
+        alternatives: Advice on other mechanisms, for a model that is not useful. Default: on all of them.
     """
     names = label_space.classes
     rows = np.bincount(labels, minlength=len(names))
@@ -150,7 +152,7 @@ def verdict_of(
         interval=share_interval(hits, total),
         advice=[],
         risk=risk,
-    ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names)))
+    ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names), alternatives))
 
 
 def _by_ranking(
@@ -197,7 +199,9 @@ def _classes_to_judge(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
     return enough if enough.sum() > 1 else rows > 0
 
 
-def _advice(rows: npt.NDArray[np.int64], flip: float, num_classes: int) -> list[str]:
+def _advice(
+    rows: npt.NDArray[np.int64], flip: float, num_classes: int, alternatives: Sequence[str] | None
+) -> list[str]:
     advice = []
     if flip > 0.3 * (num_classes - 1) / num_classes:
         advice.append(f"up to {100 * flip:.0f} % of the labels are replaced: larger clusters or a larger epsilon help")
@@ -206,19 +210,20 @@ def _advice(rows: npt.NDArray[np.int64], flip: float, num_classes: int) -> list[
     compare = Wording("the command compare", plain="a comparison")
     return [
         *advice,
-        *_by_trust(),
+        *(other_mechanisms() if alternatives is None else alternatives),
         compare + " shows whether another mechanism does better at the same epsilon",
     ]
 
 
 def mechanisms_by_trust(reader: Reader = str) -> list[str]:
     """Says which mechanism fits which trust. This depends on no label."""
-    return list(map(reader, _by_trust()))
+    return list(map(reader, other_mechanisms()))
 
 
-def _by_trust() -> list[str]:
+def other_mechanisms(in_use: str = "") -> list[str]:
+    """Says for each mechanism but the one ``in_use`` which trust it fits, and how a simulation chooses it."""
     suggestions: list[str] = []
-    for kind in (kind for kind in kinds.table().values() if kind.fits):
+    for kind in (kind for kind in kinds.table().values() if kind.fits and kind.key != in_use):
         options = f"--mechanism {kind.key}{'' if kind.by_peers else ' --engine population'}"
         suggestions.append(
             Wording(options, plain=f"the mechanism “{kind.key.replace('_', ' ')}”") + f" fits if {kind.fits}"

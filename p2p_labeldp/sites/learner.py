@@ -101,7 +101,8 @@ class Learner:
             self.lobby.last = agreed.line_up
         elif any(isinstance(event, Accepted) or not before.sites for event in store.facts()):
             raise ConfigurationError(
-                f"{str(store.path)!r} holds another round; finish that round first, or use another state file",
+                f"{str(store.path)!r} holds another round; finish that round first, or give another file"
+                " together with --new-state",
                 field="--state",
             )
         if before.void:

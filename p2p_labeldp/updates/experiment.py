@@ -249,7 +249,7 @@ def _make_plan(
     if table.named(engine).has_peers and model.dimension > MAX_DIMENSION:
         raise ConfigurationError(
             f"{chosen.model} has {model.dimension} parameters here, but peers can send at most {MAX_DIMENSION}; use a "
-            "smaller model or the population engine",
+            "smaller model, or simulate it on the population engine",
             field="updates.model",
         )
     if chosen.masked:

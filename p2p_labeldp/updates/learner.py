@@ -78,7 +78,7 @@ def saved_run(log: list[Event]) -> RunClosed | RunOpened | None:
     saved = [event for event in log if isinstance(event, RunOpened | RunClosed)]
     if log and not saved:
         raise ConfigurationError(
-            "the state file holds a round of labels; use that round's configuration or another state file",
+            "the state file holds a round of labels; use that round's configuration, or a new key",
             field="--state",
         )
     return saved[-1] if saved else None
@@ -120,7 +120,7 @@ def _create_or_restore_aggregator(
     manifest = opened.manifest
     if parameters.manifest(run_key=manifest.run_key, opened=manifest.opened, nonce=manifest.nonce) != manifest:
         raise ConfigurationError(
-            "the state file holds a run with other parameters; use that run's configuration or another state file",
+            "the state file holds a run with other parameters; use that run's configuration, or a new key",
             field="--state",
         )
     aggregator = Aggregator(

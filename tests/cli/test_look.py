@@ -52,7 +52,7 @@ def test_the_page_keeps_texts_as_text_and_says_nothing_about_single_labels(capsy
 
 def test_without_a_label_the_possible_columns_are_listed(capsys, messy):
     assert main(["look", messy]) == 0
-    assert "It can be one of 'sex', 'outcome'" in capsys.readouterr().out
+    assert "It can be one of '<script>x</script>', 'sex', 'outcome'." in capsys.readouterr().out
     assert main(["run", messy]) == 2
     assert "--label: missing; name the column" in capsys.readouterr().err
 
@@ -85,3 +85,11 @@ def test_the_other_boxes_of_the_labels_question_are_named(capsys, tmp_path, name
     table = write(tmp_path / "t.csv", rows, header=",".join(["age", *boxes]))
     assert main(["look", str(table), "--label", boxes[0]]) == 0
     assert f"{', '.join(map(repr, boxes[1:]))} together reveal the label of 100%" in capsys.readouterr().out
+
+
+def test_the_suggested_label_comes_first_among_many(capsys, tmp_path):
+    write(tmp_path / "wide.csv", [["no"] * 10, ["yes"] * 10] * 20, header="a,b,c,d,e,f,g,h,i,j")
+    assert main(["look", str(tmp_path / "wide.csv")]) == 0
+    printed = capsys.readouterr().out
+    assert "one of 'j', 'a', 'b', 'c', 'd', 'e', 'f', 'g' and 2 more." in printed
+    assert printed.endswith("--label j\n")

@@ -49,7 +49,7 @@ def test_peers_start_from_seeds_unless_the_user_has_chosen_a_topology(deploy, ch
 def test_it_says_the_calls_the_memory_and_the_time(deploy):
     said = deploy(f"compose {IRIS}")
     assert "3,540 calls between peers and about 717 MiB of memory; it takes roughly 1 minute on" in said
-    assert "warning" not in said
+    assert re.findall("warning: (.*?),", said) == ["with one cluster"]
 
 
 @pytest.mark.parametrize(("cores", "minutes", "deadline"), [(1.0, 60, 3556), (4.0, 16, 902), (64.0, 8, 459)])
@@ -92,3 +92,12 @@ def test_the_learner_of_a_deployment_has_no_instructions_for_owners(deploy, monk
     monkeypatch.setattr(deployed_learner, "lead", only_announce)
     main(["learner", "round/round.public.json", *enrolment])
     assert ("my.json" not in capsys.readouterr().err) is is_closed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("settings", ["--clusters 70", "--clusters 37 --set clusters.minimum_size=38"])
+def test_the_advice_for_a_long_round_leaves_delta_small(deploy, monkeypatch, settings):
+    monkeypatch.setattr(duration, "PEER_SECONDS", 4.0)
+    advice = re.search("as with (.*?),", deploy(f"compose digits {settings}"))[1]
+    Path("round").rename("too-long")
+    assert re.findall("warning: (delta|this round)", deploy(f"compose digits {settings} {advice}")) == []

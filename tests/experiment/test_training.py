@@ -138,10 +138,11 @@ def test_other_true_training_labels_change_no_saved_file_if_the_output_is_fixed(
     assert files[0] == files[1]
 
 
-def test_shuffled_labels_are_of_no_use_and_the_advice_names_each_trust(table):
+def test_shuffled_labels_are_of_no_use_and_the_advice_names_each_other_trust(table):
     verdict = run(replace(table, labels=np.random.default_rng(0).permutation(table.labels))).result.verdict
     assert verdict.usefulness.value == "of no use"
-    assert all(f"--mechanism {kind}" in " ".join(verdict.advice) for kind in WITH_RISKS[:4])
+    assert all(f"--mechanism {kind}" in " ".join(verdict.advice) for kind in WITH_RISKS[1:4])
+    assert "--mechanism resampling" not in " ".join(verdict.advice)
 
 
 def test_a_mechanism_with_unknown_noise_is_judged_by_its_auc_but_gives_no_risks(table):

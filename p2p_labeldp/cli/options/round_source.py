@@ -23,6 +23,7 @@ from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.experiment.preparation import PreparedRun
     from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.network.store import Store
     from p2p_labeldp.protocol.manifest import Manifest
@@ -120,8 +121,10 @@ def _of_labels(
     if asked is not None:
         asked.check_keys(Use("learner", source="features" if asked.own else "data"), say)
 
-    from p2p_labeldp.experiment import public_round
+    from p2p_labeldp.experiment import config_checks, public_round
 
+    if asked is not None:
+        config_checks.check_run_by_peers(asked.config)  # before a table is read and clustered
     if asked is not None and not asked.own:
         public_round.say_published_cells_of(asked.config, say)
         return asked.config
@@ -190,6 +193,17 @@ def with_signed_count(
     if asked is None or asked.fixed:
         return planned
     return chosen(source, overrides, replace(options, clusters=count), lambda _note: None)
+
+
+def early_warnings(prepared: PreparedRun, source: str, overrides: list[str] | None, options: RoundOptions) -> list[str]:
+    """Returns what the report of the ``chosen`` round would warn of, as far as that is known before it opens."""
+    from p2p_labeldp.reports.early_warnings import of_real_round
+
+    asked = _subject(source, overrides, options)
+    warnings = of_real_round(prepared, has_fixed_count=asked is None or asked.fixed)
+    if asked is None:  # the file has fitted clusters, and a larger minimum size would only exclude the small ones
+        return [f"{warning}; give these options to `deploy`, which wrote this round" for warning in warnings]
+    return warnings
 
 
 def loss_is_given(source: str, overrides: list[str] | None) -> bool:

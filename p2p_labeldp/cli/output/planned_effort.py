@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from p2p_labeldp.reports import epsilon_scale
 from p2p_labeldp.wording import counted
 
 if TYPE_CHECKING:
@@ -59,10 +60,24 @@ def _fewer_peers(plan: Plan, *, seconds: float, memory_mib: int | None) -> str:
     if memory_mib is not None:
         share = min(share, (memory_mib - plan.empty_mib) / (plan.total_mib - plan.empty_mib))
     peers = int(share * plan.peers)
+    unit = 10 ** int(math.log10(max(peers, 1)))
+    peers = peers // unit * unit
     if peers < max(len(plan.shards), plan.smallest_cluster):
         return "use fewer --peers and --shards"
-    unit = 10 ** int(math.log10(peers))
-    return f"deploy fewer rows, as with --peers {peers // unit * unit} --shards {len(plan.shards)}"
+    return f"deploy fewer rows, as with --peers {peers} --shards {len(plan.shards)}{_cluster_options(plan, peers)}"
+
+
+def _cluster_options(plan: Plan, peers: int) -> str:
+    """Returns the options without which so many peers would get too large a delta, or too many clusters."""
+    options = ""
+    most_clusters = peers // (plan.minimum_size or plan.smallest_cluster or 1)
+    needed_size = epsilon_scale.size_for_small_delta(peers)
+    if plan.minimum_size is not None and plan.minimum_size < needed_size:
+        options += f" --set clusters.minimum_size={needed_size}"
+        most_clusters = peers // needed_size
+    if plan.fixed_count is not None and plan.fixed_count > most_clusters:
+        options += f" --clusters {most_clusters}"
+    return options
 
 
 def _rough_time(seconds: float) -> str:

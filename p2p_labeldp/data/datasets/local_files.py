@@ -16,7 +16,6 @@ from pathlib import Path
 from p2p_labeldp import user_paths
 from p2p_labeldp.data.datasets.catalogue import DataFile, ImageSet
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording
 
 VARIABLE = "P2P_LABELDP_DATA"
 
@@ -61,9 +60,8 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
     """Compares a file with the published checksum. Raises ``ConfigurationError`` if it exists and cannot be read."""
     path = find(wanted, file, directory)
     if path is None:
-        where = Wording(f"--data-dir or {VARIABLE}", python=VARIABLE)
-        hint = f"download it with `p2p-labeldp data fetch {wanted.name}`, or give its directory with " + where
-        detail: str = f"{wanted.name}/{file.name} is missing in {str(directory)!r}: " + hint
+        hint = f"download it with `p2p-labeldp data fetch {wanted.name}`, or set {VARIABLE} to its directory"
+        detail = f"{wanted.name}/{file.name} is missing in {str(directory)!r}: {hint}"
         return Found(file=file, path=None, state=FileState.MISSING, content=b"", detail=detail)
     try:
         content = read(path, most=file.size + 1)

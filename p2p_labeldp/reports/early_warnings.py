@@ -1,0 +1,105 @@
+"""The warnings of ``result_warnings`` that are known before a round, while its settings can still be changed.
+
+A label is released only once, so a warning in the report comes too late for it. These warnings need only the settings
+and the sizes of the clusters, and depend on no label. Each is one line that ends with its remedy.
+"""
+
+import math
+from collections.abc import Iterator, Sequence
+
+from p2p_labeldp.config import Config
+from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
+from p2p_labeldp.mechanisms import kinds, masked_feature_sums, no_privacy, randomized_response
+from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
+from p2p_labeldp.remedies import Wording, joined
+from p2p_labeldp.reports import epsilon_scale
+from p2p_labeldp.reports.result_warnings import SMALL_CLUSTER
+from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.results import round_guarantees
+
+
+def of_simulation(prepared: PreparedRun, *, has_fixed_count: bool) -> list[str]:
+    """Returns the warnings for a local run. Without ``has_fixed_count``, its number of clusters was suggested."""
+    sizes = prepared.sizes.tolist()
+    return [*_about_epsilon(prepared, sizes), *about_delta(prepared.config, sizes, has_fixed_count=has_fixed_count)]
+
+
+def of_real_round(prepared: PreparedRun, *, has_fixed_count: bool) -> list[str]:
+    """Like ``of_simulation``, for the peers that a deployed learner expects. Its rows may be only a sample of them."""
+    rows = int(prepared.sizes.sum())
+    peers = prepared.config.exchange.quorum or rows
+    sizes = [round(size * peers / rows) for size in prepared.sizes.tolist()]
+    of_delta = about_delta(prepared.config, sizes, has_fixed_count=has_fixed_count, peers=peers)
+    return [*_about_epsilon(prepared, sizes), *of_delta]
+
+
+def about_delta(config: Config, sizes: Sequence[int], *, has_fixed_count: bool, peers: int | None = None) -> list[str]:
+    """Returns the warning for a delta that is too large, if it is due. ``peers`` is by default the sum of ``sizes``."""
+    peers = peers or sum(sizes)
+    too_large = f"but should be below 1/{peers:,} for {peers:,} peers"
+    delta = config.mechanism.delta or 0.0
+    if config.mechanism.kind == masked_feature_sums.KIND.key and delta >= 1 / peers:
+        return [f"delta will be {delta:g}, {too_large}; leave out mechanism.delta"]
+    if config.mechanism.kind != kinds.RESAMPLING:
+        return []
+
+    smallest = _smallest_roster(config, sizes)
+    needed = max(epsilon_scale.size_for_small_delta(peers), SMALL_CLUSTER)
+    if smallest >= needed:
+        return []
+    problem = f"delta will be 1/{smallest**2:,} in a cluster of {smallest}, "
+    problem += too_large if smallest**2 <= peers else "which is too large for strong protection"
+    if peers < needed:
+        return [f"{problem}; that needs {needed} peers or more"]
+    most_clusters = peers // needed
+    count = most_clusters if has_fixed_count and config.clusters.count > most_clusters else None
+    options = _options_for(needed, count)
+    if most_clusters < 3:  # of two unequal clusters, the smaller one would be merged
+        return [f"{problem}; use more peers, or " + options + ", although that can leave a single cluster"]
+    return [f"{problem}; use " + options + f", although {epsilon_scale.COST_OF_LARGER_CLUSTERS}"]
+
+
+def _smallest_roster(config: Config, sizes: Sequence[int]) -> int:
+    """Returns the size of the smallest cluster that can take part."""
+    least = minimum_size(config)
+    return min((size for size in sizes if size >= least), default=least)
+
+
+def _options_for(size: int, count: int | None) -> Wording:
+    options = [Wording(f"--set clusters.minimum_size={size}", python=f"settings={{'clusters.minimum_size': {size}}}")]
+    if count is not None:
+        options.append(Wording(f" --clusters {count}", python=f" and clusters={count}"))
+    return joined("", options)
+
+
+def _about_epsilon(prepared: PreparedRun, sizes: Sequence[int]) -> Iterator[str]:
+    mechanism = prepared.config.mechanism
+    if mechanism.kind == kinds.OWN:
+        yield "nothing checks the guarantee that this mechanism claims; use a built-in mechanism for real labels"
+    if mechanism.kind == no_privacy.KIND.key:
+        yield "the labels will not be changed, so they have no privacy; use another mechanism for real labels"
+        return
+    epsilon = mechanism.target_epsilon or _epsilon_of_fixed_flip(prepared, sizes)
+    if epsilon_scale.is_weak(epsilon):
+        strong = epsilon_scale.STRONG_UP_TO
+        option = Wording(f"--epsilon {strong:g}", python=f"epsilon={strong:g}")
+        instead = "" if mechanism.target_epsilon else " in place of mechanism.flip_probability"
+        protection = "no" if math.isinf(epsilon) else "weak"
+        problem = f"epsilon against the learner will be {places_up(epsilon)}, which is {protection} protection"
+        yield f"{problem}; use " + option + f"{instead}, although that costs accuracy"
+
+
+def _epsilon_of_fixed_flip(prepared: PreparedRun, sizes: Sequence[int]) -> float:
+    """Returns epsilon in the smallest cluster. That takes time, so a bound is returned if even that is not weak."""
+    config = prepared.config
+    num_classes = len(prepared.split.label_space)
+    local_epsilon = randomized_response.local_epsilon(config.mechanism.flip_probability or 0.0, num_classes)
+    if config.mechanism.kind != kinds.RESAMPLING or not epsilon_scale.is_weak(local_epsilon):
+        return local_epsilon
+    if max(sizes) < minimum_size(config):  # no cluster will release a label
+        return 0.0
+    parameters = prepared.study.terms
+    plan = roster.plan_for(_smallest_roster(config, sizes), parameters)
+    [cluster] = round_guarantees.of_clusters([CollectedRoster.of(0, plan, parameters.adversary)], config, num_classes)
+    return cluster.epsilon

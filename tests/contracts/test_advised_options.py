@@ -1,0 +1,220 @@
+"""An option, argument or key that a message advises exists for each command and function that can print the message.
+
+``support.messages`` finds the messages in the source, so a new message or command is checked without being listed.
+If a test fails, reword the message. Add it to ``EXCEPTIONS`` only if it is right as it is, and say why.
+"""
+
+import inspect
+import re
+from dataclasses import dataclass
+from functools import cache
+
+import pytest
+import typer
+from support import messages
+
+import p2p_labeldp
+from p2p_labeldp.cli import app
+from p2p_labeldp.config import uses
+from p2p_labeldp.config.scopes import SCOPES
+
+pytestmark = pytest.mark.slow
+
+OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]+")
+ARGUMENT = re.compile(r"(?<![\w.;-])([a-z_]+=)")
+KEY = re.compile(rf"(?<![\w./-])(?:{'|'.join({key.partition('.')[0] for key in SCOPES})})\.[a-z_.]*[a-z]")
+QUOTED = re.compile("`(.*?)`")
+NOT_KEYS = {"learner.key", "learner.yaml", "learner.jsonl", "clusters.table"}  # files, and a key of a study
+
+ANYONE = "*"
+DEPLOYING = "deploy learner manifest open_round()"
+EXCEPTIONS = {
+    "it is no message, but SQL, markup, a pattern or the command line of a process": [
+        ("api.frames.Tabular", "style=", ANYONE),
+        ("data.user_tables.csv_reader.parse", "sep=", ANYONE),
+        ("data.user_tables.revealing_columns._CHOICE", "choice=", ANYONE),
+        ("deployment.compose.SHARD_OPTIONS", "--state", ANYONE),
+        ("learning.erm.reporting_limit", "status=", ANYONE),
+        ("network.monitoring.CONTENT_TYPE", "charset= version=", ANYONE),
+        ("network.store.Store", "application_id= fullfsync= journal_mode= locking_mode=", ANYONE),
+        ("network.store.Store", "secure_delete= synchronous= user_version=", ANYONE),
+        ("runtime.processes.", "--orders --table", ANYONE),
+    ],
+    "it is about the arguments of another function, or of a method of the result": [
+        ("accounting.ledger.history.History", "fresh=", ANYONE),
+        ("api.accountant.Accountant", "fresh= n_jobs=", ANYONE),
+        ("api.node_arguments._by_number", "key=", "run_nodes()"),
+        ("api.node_search.", "faults= seed=", "search_faults()"),
+        ("api.released_labels.ReleasedLabels", "scoring=", ANYONE),
+        ("api.saved_classifier._about_lost_categories", "keep_default_na=", ANYONE),
+        ("api.simulation._TEXT_WARNING", "labels=", "open_round()"),
+        ("data.user_tables.file_kinds._NO_TABLE", "index=", ANYONE),
+        ("runtime.node_checks.codec_of", "tag=", ANYONE),
+    ],
+    "it is part of the next command": [
+        ("cli.deploy._note_losses", "--adversary --cluster-size", "deploy"),
+        ("cli.output.next_commands.for_configuration", "--peers", "run"),
+        ("cli.output.next_commands.for_kubernetes", "--for --timeout", "deploy"),
+        ("data.user_tables.ready_command.ready_command", "--epsilon", "look"),
+        ("reports.result_warnings.", "--clusters --epsilon --set", "report"),
+        ("updates.advice._worse_than_expected", "--public-table", ANYONE),
+        ("updates.table_split.TableSplit", "--public-table", ANYONE),
+    ],
+    "it says what another party must type": [
+        ("cli.dialogue.limits.missing_settings", "--epsilon --set", "peer"),
+        ("cli.output.owner_instructions.", "--enrolment --learner --max-epsilon --max-local-epsilon", "learner"),
+        ("cli.output.owner_instructions.", "--mechanism --minimum-size --trust-learner", "learner"),
+        ("experiment.deployed_learner._warn_of_older_members", "--trust-learner", DEPLOYING),
+        ("experiment.tolerated_colluders.peer_options", "--colluders --max-colluder-epsilon", DEPLOYING),
+        ("results.masked_rounds._ONLY_IF_DEMANDED", "--colluders", ANYONE),
+        ("updates.deployed_learner.peer_options", "--max-epsilon --max-local-epsilon --updates", DEPLOYING),
+    ],
+    "it is chosen by the command or function that was called": [
+        ("accounting.rule_arguments.", "adversary= pool= rule=", ANYONE),
+        ("config.scopes.", "--flip --pool --set --shards pool= sizes= updates.budget", ANYONE),
+        ("config.unused_keys._reason", "--engine engine=", ANYONE),
+    ],
+    "an earlier check refuses the same with another remedy, or the case cannot arise": [
+        ("config.conditions.Conditions", "--engine engine=", ANYONE),
+        ("engines.table.check_processes", "--engine engine=", f"compare compare() {DEPLOYING}"),
+        ("experiment.config_checks.check_supported", "--engine engine=", f"compare compare() {DEPLOYING}"),
+        ("experiment.config_checks._MINIMUM_SIZE", "clusters.minimum_size", "measure"),
+        ("mechanisms.kinds.named", "--mechanism mechanism=", f"verify account() federate() run() {DEPLOYING}"),
+        ("updates.masking.checked", "--engine engine=", DEPLOYING),
+    ],
+    "the caller uses this code, but not this text": [
+        ("cli.options.data_source.", "--csv", "join learner look manifest predict"),
+        ("data.user_tables.decimal_signs._by_separator", "--decimal", ANYONE),
+        ("data.user_tables.decimal_signs.", "--decimal", "peer shard"),
+        ("data.user_tables.number_columns._units", "--leave-out", "peer predict shard"),
+        ("data.user_tables.own_row._number", "--keep", "shard"),
+        ("results.statement.verification.signature_check", "--learner-key", "learner report federate() open_round()"),
+        ("results.verdict.other_mechanisms", "--engine --mechanism", "federate learner report federate() open_round()"),
+    ],
+    "only a deployed peer says it, and `take_part` replaces the option": [
+        ("network.peers._NOT_LABELS", "--updates", "take_part()"),
+        ("protocol.peer.peer.NEEDS_A_PORT", "--listen", ANYONE),
+        ("protocol.peer.policy._against_roster", "--trust-learner", ANYONE),
+    ],
+    "the caller replaces the remedy, or adds one of its own": [
+        ("cli.output.peer_guarantee._lines", "--max-delta --mechanism", "shard"),
+        ("data.user_tables.", "--classes --decimal --keep --leave-out --separator --sheet", "examples invite"),
+        ("network.key_state._IF_LOST", "--new-state new_state=", "shard open_round()"),
+    ],
+    "a result stores its advice in the words of the command": [
+        ("results.verdict.other_mechanisms", "--engine --mechanism", "run() simulate()"),
+    ],
+    "the caller's file has a key for the option": [
+        ("", "--colluders --max-colluder-epsilon --max-epsilon --max-local-epsilon", "shard"),
+        ("", "--label-id --learner --listen --updates", "shard"),
+        ("data.user_tables.label_column.CLASSES_OPTION", "classes=", "measure() run()"),
+    ],
+}
+"""For each reason: how the names of the definitions begin, what they may advise, and to which callers."""
+
+
+@dataclass(frozen=True)
+class Caller:
+    """A command, such as ``deploy compose``, or a function, such as ``simulate()``, with all that it takes."""
+
+    name: str
+    definition: str
+    takes: frozenset[str]
+
+
+def definition_of(function):
+    return f"{function.__module__}.{function.__name__}".removeprefix("p2p_labeldp.")
+
+
+def commands(group, prefix=""):
+    for word, command in group.commands.items():
+        name = prefix + word
+        if hasattr(command, "commands"):
+            yield from commands(command, f"{name} ")
+        elif not command.hidden:
+            options = [option for one in command.params for option in (*one.opts, *one.secondary_opts)]
+            yield Caller(name, definition_of(command.callback), frozenset(["--help", *options, *keys_of(name)]))
+
+
+def keys_of(command):
+    """Returns the keys that have an effect on a command; all keys if it runs no round."""
+    own_uses = {use for use in uses.ALL if use.command == command.split()[0]}
+    return [key for key, scope in SCOPES.items() if not own_uses or own_uses & scope.uses]
+
+
+def functions():
+    for name in p2p_labeldp.__all__:
+        exported = getattr(p2p_labeldp, name)
+        if inspect.isfunction(exported) or exported is p2p_labeldp.LabelDPClassifier:
+            arguments = [f"{argument}=" for argument in inspect.signature(exported).parameters]
+            yield Caller(f"{name}()", definition_of(exported), frozenset([*arguments, *SCOPES]))
+
+
+@cache
+def callers():
+    return [*commands(typer.main.get_command(app.app)), *functions()]
+
+
+def advised(texts, *, python):
+    """Returns the options, arguments and values of --set in texts. A single word is a field, and no advice."""
+    words = " ".join(QUOTED.sub("", text) for text in texts if " " in text or "=" in text)
+    arguments = ARGUMENT.findall(words) if python else []
+    return {*OPTION.findall(words), *arguments, *re.findall(rf"--set ({KEY.pattern})", words)}
+
+
+def unusable_advice(source, caller):
+    """Returns what a caller can advise and does not take, as triples of definition, advice and caller."""
+    python = caller.name.endswith("()")
+    return {
+        (definition, advice, caller.name.split()[0])
+        for definition in source.reached_from(caller.definition)
+        if not definition.endswith("HELP")  # its examples show other commands too
+        for advice in advised(source.texts(definition, python=python), python=python) - caller.takes
+    }
+
+
+def covers(exception, finding):
+    beginning, allowed, names = exception
+    definition, advice, caller = finding
+    return definition.startswith(beginning) and advice in allowed.split() and {caller, ANYONE} & set(names.split())
+
+
+def all_texts():
+    source = messages.of_package()
+    return {
+        text for name in source.definitions for python in (False, True) for text in source.texts(name, python=python)
+    }
+
+
+def test_every_command_and_function_takes_what_its_messages_advise():
+    findings = {finding for caller in callers() for finding in unusable_advice(messages.of_package(), caller)}
+    exceptions = [exception for group in EXCEPTIONS.values() for exception in group]
+    unexplained = [one for one in findings if not any(covers(exception, one) for exception in exceptions)]
+    needless = [exception for exception in exceptions if not any(covers(exception, one) for one in findings)]
+    assert (sorted(unexplained), needless) == ([], [])
+
+
+def test_a_wrong_remedy_is_found_in_another_module_for_both_kinds_of_callers():
+    checks = "HINT = with_options('add {}', '--engine population')\ndef check(): raise ValueError(HINT)"
+    command = "from p2p_labeldp import checks\ndef deploy(): checks.check()"
+    source = messages.Source({"checks": checks, "cli": command})
+    for name, advice in (("deploy", "--engine"), ("deploy()", "engine=")):
+        assert unusable_advice(source, Caller(name, "cli.deploy", frozenset())) == {("checks.HINT", advice, name)}
+        assert unusable_advice(source, Caller(name, "cli.deploy", frozenset([advice]))) == set()
+
+
+def test_every_key_in_a_message_exists():
+    keys = {key for text in all_texts() if " " in text for key in KEY.findall(text)}
+    assert keys - set(SCOPES) == NOT_KEYS
+
+
+def test_every_command_in_a_message_has_its_options():
+    lines = [line for text in all_texts() for line in (*QUOTED.findall(text), *re.findall("p2p-labeldp [^`\n]*", text))]
+    checked = [
+        (line, set(OPTION.findall(line)) - caller.takes)
+        for line in lines
+        for caller in callers()
+        if line.removeprefix("p2p-labeldp ").startswith(f"{caller.name} ")
+    ]
+    assert checked
+    assert [(line, unknown) for line, unknown in checked if unknown] == []

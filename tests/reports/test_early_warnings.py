@@ -1,0 +1,132 @@
+"""What the report would warn of is said before the round, and following the remedy ends the warning."""
+
+import asyncio
+import json
+import re
+import shlex
+import warnings
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from p2p_labeldp import load, open_round, run
+from p2p_labeldp.cli import main
+from p2p_labeldp.experiment import deployed_learner
+from p2p_labeldp.reports import early_warnings, result_warnings
+from p2p_labeldp.runtime.address import Address
+
+TABLE = ["table.csv", "--label", "ill"]
+FEATURES = ["features.csv", "--classes", "no,yes"]
+
+
+@pytest.fixture
+def features(tmp_path, monkeypatch):
+    """Writes a table of 1,000 rows, of which 28 are far from the others and form a cluster."""
+    monkeypatch.chdir(tmp_path)
+    rng = np.random.default_rng(0)
+    frame = pd.DataFrame(rng.normal(size=(1000, 2)).round(3), columns=["a", "b"])
+    frame.iloc[:28] = (frame.iloc[:28] / 100 + 8).round(3)
+    frame.to_csv("features.csv", index=False)
+    frame.assign(ill=rng.choice(["no", "yes"], len(frame))).to_csv("table.csv", index=False)
+    return frame
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "code", "words"),
+    [
+        ([], None, None),
+        (["mechanism.flip_probability=0.04"], None, None),  # only the local epsilon is weak
+        (["mechanism.kind=masked_counts", "clusters.minimum_size=5"], None, None),
+        (["clusters.minimum_size=5"], "delta", "below 1/455"),
+        (["mechanism.kind=masked_feature_sums", "mechanism.delta=0.01"], "delta", "below 1/455"),
+        (["data.peers=15", "clusters.minimum_size=15"], "small-clusters", "needs 20 peers"),
+        (["mechanism.target_epsilon=4"], "large-epsilon", "weak protection"),
+        (["mechanism.flip_probability=0.0001"], "large-epsilon", "weak protection"),
+        (["mechanism.kind=none"], "no-privacy", "no privacy"),
+    ],
+)
+def test_the_warnings_before_a_round_agree_with_its_report(settings, code, words):
+    early = []
+
+    def note(prepared):
+        early.extend(early_warnings.of_simulation(prepared, has_fixed_count=True))
+
+    done = run(load("breast-cancer", settings), engine="population", seed=0, warn=False, _on_prepared=note)
+    codes = {caution.code for caution in result_warnings.due(done.result) if caution.remedy} - {"study"}
+    if code is None:
+        assert (early, codes) == ([], set())
+    else:
+        [warning] = early
+        assert code in codes
+        assert words in warning
+
+
+def test_delta_must_be_below_one_in_the_number_of_peers():
+    config = load("breast-cancer")
+    assert early_warnings.about_delta(config, [30, 869], has_fixed_count=False) == []
+    assert "minimum_size=31," in early_warnings.about_delta(config, [30, 870], has_fixed_count=False)[0]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("features")
+@pytest.mark.parametrize("clusters", [[], ["--clusters", "40"]], ids=["suggested", "given"])
+@pytest.mark.parametrize(
+    "command",
+    [
+        ["run", *TABLE, "--engine", "population"],
+        ["deploy", "compose", *TABLE],
+        ["manifest", "create", *FEATURES, "--key", "learner.key"],
+    ],
+    ids=lambda command: command[0],
+)
+def test_the_advised_options_end_the_warning(capsys, command, clusters):
+    assert main(["keygen", "learner.key"]) == 0
+    assert main([*command, *clusters, "--out", "first"]) == 0
+    [options] = re.findall("warning: delta will be .*; use (.*?), although .* longer", capsys.readouterr().err)
+    assert main([*command, *clusters, *options.split(), "--out", "second"]) == 0
+    assert "warning: delta" not in capsys.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("features")
+def test_the_command_of_look_gives_a_report_without_the_warning(capsys):
+    assert main(["look", *TABLE]) == 0
+    assert main(shlex.split(capsys.readouterr().out.splitlines()[-1])[1:]) == 0
+    assert "warning: delta" not in capsys.readouterr().err
+    assert main(["report", "table-result", "--json"]) == 0
+    assert "delta" not in [warning["code"] for warning in json.loads(capsys.readouterr().out)["warnings"]]
+
+
+@pytest.mark.slow
+def test_open_round_warns_before_it_stores_a_round(features):
+    async def opened(**arguments):
+        async with open_round(features, classes=[0, 1], epsilon=1, listen="127.0.0.1:0", key="a.key", **arguments):
+            pass
+
+    with warnings.catch_warnings():
+        warnings.filterwarnings("error", "delta will be")
+        with pytest.raises(UserWarning, match=r"use settings=\{'clusters.minimum_size': 32\}, although"):
+            asyncio.run(opened())
+        asyncio.run(opened(settings={"clusters.minimum_size": 32}))
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("features")
+def test_the_report_advises_the_same_options_as_the_run(capsys):
+    assert main(["run", *TABLE, "--clusters", "40", "--engine", "population", "--quiet", "--out", "run"]) == 0
+    [options] = re.findall("; use (.*?), although", capsys.readouterr().err)
+    assert main(["report", "run"]) == 0
+    assert f"What to do ({options})" in capsys.readouterr().out
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("features")
+def test_a_learner_warns_at_its_start(capsys, monkeypatch):
+    async def only_announce(_prepared, setup, *_, **__):
+        setup.announce(Address(bytes(32), "127.0.0.1", 7800))
+
+    monkeypatch.setattr(deployed_learner, "lead", only_announce)
+    main(["learner", *FEATURES, "--quiet"])
+    assert "use --set clusters.minimum_size=32," in capsys.readouterr().err
