@@ -1,6 +1,6 @@
 """The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements.
 
-- ``simulation``: the function ``simulate``; ``federation``: ``federate``
+- ``simulation``: the function ``simulate``, with ``groups`` for a user's own clusters; ``federation``: ``federate``
 - ``estimator`` and ``released_labels``: ``LabelDPClassifier`` and ``release_labels``
 - ``saved_classifier``: ``load_model``; ``fitted_classifier`` and ``class_values`` adapt models to scikit-learn's tools
 - ``planning``: ``plan``; ``audits``: ``audit``; ``accountant``: ``Accountant``

@@ -120,14 +120,17 @@ def conditions_of(given: Mapping[str, float]) -> config.Conditions:
 
 def own_errors(function: Callable[P, T]) -> Callable[P, T]:
     """Decorator that applies ``plain_arguments``, checks numeric keywords, and makes errors name the arguments."""
+    parameters = inspect.signature(function).parameters
     numbers = {
         name: parameter.annotation.split(" | ")
-        for name, parameter in inspect.signature(function).parameters.items()
+        for name, parameter in parameters.items()
         if parameter.annotation in ("int", "float", "int | None", "float | None")
     }
 
     @functools.wraps(function)
     def checked(*args: P.args, **kwargs: P.kwargs) -> T:
+        if "groups" in parameters:
+            _refuse_own_clusters(kwargs.get("clusters"))
         for name in numbers.keys() & kwargs.keys():
             _check_number(name, kwargs[name], *numbers[name])
         try:
@@ -137,6 +140,21 @@ def own_errors(function: Callable[P, T]) -> Callable[P, T]:
             raise ConfigurationError(for_python(exc.wording), field=ARGUMENTS.get(key, key) or None) from exc
 
     return plain_arguments(checked)
+
+
+def _refuse_own_clusters(clusters: object) -> None:
+    """Names the argument ``groups`` if ``clusters`` is a clustering or its result."""
+    if hasattr(clusters, "fit_predict"):
+        given = type(clusters).__name__
+        remedy = f"give groups={given}(...).fit_predict(X)"
+    elif isinstance(clusters, list | tuple):
+        given = reprlib.repr(clusters)
+        remedy = "give the cluster of each row as groups="
+    else:
+        return
+    raise ConfigurationError(
+        f"{given} given; one whole number is needed; to use your own clusters, {remedy}", field="clusters"
+    )
 
 
 def _check_number(name: str, value: object, kind: str, or_none: str = "") -> None:

@@ -1,4 +1,4 @@
-"""Warns a Python caller of features and row orders that reveal labels.
+"""Warns a Python caller of features, groups and row orders that reveal labels.
 
 The checks read the true labels, so their sentences go through ``warnings`` only. No result stores them.
 """
@@ -12,14 +12,18 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data import given_clusters
 from p2p_labeldp.data.user_tables import UserTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.findings import left_out_warnings
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.index_columns import named_as_index
-from p2p_labeldp.errors import PrivacyWarning, warn_caller
+from p2p_labeldp.data.user_tables.revealing_columns import revealed_by_groups
+from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
 
 _DEVIATIONS = 4  # standard deviations by which an order must differ from a random one
+_NEAR_OWN_MEAN = 0.8  # groups count as clusters of the features if this share of rows is nearest to its group's mean
+_SAMPLED_ROWS = 2000  # enough to estimate that share
 
 
 def warn(sentences: Iterable[str], category: type[Warning] = PrivacyWarning) -> None:
@@ -85,6 +89,44 @@ def about_names(table: UserTable | None) -> list[str]:
         return []
     columns = [column.name for column in table.reading.columns]
     return disclosure_warnings.named_like_the_label(columns, table.reading.label, remedy="leave it out")
+
+
+def about_groups(groups: npt.NDArray[np.int64], X: Any, labels: npt.NDArray[np.integer]) -> list[str]:
+    """Returns a warning if the groups, which are numbered from 0, give labels away as a column of categories can.
+
+    Good clusters of the features often have one class only, and yet they reveal nothing that ``X`` does not. So such
+    groups get the warning only if they give almost every label.
+    """
+    revealed, is_almost_all = revealed_by_groups(groups, labels)
+    if not revealed or (not is_almost_all and _follow_the_features(groups, X)):
+        return []
+    return [
+        f"the groups alone reveal {revealed}: groups are public, so these labels are not protected; form the groups"
+        " only from what may be public"
+    ]
+
+
+def _follow_the_features(groups: npt.NDArray[np.int64], X: Any) -> bool:
+    """Returns whether the groups look like clusters of the features, either standardised or as they are."""
+    sample = slice(None, None, math.ceil(len(groups) / _SAMPLED_ROWS))
+    try:
+        rows = np.asarray(X, dtype=np.float64).reshape(len(groups), -1)
+        clusterings = [given_clusters.by_means(rows, groups, rescale=rescale) for rescale in (True, False)]
+        return any(np.mean(one.assign(rows[sample]) == groups[sample]) >= _NEAR_OWN_MEAN for one in clusterings)
+    except (TypeError, ValueError, ConfigurationError):  # with groups, ``release_labels`` also takes texts and gaps
+        return False
+
+
+def about_group_order(groups: Any, X: Any) -> list[str]:
+    """Returns a warning if the index of a pandas series has the rows of ``X`` in another order."""
+    if not (hasattr(groups, "loc") and hasattr(X, "loc")):
+        return []
+    if groups.index.equals(X.index) or not X.index.isin(groups.index).all():
+        return []
+    return [
+        "groups has the index of X in another order, but rows are matched by their position; give groups.loc[X.index]"
+        " to match them by the index, or groups.to_numpy() if the positions are right"
+    ]
 
 
 def about_order(labels: npt.NDArray[np.integer]) -> list[str]:

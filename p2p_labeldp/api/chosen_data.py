@@ -5,16 +5,25 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
 import msgspec
 import numpy.typing as npt
 
 from p2p_labeldp import config as configs
 from p2p_labeldp import experiment
-from p2p_labeldp.api.arguments import ARGUMENTS, DefaultShare, check_keys, is_given, overrides_of, warn_of_unused
+from p2p_labeldp.api.arguments import (
+    ARGUMENTS,
+    Default,
+    DefaultShare,
+    check_keys,
+    is_given,
+    overrides_of,
+    warn_of_unused,
+)
 from p2p_labeldp.config import Config
 from p2p_labeldp.config.given import Given, value_of
+from p2p_labeldp.config.sections import ModelName
 from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import UserTable
@@ -101,6 +110,14 @@ def with_settings(
 
     For a user's ``table``, the number of clusters defaults to one that suits its rows and classes, and the ``engine``.
     """
+    if hasattr(model, "fit"):
+        raise ConfigurationError(
+            f"an estimator given; it must be one of {', '.join(get_args(ModelName))}; to train your own model, call"
+            " run = simulate(...) and then estimator.fit(run.noisy.features, run.noisy.labels)",
+            field="model",
+        )
+    if isinstance(minimum_size, Default):
+        minimum_size = int(minimum_size)
     if isinstance(epsilon, DefaultShare):
         epsilon = float(epsilon)
     if isinstance(test_size, DefaultShare):
@@ -117,7 +134,7 @@ def with_settings(
         ),
         learner=configs.Learner(model=model, method=method),  # type: ignore[arg-type]  # checked when it is created
     )
-    if clusters is not None or table is None:
+    if clusters is not None or table is None or table.groups is not None:
         return config
     split = experiment.split_of(config, seed=seed, table=table)
     count = suggested_clusters.count_for(

@@ -48,6 +48,21 @@ def as_given(names: Sequence[str], y: npt.ArrayLike, classes: Sequence[Any] | No
     return array
 
 
+def distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], npt.NDArray[np.int64]]:
+    """Returns the different values in ascending order, and the index of each given value among them."""
+    array = np.asarray(values)
+    if array.ndim != 1 or not array.size:
+        raise ConfigurationError(f"shape {array.shape} given; a list of values, (n,), is needed", field=name)
+    # The NA of pandas cannot be compared.
+    has_missing_object = array.dtype == object and any(value is None or str(value) == "<NA>" for value in array)
+    if has_missing_object or (array != array).any():
+        raise ConfigurationError("a value is missing; leave out the rows without one", field=name)
+    try:
+        return np.unique(array, return_inverse=True)
+    except TypeError as exc:
+        raise ConfigurationError("numbers and texts are mixed; make all values numbers or texts", field=name) from exc
+
+
 def accuracy(
     names: Sequence[str], predicted: npt.NDArray[np.int64], y: npt.ArrayLike, sample_weight: npt.ArrayLike | None
 ) -> float:

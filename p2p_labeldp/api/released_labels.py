@@ -25,9 +25,10 @@ from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
 from p2p_labeldp.accounting.roster_cases import as_roster
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warn_of_default
-from p2p_labeldp.api import array_warnings, own_mechanism
+from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import Default, own_errors, warn_of_unused
+from p2p_labeldp.api.groups import BESIDE_GROUPS
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config.scopes import SUMS
 from p2p_labeldp.data import clustering
@@ -149,8 +150,8 @@ def release_labels(
     reads only released labels costs no further privacy.
 
     The result keeps the order of the rows, so that order must not depend on the labels. The function issues a
-    ``PrivacyWarning`` if the rows seem to be sorted by their label, if a column of ``X`` reveals the label, or if rows
-    are equal and ``peers`` does not show that they belong to different people.
+    ``PrivacyWarning`` if the rows seem to be sorted by their label, if a column of ``X`` or the ``groups`` reveal the
+    label, or if rows are equal and ``peers`` does not show that they belong to different people.
 
     Args:
         X: Public features, shape (n, d), an array or a frame.
@@ -199,10 +200,10 @@ def release_labels(
             clusters = count_for(labels.size, size_floor, len(values), kind=kind.key, target_epsilon=epsilon)
         cluster = _assign_clusters(_features(X, labels.size), clusters, size_floor, seed)
     else:
-        cluster = _one_each("groups", _distinct(groups, "groups")[1], labels.size)
-        warn_of_unused(
-            "beside groups, which are the clusters; leave it out", clusters=clusters, minimum_size=minimum_size
-        )
+        cluster = _one_each("groups", class_values.distinct(groups, "groups")[1], labels.size)
+        warn_of_unused(BESIDE_GROUPS, clusters=clusters, minimum_size=minimum_size)
+        array_warnings.warn(array_warnings.about_group_order(groups, X), UserWarning)
+        array_warnings.warn(array_warnings.about_groups(cluster, X, labels))
     if tolerated_loss and kind.key not in (RESAMPLING, *SUMS):
         warn_of_unused(
             f"on {kind.key}, in which no member answers another; leave it out", tolerated_loss=tolerated_loss
@@ -264,24 +265,9 @@ def _rule_of_flips(mechanism: str, rule: str | None, tolerated_loss: float) -> R
     return Rule.VERSION_0_2
 
 
-def _distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], Ids]:
-    """Returns the different values in ascending order, and the index of each given value among them."""
-    array = np.asarray(values)
-    if array.ndim != 1 or not array.size:
-        raise ConfigurationError(f"shape {array.shape} given; a list of values, (n,), is needed", field=name)
-    # The NA of pandas cannot be compared.
-    has_missing_object = array.dtype == object and any(value is None or str(value) == "<NA>" for value in array)
-    if has_missing_object or (array != array).any():
-        raise ConfigurationError("a value is missing; leave out the rows without one", field=name)
-    try:
-        return np.unique(array, return_inverse=True)
-    except TypeError as exc:
-        raise ConfigurationError("numbers and texts are mixed; make all values numbers or texts", field=name) from exc
-
-
 def _index_labels(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArray[Any], Ids]:
     """Returns the label space in the dtype of ``y``, and each row's index into it."""
-    present, labels = _distinct(y, "y")
+    present, labels = class_values.distinct(y, "y")
     if classes is None:
         if present.size > min(MAX_CLASSES, max(20, labels.size // 5)):
             raise ConfigurationError(
@@ -290,7 +276,7 @@ def _index_labels(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.
             )
         values = present
     else:
-        values = _distinct(list(classes) if isinstance(classes, Iterable) else classes, "classes")[0]
+        values = class_values.distinct(list(classes) if isinstance(classes, Iterable) else classes, "classes")[0]
         known = values.tolist()
         unknown = [value for value in present.tolist() if value not in known]
         if unknown:

@@ -18,6 +18,7 @@ from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import (
     ARGUMENTS,
+    Default,
     DefaultShare,
     DefaultText,
     conditions_of,
@@ -28,6 +29,7 @@ from p2p_labeldp.api.arguments import (
 from p2p_labeldp.api.chosen_data import check_given, chosen_data, overrides_beside, with_settings
 from p2p_labeldp.api.fitted_classifier import ResultWithModel
 from p2p_labeldp.api.frames import Tabular, feature_matrix
+from p2p_labeldp.api.groups import BESIDE_GROUPS, as_clusters, with_groups
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.config import tolerated_loss as default_loss
 from p2p_labeldp.config.sections import LearnerMethod
@@ -51,6 +53,7 @@ Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 _TOLERATED_LOSS = DefaultShare(default_loss.IF_ALL_STAY)
 _EPSILON = DefaultShare(1.0)
+_MINIMUM_SIZE = Default(20)
 TEST_SIZE = DefaultShare(0.2)
 _TEXT = cast("Predictions", DefaultText("text"))
 _TEXT_WARNING = (
@@ -244,8 +247,9 @@ def simulate(
     classes: Sequence[Any] | None = None,
     epsilon: float = _EPSILON,
     mechanism: str | object | None = None,
+    groups: npt.ArrayLike | None = None,
     clusters: int | None = None,
-    minimum_size: int = 20,
+    minimum_size: int = _MINIMUM_SIZE,
     tolerated_loss: float = _TOLERATED_LOSS,
     test_size: float = TEST_SIZE,
     model: str = "logistic_regression",
@@ -270,6 +274,11 @@ def simulate(
         epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows.
         mechanism: A key from docs/optional/mechanisms.md, or your own class or object. Only ``resampling`` and
             ``masked_counts`` run on all engines. Default: as ``data`` says, otherwise ``resampling``.
+        groups: Public cluster of each row of ``X``, shape (n,), matched by position. They must not depend on the
+            labels. They are not merged, so each needs ``policy.minimum_size`` rows (3) that are not held out. The
+            result numbers the groups that have peers from 0, in sorted order. Real peers find their cluster from their
+            features, so only ``population`` can separate equal rows, or take any groups of a large table. Default:
+            clusters of the features.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Share of a cluster's members that may be missing. If it is not given and ``conditions`` let
@@ -315,6 +324,10 @@ def simulate(
     # Build the configuration from the data and the arguments.
     overrides = overrides_beside(X, settings)
     base, table = chosen_data(X, y, data, classes, overrides)
+    group_names: list[Any] = []
+    if groups is not None:
+        table, group_names = with_groups(table, groups, X, y)
+        warn_of_unused(BESIDE_GROUPS, clusters=clusters, minimum_size=minimum_size)
     if y is None and labels == "as given":
         warn_of_unused("without y, so predict returns texts; leave it out", labels=labels)
     kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
@@ -345,10 +358,13 @@ def simulate(
     check_given(config, Use("run", engine=engine), data, all_overrides, **arguments)
     user_table = table or experiment.own_table(config)
     array_warnings.warn_of_table(user_table, names=False)
+    clustered = None
+    if table is not None and groups is not None:
+        config, clustered = as_clusters(config, table, group_names, engine=engine, seed=run_seed)
 
-    run = experiment.run(config, engine=engine, seed=run_seed, table=table, kind=kind, warn=False)
+    run = experiment.run(config, engine=engine, seed=run_seed, table=table, clustered=clustered, kind=kind, warn=False)
 
-    label_space = experiment.split_of(config, seed=run_seed, table=table).label_space
+    label_space = (user_table or experiment.split_of(config, seed=run_seed)).label_space
     table_notes = user_table.worded_notes if user_table else ()
     python_wording = {note: for_python(note) for note in table_notes}
     notes = [python_wording.get(note, note) for note in run.result.notes]

@@ -7,7 +7,8 @@ undo it. So a run without a seed first brings the rows into an order that does n
 
 1. It sorts the rows by their features. Features are public, so this reveals nothing, and every computer finds the same
    features at each position, and with them the same clusters. The column with the most distinct values counts first,
-   so that leaving out another column moves few rows.
+   so that leaving out another column moves few rows. If the user has chosen the clusters, these are public too, and
+   count as the last column.
 2. It shuffles rows with equal features by a secret. Without the secret, all their orders are equally likely, whatever
    the labels are. Before the shuffle it sorts them by class, so that the order of the lines has no effect here either.
 
@@ -53,6 +54,8 @@ def sorted_rows(table: UserTable) -> _Integers:
     """
     # Bits are compared, since 0.0 and -0.0 are equal numbers that look different in a saved file.
     columns = sorted(np.asarray(table.features, dtype=np.float64).view(np.int64).T, key=_distinct, reverse=True)
+    if table.groups is not None:
+        columns.append(table.groups)
     order = np.arange(len(table))
     tied = np.arange(len(table))  # positions whose group has several rows
     groups = np.zeros(len(table), dtype=np.int64)  # of the tied positions, in rising order

@@ -34,6 +34,7 @@ class Split:
         name: Name of the data set.
         verified: False if the files differ from the published ones. Then results must say ``unverified``.
         feature_names: Names of the features, if they have any.
+        train_groups: The public group of each peer, shape (n,), if the user has chosen the clusters.
     """
 
     train_features: npt.NDArray[np.float64]
@@ -44,6 +45,7 @@ class Split:
     name: str
     verified: bool = True
     feature_names: tuple[str, ...] | None = None
+    train_groups: npt.NDArray[np.int64] | None = None
 
 
 def load(

@@ -70,6 +70,7 @@ class UserTable:
         reading: Rules that convert new rows in the same way; None if the table was given as an array.
         columns: How each column was read, in the order of the file.
         findings: All notes, for the user's screen only: they can name lines and single labels.
+        groups: Index of each row's public group, shape (n,), if the user has chosen the clusters.
     """
 
     features: npt.NDArray[np.float64]
@@ -80,6 +81,7 @@ class UserTable:
     reading: TableReading | None = None
     columns: tuple[ColumnSummary, ...] = ()
     findings: tuple[Finding, ...] = ()
+    groups: npt.NDArray[np.int64] | None = None
 
     def __len__(self) -> int:
         return len(self.labels)
@@ -114,6 +116,7 @@ class UserTable:
             label_space=self.label_space,
             name=NAME,
             feature_names=self.names,
+            train_groups=None if self.groups is None else self.groups[train],
         )
 
 

@@ -1,0 +1,139 @@
+"""The caller's groups become the clusters of their own rows, on every engine."""
+
+import pickle
+
+import numpy as np
+import pytest
+from sklearn.cluster import KMeans
+from sklearn.datasets import load_breast_cancer
+from sklearn.ensemble import GradientBoostingClassifier
+
+from p2p_labeldp import ConfigurationError, load, release_labels, run, simulate
+from p2p_labeldp.api import array_warnings
+from p2p_labeldp.errors import PrivacyWarning
+
+pd = pytest.importorskip("pandas")
+pytestmark = pytest.mark.usefixtures("own_state")
+
+RANDOM = np.random.default_rng(0)
+X = RANDOM.normal(size=(60, 2))
+FRAME = pd.DataFrame(X, columns=["age", "marker"])
+EQUAL_ROWS = np.sign(X)
+Y = RANDOM.choice(["ill", "well"], size=60)
+IDS = RANDOM.permutation(np.repeat([0, 1, 2], [30, 18, 12]))
+GROUPS = np.array(["clinic east", "clinic north", "clinic west"])[IDS]
+
+
+def check_clusters(done):
+    """Checks the cluster of each report, whose row is recognised by its first feature."""
+    id_of_row = dict(zip(X[:, 0], IDS, strict=True))
+    assert done.noisy.clusters.tolist() == [id_of_row[value] for value in done.noisy.features[:, 0]]
+    assert done.result.outcomes == {"reported": done.result.peers}
+
+
+@pytest.mark.parametrize("seed", [None, 1])
+@pytest.mark.parametrize("form", [np.array, list, pd.Series, pd.Categorical])
+def test_groups_follow_their_rows_and_small_ones_are_not_merged(form, seed):
+    done = simulate(X=X, y=Y, groups=form(GROUPS), seed=seed, settings={"data.peers": 45})
+    check_clusters(done)
+    assert len(done.predict(X + 1)) == len(X)
+    assert b"clinic" not in pickle.dumps(done)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["virtual", "processes"])
+@pytest.mark.parametrize("arguments", [{}, {"adversary": "malicious"}, {"mechanism": "masked_counts"}], ids=str)
+def test_real_peers_give_the_reports_of_the_population_engine(engine, arguments):
+    arrays, peers = (
+        simulate(X=X, y=Y, groups=GROUPS, seed=1, engine=one, **arguments) for one in ("population", engine)
+    )
+    check_clusters(peers)
+    assert peers.noisy.labels.tolist() == arrays.noisy.labels.tolist()
+    assert peers.result.views == arrays.result.views
+
+
+@pytest.mark.parametrize("features", [X, FRAME], ids=["array", "frame"])
+def test_rows_without_a_label_need_no_group(features):
+    has_label = np.arange(60) % 10 > 0
+    check_clusters(simulate(X=features, y=np.where(has_label, Y, None), groups=np.where(has_label, GROUPS, None)))
+
+
+def test_a_group_that_is_held_out_whole_gets_no_cluster():
+    is_peer = np.isin(X[:, 0], simulate(X=X, y=Y).noisy.features[:, 0])
+    check_clusters(simulate(X=X, y=Y, groups=np.where(is_peer, IDS, -1)))
+
+
+def test_the_clusters_of_equal_rows_show_neither_the_order_of_the_lines_nor_the_labels():
+    by_label = np.argsort(Y)
+    tables = [(EQUAL_ROWS, Y, IDS), (EQUAL_ROWS[by_label], Y[by_label], IDS[by_label]), (EQUAL_ROWS, Y[::-1], IDS)]
+    clusters = {tuple(simulate(X=rows, y=y, groups=groups).noisy.clusters) for rows, y, groups in tables}
+    assert len(clusters) == 1
+
+
+@pytest.mark.slow
+def test_real_peers_separate_equal_rows_only_by_a_column():
+    with pytest.raises(ConfigurationError, match=r"^groups: rows with equal features .* add the groups to X"):
+        simulate(X=EQUAL_ROWS, y=Y, groups=IDS, engine="virtual")
+    done = simulate(X=np.column_stack([EQUAL_ROWS, IDS]), y=Y, groups=IDS, engine="virtual")
+    assert done.noisy.clusters.tolist() == done.noisy.features[:, 2].tolist()
+
+
+def test_a_series_is_matched_by_position_with_a_warning_if_its_index_disagrees():
+    shuffled = FRAME.assign(y=Y, group=GROUPS).sample(frac=1, random_state=0)
+    check_clusters(simulate(X=shuffled[FRAME.columns], y=shuffled["y"], groups=shuffled["group"]))
+    with pytest.warns(UserWarning, match=r"groups\.loc\[X\.index\]"):
+        check_clusters(simulate(X=FRAME, y=Y, groups=pd.Series(GROUPS, index=shuffled.index)))
+
+
+@pytest.mark.parametrize("function", [simulate, release_labels])
+@pytest.mark.parametrize("groups", [Y, np.char.add(Y, (IDS > 0).astype(str))], ids=["the classes", "parts of them"])
+def test_groups_that_reveal_the_label_get_a_warning(function, groups):
+    with pytest.warns(PrivacyWarning, match="the groups alone reveal the label of 100%"):
+        function(X=X, y=Y, groups=groups)
+
+
+def test_a_group_of_one_class_gets_a_warning_unless_the_features_explain_it():
+    features, labels = load_breast_cancer(return_X_y=True)
+    wards = np.arange(len(labels)) % 3
+    wards[(wards == 0) & (labels == 0)] = 3
+    assert array_warnings.about_groups(wards, features, labels)
+    assert array_warnings.about_groups(labels, features, labels)
+    assert not array_warnings.about_groups(KMeans(8, random_state=0).fit_predict(features), features, labels)
+
+
+@pytest.mark.parametrize("name", ["clusters", "minimum_size"])
+def test_the_arguments_of_k_means_have_no_effect(name):
+    with pytest.warns(UserWarning, match=f"{name} has no effect beside groups"):
+        check_clusters(simulate(X=X, y=Y, groups=GROUPS, **{name: 20}))
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ({"groups": IDS[1:]}, r"groups: shape \(59,\) given; one value for each of the 60 rows"),
+        ({"groups": "ward"}, "groups: 'ward' given; .* a column"),
+        ({"groups": KMeans()}, r"groups: KMeans\(\) given; .*fit_predict"),
+        ({"groups": [np.nan, *GROUPS[1:]]}, "groups: a value is missing"),
+        ({"groups": pd.Series([None, *IDS[1:]], dtype="Int64")}, "groups: a value is missing"),
+        ({"groups": [1, *GROUPS[1:].tolist()]}, "groups: numbers and texts are mixed"),
+        ({"groups": ["alone", *GROUPS[1:]], "test_size": 0}, r"groups: a cluster needs 3 .*\['alone'\]; join"),
+        ({"groups": IDS, "data": "iris", "X": None, "y": None}, "groups: given with data"),
+        ({"clusters": IDS}, "clusters: .* as groups="),
+        ({"clusters": KMeans()}, r"clusters: .* groups=KMeans\(...\).fit_predict\(X\)"),
+        ({"model": GradientBoostingClassifier()}, r"model: .*fit\(run.noisy.features, run.noisy.labels\)"),
+    ],
+)
+def test_a_wrong_argument_gets_its_remedy(arguments, message):
+    with pytest.raises(ConfigurationError, match=f"^{message}"):
+        simulate(**{"X": X, "y": Y, **arguments})
+
+
+def test_a_group_can_be_too_large_for_real_peers(monkeypatch):
+    monkeypatch.setattr("p2p_labeldp.api.groups.MAX_CLUSTER_SIZE", 29)
+    with pytest.raises(ConfigurationError, match="the group 'clinic east' has 30 peers"):
+        simulate(X=X, y=Y, groups=GROUPS, test_size=0, engine="processes")
+
+
+def test_run_names_the_function_that_takes_groups():
+    with pytest.raises(ConfigurationError, match=r"^clustered: .*simulate\(X=X, y=y, groups="):
+        run(load("iris"), engine="population", seed=0, clustered=IDS)
