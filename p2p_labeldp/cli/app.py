@@ -19,7 +19,7 @@ from typer.core import TyperCommand, TyperGroup
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.help_layout import CommandWithHeadings, help_text
-from p2p_labeldp.cli.options import paths
+from p2p_labeldp.cli.options import paths, repeated
 from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, printing_warnings
 from p2p_labeldp.plain_values import plain
@@ -118,6 +118,7 @@ class _Grouped(TyperGroup):
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
         paths.resolve_for(self)
+        repeated.warn_for(self)
         for name in COMMANDS:  # commands that are not set up, so that typer suggests them for a misspelt name
             self.commands.setdefault(name, TyperCommand(name))
 

@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from support.commands.printed_output import complaint, printed
+from support.commands.printed_output import complaint, printed, replacing
 
 from p2p_labeldp.cli import main
 
@@ -219,7 +219,7 @@ def test_cluster_of_one_has_the_local_guarantee_at_a_given_delta(capsys):
     ],
 )
 def test_bad_input_is_one_line_and_status_2(capsys, more, line):
-    assert complaint(capsys, *CLUSTER, *more).startswith(line)
+    assert complaint(capsys, *replacing(CLUSTER, more)).startswith(line)
 
 
 def test_table_has_the_same_numbers_rounded_up(capsys):

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from support.commands.printed_output import replacing
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.updates.accounting.epsilon import Rounds, side_by_side
@@ -12,7 +13,7 @@ UPDATES = ("--dimension", 50, "--epsilon-direction", 8, "--epsilon-magnitude", 2
 
 
 def call(capsys, *arguments):
-    status = main(["account", "federated", *map(str, (*ROUNDS, *UPDATES, *arguments))])
+    status = main(["account", "federated", *map(str, replacing(ROUNDS + UPDATES, arguments))])
     return status, *capsys.readouterr()
 
 

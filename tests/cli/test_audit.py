@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.commands.printed_output import complaint
+from support.commands.printed_output import complaint, replacing
 
 import p2p_labeldp
 from p2p_labeldp import ConfigurationError, audit
@@ -18,7 +18,7 @@ from p2p_labeldp.engines import population_source
 
 
 def audited(capsys, *arguments):
-    assert main(["audit", "--steps", "0", *arguments, "--json", "--quiet"]) == 0
+    assert main(["audit", *replacing(["--steps", "0"], arguments), "--json", "--quiet"]) == 0
     out, err = capsys.readouterr()
     assert err == ""
     return json.loads(out)
@@ -144,7 +144,7 @@ def test_without_options_the_measured_epsilon_stands_beside_the_exact_one(capsys
 )
 def test_bad_input_is_one_line_and_status_2(capsys, more, line):
     healthy = ["audit", "--cluster-size", "10", "--flip", "0.1", "--trials", "100", "--steps", "0"]
-    assert main([*healthy, *more]) == 2
+    assert main(replacing(healthy, more)) == 2
     out, err = capsys.readouterr()
     assert out == ""
     assert err.count("\n") == 1

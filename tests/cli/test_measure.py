@@ -5,6 +5,7 @@ import json
 from pathlib import Path
 
 import pytest
+from support.commands.printed_output import replacing
 
 from p2p_labeldp.cli import main
 
@@ -16,7 +17,7 @@ FILES = ["measure.csv", "measure.jsonl", "measure.pdf", "measure.png", "measure.
 
 
 def told(capsys, path, *arguments):
-    assert main(["measure", *QUICK, "--out", str(path), *arguments]) == 0
+    assert main(replacing(["measure", *QUICK, "--out", str(path)], arguments)) == 0
     return capsys.readouterr()
 
 
@@ -143,7 +144,7 @@ def test_runs_with_a_single_cluster_are_counted_and_named(capsys, tmp_path):
     ],
 )
 def test_bad_input_is_one_line_and_leaves_no_directory(capsys, tmp_path, arguments, line):
-    assert main(["measure", *QUICK, "--out", str(tmp_path / "new"), *arguments]) == 2
+    assert main(replacing(["measure", *QUICK, "--out", str(tmp_path / "new")], arguments)) == 2
     out, err = capsys.readouterr()
     assert out == ""
     assert err.startswith(f"p2p-labeldp: {line}")

@@ -34,7 +34,8 @@ Y, THREE = np.arange(60) * 7 % 11 % 2, np.arange(60) * 7 % 11 % 3
 
 TABLE = "t.csv --label y --classes 0,1"
 RUN = f"run {TABLE} --engine population --quiet --out run"
-MALICIOUS = f"{RUN} --engine virtual --set exchange.adversary=malicious"
+VIRTUAL = f"run {TABLE} --engine virtual --quiet --out run"
+MALICIOUS = f"{VIRTUAL} --set exchange.adversary=malicious"
 UPDATES = f"federate {TABLE} --engine virtual --quiet --out run --set updates.rounds=2"
 FEDERATED = "account federated --population 1000 --sampling 0.1 --rounds 5 --dimension 10"
 AUDIT = "audit --cluster-size 8 --trials 20 --steps 0 --quiet"
@@ -45,10 +46,10 @@ COMMANDS = [
     f"{RUN} --set mechanism.target_epsilon={{}} --set exchange.adversary=malicious",
     f"{RUN} --epsilon {{}} --set exchange.kind=permute",
     "run t.csv --label three --classes 0,1,2 --engine population --quiet --out run --epsilon {}",
-    f"{RUN} --epsilon {{}} --engine virtual",
-    f"{RUN} --epsilon {{}} --engine virtual --mechanism masked_counts",
+    f"{VIRTUAL} --epsilon {{}}",
+    f"{VIRTUAL} --epsilon {{}} --mechanism masked_counts",
     f"{MALICIOUS} --set policy.epsilon={{}}",
-    f"{RUN} --engine virtual --set policy.local_epsilon={{}}",
+    f"{VIRTUAL} --set policy.local_epsilon={{}}",
     f"{MALICIOUS} --set policy.colluders=1 --set policy.colluder_epsilon={{}}",
     f"compare {TABLE} --trials 2 --quiet --epsilon {{}}",
     f"measure {TABLE} --sizes 8 --trials 20 --steps 0 --quiet --out rows --epsilon {{}}",

@@ -76,6 +76,7 @@ def test_a_failure_is_printed_with_the_command_that_repeats_it(monkeypatch, caps
     "options", ["--sites=2", "--sites=65", "--adversary=curious", "--mechanism=masked_counts", "--early-endings"]
 )
 def test_an_option_that_does_not_fit_a_study_is_refused(options, capsys):
-    assert main(["faults", "--sites=4", options]) == 2
+    sites = [] if options.startswith("--sites=") else ["--sites=4"]
+    assert main(["faults", *sites, options]) == 2
     [line] = capsys.readouterr().err.splitlines()
     assert options.partition("=")[0] in line

@@ -24,3 +24,13 @@ def complaint(capsys, *arguments, status=2):
     assert err.endswith("\n")
     assert err.count("\n") == 1
     return err.removeprefix("p2p-labeldp: ").strip()
+
+
+def replacing(usual, changes):
+    """Returns the ``usual`` words and the ``changes``. An option of both has only its new value, to avoid a warning."""
+    words = list(usual)
+    for word in changes:
+        if str(word).startswith("--") and word != "--set" and word in words:
+            place = words.index(word)
+            del words[place : place + 2]
+    return [*words, *changes]
