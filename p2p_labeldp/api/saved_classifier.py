@@ -18,7 +18,7 @@ from sklearn.base import BaseEstimator, ClassifierMixin
 from p2p_labeldp.api import class_values
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.fitted_classifier import FittedClassifier
-from p2p_labeldp.api.frames import features_of_all
+from p2p_labeldp.api.frames import feature_matrix, features_of_all
 from p2p_labeldp.data.user_tables import TableReading, vector_advice
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, Floats, NumberColumn
@@ -36,7 +36,7 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
 
     Its methods take a data frame with the columns of the training table, in any order, and ignore further columns.
     Strings and missing values are read as the command ``predict`` reads them. An array needs the columns in the order
-    of ``feature_names_in_``.
+    of ``feature_names_in_``. A frame can also have the encoded features, as the run's ``noisy.csv`` does.
 
     Example:
         >>> from sklearn.datasets import load_breast_cancer
@@ -96,6 +96,8 @@ class SavedClassifier(FittedClassifier, ClassifierMixin, BaseEstimator):  # type
     def _scores(self, X: Any) -> Floats:
         """Returns the scores in the saved order of the classes."""
         reading = self.saved.reading
+        if _is_encoded(X, reading):
+            return self.saved.scores(feature_matrix(X[list(reading.features)], None))
         if _is_read_by_name(X, reading):
             rows = _rows_of([str(name) for name in X.columns], columns_of(X))
         else:
@@ -144,6 +146,13 @@ def load_model(directory: str | Path) -> SavedClassifier:
         )
     with renaming_field({"DIR": "directory"}):
         return SavedClassifier(saved_model.load(directory))
+
+
+def _is_encoded(X: Any, reading: TableReading) -> bool:
+    """Returns whether ``X`` is a frame with all features, among them some that only the encoding makes."""
+    features = set(reading.features)
+    derived = features - {column.name for column in reading.columns}
+    return bool(derived) and features <= set(getattr(X, "columns", ()))
 
 
 def _is_read_by_name(X: Any, reading: TableReading) -> bool:

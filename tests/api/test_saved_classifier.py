@@ -146,3 +146,12 @@ def test_a_pickled_array_is_not_loaded():
 def test_load_names_the_function_for_a_saved_run():
     with pytest.raises(ConfigurationError, match="`load_model`"):
         load(WITH_CATEGORIES)
+
+
+@pytest.mark.slow
+def test_the_encoded_rows_of_the_reports_get_the_scores_of_the_table():
+    save_run("a,b,c", "--set", "data.test_share=0")
+    model = load_model("run")
+    of_reports = model.predict_proba(pd.read_csv("run/noisy.csv"))
+    of_table = model.predict_proba(pd.read_csv("table.csv"))
+    assert np.sort(of_reports, axis=0) == pytest.approx(np.sort(of_table, axis=0))
