@@ -128,7 +128,7 @@ def _about_cluster_sizes(result: Result, learner: ViewResult | None, cluster_cou
             code="small-clusters",
             text=f"{subject} fewer than {SMALL_CLUSTER} members; the smallest has {min(small)}. Small clusters have a"
             " large delta, so they protect less.",
-            remedy="Use fewer clusters or more participants.",
+            remedy="Use fewer clusters or more participants." if len(result.clusters) > 1 else "Use more participants.",
         )
 
 

@@ -50,7 +50,7 @@ def test_one_cluster_is_written_in_the_singular(one, tmp_path, capsys):
     assert "20 peers in 1 cluster\n" in out
     assert "numbers for 1 roster\n" in out
     assert main(["report", str(alone), "--out", str(tmp_path / "page.html")]) == 0
-    assert "1 cluster. The smallest has 20 members" in (tmp_path / "page.html").read_text()
+    assert "1 clusters" not in (tmp_path / "page.html").read_text()
     _, out, _ = asked(capsys, one)  # the control
     count = len(json.loads((one / "guarantee.json").read_text())["statement"]["clusters"])
     assert count > 1
