@@ -119,13 +119,14 @@ def main() -> int:
     simulation = Simulation.from_command_line(__file__, __doc__, quick="fewer trials and steps, sizes up to 1,000")
     sizes = tuple(size for size in SIZES if size <= 1000) if simulation.quick else SIZES
     rows = []
+    print("flip   size  at least      exact   shuffler      local  verdict  measured")
     for flip in FLIPS:
         for size in sizes:
             row = cell(size, flip, *((QUICK_LABELS, QUICK_STEPS) if simulation.quick else (LABELS, STEPS)))
             rows.append(row)
             print(
-                f"f {flip:<5g} s {size:<6d}{row.epsilon_lower:8.4f} <= {row.epsilon:7.4f} <= {row.shuffle_epsilon:7.4f}"
-                f" <= {row.local_epsilon:7.4f}  {row.verdict}  measured {measured(plain(row))}",
+                f"{flip:<5g}{size:6d}{row.epsilon_lower:10.4f} <= {row.epsilon:7.4f} <= {row.shuffle_epsilon:7.4f}"
+                f" <= {row.local_epsilon:7.4f}  {row.verdict:7}  {measured(plain(row))}",
                 flush=True,
             )
     simulation.write_table({name: value for name, value in plain(row).items() if name not in DROPPED} for row in rows)

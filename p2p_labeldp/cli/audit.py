@@ -106,7 +106,10 @@ def command(
     from p2p_labeldp.reports.terminal import answers
 
     trial_options: dict[str, Any] = {} if trials is None else {"trials": trials}
-    with refusing("mechanism", "honest", "steps", "pool", **{"mechanism.target_epsilon": "--epsilon"}):
+    with (
+        refusing("mechanism", "honest", "steps", "pool", **{"mechanism.target_epsilon": "--epsilon"}),
+        measuring.rounds_of_peers(engine, quiet),
+    ):
         outcome = inspect.unwrap(audit)(  # its decorator would reword the errors for Python
             cluster_size=cluster_size,
             flip_probability=flip,

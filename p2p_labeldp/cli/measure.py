@@ -64,7 +64,7 @@ Examples:
     p2p-labeldp measure cluster-sizes --sizes 8,64,512,4096 --out runs/sizes
     p2p-labeldp measure patients.csv --label diagnosis --set mechanism.flip_probability=0.1 --sizes 10,20,40 --out mine
     p2p-labeldp measure digits --sizes 8,16,32,64 --jobs 2 --out measured
-    p2p-labeldp measure --engine processes --sizes 8,16 --peers 128 --out real
+    p2p-labeldp measure cluster-sizes --engine virtual --out real
     p2p-labeldp measure --mechanism mine.py:Resampling --sizes 8,16 --trials 100000 --out own
 """
 
@@ -164,16 +164,17 @@ def command(
         if config.mechanism.flip_probability is None and settings.kind is None and settings.code is None:
             say(_fixed_epsilon_note(subject))
 
-        measured_rows = sweep(
-            settings,
-            sizes=cluster_sizes,
-            kept=rows,
-            jobs=jobs,
-            dask=dask,
-            on_row=on_row,
-            playing=measuring.round_lines(quiet),
-            progress=measuring.progress_lines(quiet),
-        )
+        with measuring.rounds_of_peers(engine, quiet):
+            measured_rows = sweep(
+                settings,
+                sizes=cluster_sizes,
+                kept=rows,
+                jobs=jobs,
+                dask=dask,
+                on_row=on_row,
+                playing=measuring.round_lines(quiet),
+                progress=measuring.progress_lines(quiet),
+            )
         result_files.write(measured_rows, directory)
         say(f"the figure is {directory / 'measure.png'}, also as SVG and PDF; its numbers are in measure.csv")
     if as_json:

@@ -189,9 +189,7 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
         label = "paper's rate $(fs)^{-1/2}$, not a bound"
         axis.plot([band.cluster_size for band in with_rate], rates, ".:", color=_PAPER, label=label)
     lower = [band.measured or math.nan for band in bands]
-    axis.plot(
-        sizes, lower, "^", color=BAND, markersize=4.5, markerfacecolor="white", label="at least, from plain rounds"
-    )
+    (triangles,) = axis.plot(sizes, lower, "^", color=BAND, markersize=4.5, markerfacecolor="white")
     if estimated := [band for band in bands if band.estimate]:
         _draw_estimates(axis, estimated, [1] * len(estimated)).set_label("resampling, measured")
     axis.set(ylabel=r"$\varepsilon$ of one label")
@@ -203,6 +201,8 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
         axis.set_ylim(lowest, None)  # smaller lower bounds would flatten everything else
         axis.yaxis.set_major_formatter("{x:g}")
         axis.yaxis.set_minor_formatter("{x:g}")
+    if any(bound >= axis.get_ylim()[0] for bound in lower):
+        triangles.set_label("at least, from plain rounds")
 
 
 def _draw_estimates(axis: Any, bands: Sequence[Band], units: Sequence[float]) -> Any:

@@ -92,6 +92,7 @@ class Simulation:
             writer = csv.DictWriter(file, list(table[0]), lineterminator="\n")
             writer.writeheader()
             writer.writerows(table)
+        print(f"the table is {file.name}")
 
     @contextmanager
     def figure(self, rows: int = 1, columns: int = 1, *, size: tuple[float, float], **axes: Any) -> Iterator[Any]:
@@ -116,6 +117,7 @@ class Simulation:
             yield drawn
             self.out.mkdir(parents=True, exist_ok=True)
             drawn[0].savefig(self.stem.with_suffix(".svg"), metadata={"Date": None})
+            print(f"the figure is {self.stem.with_suffix('.svg')}")
         finally:
             plt.close(drawn[0])
 

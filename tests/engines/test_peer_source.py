@@ -126,7 +126,8 @@ def test_the_commands_take_the_virtual_engine(capsys, tmp_path):
     assert main(["audit", "--cluster-size", "8", "--flip", "0.1", "--trials", "10", *asked]) == 0
     out, err = capsys.readouterr()
     assert json.loads(out)["verdict"] == "pass"
-    assert err == "".join(f"round {number} of 3 begins\n" for number in (1, 2, 3))
+    lines = [line for line in err.splitlines() if not line.startswith("measuring the peers: ")]  # on a slow machine
+    assert lines == [f"round {number} of 3 begins" for number in (1, 2, 3)]
     command = ["measure", "--set", "mechanism.flip_probability=0.1", "--set", "data.peers=6", *asked]
     command += ["--sizes", "8,16", "--out", str(tmp_path)]
     assert main(command) == 0

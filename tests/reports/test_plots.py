@@ -9,7 +9,7 @@ import pytest
 import p2p_labeldp
 from p2p_labeldp.reports.plots import Band, bands_against_size, save
 
-ESTIMATED = Band(cluster_size=512, measured=0.1, exact=0.3, shuffle=0.5, local=2.2, estimate=(0.27, 0.33, 0.36))
+ESTIMATED = Band(cluster_size=512, measured=0.2, exact=0.3, shuffle=0.5, local=2.2, estimate=(0.27, 0.33, 0.36))
 BANDS = [
     Band(cluster_size=8, measured=0.7, exact=0.9, shuffle=2.1, local=2.2, accuracy=0.9, accuracy_non_private=0.92),
     Band(cluster_size=64, measured=0.5, exact=0.8, shuffle=1.9, local=2.2, accuracy=0.8, accuracy_non_private=0.92),
@@ -27,11 +27,17 @@ def test_the_figure_has_measured_exact_shuffler_and_local_epsilon():
     assert labels(figure)[-1] == "resampling, measured"
     by_label = {line.get_label(): list(line.get_ydata()) for line in axis.lines}
     assert by_label["resampling, exact"] == [0.3]
-    assert by_label["at least, from plain rounds"] == [0.1]
+    assert by_label["at least, from plain rounds"] == [0.2]
     assert by_label["trusted shuffler, exact"] == [0.5]
     assert (axis.get_xscale(), axis.get_yscale()) == ("log", "log")
     for one, ends in ((axis, [0.27, 0.36]), (ratio, [0.9, 1.2])):
         assert one.collections[0].get_segments()[0][:, 1] == pytest.approx(ends)
+
+
+@pytest.mark.parametrize(("bound", "is_visible"), [(0.0, False), (0.01, False), (0.2, True)])
+def test_the_legend_has_lower_bounds_only_if_one_is_visible(bound, is_visible):
+    figure = bands_against_size([replace(ESTIMATED, measured=bound)], title="t")
+    assert ("at least, from plain rounds" in labels(figure)) == is_visible
 
 
 def test_the_flip_probability_has_an_axis_if_it_depends_on_the_size():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from typing import IO, Annotated
 
 import typer
@@ -21,6 +22,13 @@ SECONDS_BETWEEN_LINES = 5.0
 def round_lines(quiet: bool) -> Callable[[int, int], None]:
     """Returns a callback that announces each round of peers on stderr, unless ``quiet`` is set."""
     return lambda number, of: None if quiet else typer.echo(f"round {number} of {of} begins", err=True)
+
+
+def rounds_of_peers(engine: str, quiet: bool) -> AbstractContextManager[None]:
+    """Returns a context that prints the elapsed time on an engine with peers, whose rounds report no progress."""
+    from p2p_labeldp.cli.output.progress import long_step
+
+    return long_step("measuring the peers", say=not quiet and engine != "population")
 
 
 def progress_lines(
