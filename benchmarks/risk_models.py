@@ -9,11 +9,6 @@ Resampling has the flips of a real round. Claims, at epsilon 1 and as means of 8
 
     python benchmarks/risk_models.py [FOLDER] [--tables NAME ...] [--mechanisms KEY ...] [--seeds 8] [--shuffle]
         [--rows 20000]
-    python benchmarks/risk_models.py [FOLDER] --against-flipping EPSILON ... [--tables NAME ...] [--seeds 8]
-
-The second form checks no claim. It subtracts the AUC of flipping alone (uniform_rr) from that of resampling, with the
-same held-out rows for both. A table's standard error is that of the mean over the seeds, so it covers the split and the
-noise, but not other people in the table. The standard error of the mean of all tables comes from how the tables differ.
 
 FOLDER has real tables as NAME.csv.gz; docs/reference/benchmarks.md names their sources. Those that it lacks are left
 out. The exit status is 1 if a claim fails, apart from the known misses.
@@ -29,7 +24,6 @@ from typing import Any
 import numpy as np
 from scipy.optimize import brentq
 from scipy.special import expit, logit
-from scipy.stats import sem
 from sklearn.datasets import load_breast_cancer, load_digits
 from sklearn.linear_model import LogisticRegression
 from sklearn.metrics import roc_auc_score
@@ -88,46 +82,19 @@ def table_of(name: str, folder: Path | None, rows: int = 20_000) -> UserTable:
     return user_tables.from_arrays(features, (rng.random(len(odds)) < expit(intercept + odds)).astype(int).tolist())
 
 
-def one_round(table: UserTable, mechanism: str, seed: int, epsilon: float = 1.0) -> tuple[Split, Any]:
+def one_round(table: UserTable, mechanism: str, seed: int) -> tuple[Split, Any]:
     """Runs one round with the suggested clusters. Returns its rows, which only the seed chooses, and the run."""
     split = table.split(seed=seed, test_share=TEST_SHARE, peers=None)
     count = suggested_clusters.count_for(len(split.train_labels), CLUSTER_SIZE, kind=mechanism)
     settings: dict[str, dict[str, Any]] = {
         "data": {"name": user_tables.NAME, "test_share": TEST_SHARE},
-        "mechanism": {"kind": mechanism, "target_epsilon": epsilon},
+        "mechanism": {"kind": mechanism, "target_epsilon": 1.0},
         "clusters": {"count": 1 if mechanism == FLIPPING else count, "minimum_size": CLUSTER_SIZE},
     }
     if mechanism == "resampling":
         settings["mechanism"]["tolerated_loss"] = IF_PEERS_LEAVE
         settings["exchange"] = {"adversary": "malicious"}
     return split, experiment.run(config.from_mapping(settings), engine="population", seed=seed, table=table)
-
-
-def auc_of(table: UserTable, mechanism: str, seed: int, epsilon: float) -> float:
-    """Returns the AUC of one round's model on its held-out rows."""
-    split, done = one_round(table, mechanism, seed, epsilon)
-    return float(roc_auc_score(split.test_labels == 1, done.model.predict_proba(split.test_features)[:, 1]))
-
-
-def against_flipping(tables: dict[str, UserTable], epsilon: float, seeds: int) -> None:
-    """Prints the AUC of resampling and of flipping alone with their paired difference, for each table and for all."""
-
-    def mean_of(name: str, pairs: list[list[float]]) -> list[float]:
-        resampled, flipped = np.transpose(pairs)
-        print(
-            f"{name:10} {epsilon:7g} {resampled.mean():10.3f} {flipped.mean():8.3f}"
-            f" {np.mean(resampled - flipped):+10.3f} {sem(resampled - flipped):14.3f}",
-            flush=True,
-        )
-        return [resampled.mean(), flipped.mean()]
-
-    print("table      epsilon resampling flipping difference standard error")
-    means = []
-    for name, table in tables.items():
-        pairs = [[auc_of(table, one, seed, epsilon) for one in ("resampling", FLIPPING)] for seed in range(seeds)]
-        means.append(mean_of(name, pairs))
-    if len(means) > 1:
-        mean_of("all", means)
 
 
 def trial(table: UserTable, mechanism: str, seed: int) -> tuple[list[float], str]:
@@ -152,16 +119,9 @@ def main() -> int:
     parser.add_argument("--seeds", type=int, default=8)
     parser.add_argument("--rows", type=int, default=20_000, help="rows of the table sharp")
     parser.add_argument("--shuffle", action="store_true", help="shuffle the labels anew for each seed")
-    parser.add_argument("--against-flipping", nargs="+", type=float, metavar="EPSILON")
     given = parser.parse_args()
-    if given.against_flipping and (given.shuffle or given.mechanisms != list(AUC_LOSS) or given.seeds < 2):
-        parser.error("--against-flipping needs at least 2 seeds, and takes neither --shuffle nor --mechanisms")
     present = [name for name in REAL if given.folder and (given.folder / f"{name}.csv.gz").exists()]
     tables = {name: table_of(name, given.folder, given.rows) for name in given.tables or [*present, *OTHERS]}
-    if given.against_flipping:
-        for epsilon in given.against_flipping:
-            against_flipping(tables, epsilon, given.seeds)
-        return 0
     print(f"{'':28} no privacy    AUC  risk/share  slope  flagged: cases  others  useful")
     failed = False
     for name, table in tables.items():

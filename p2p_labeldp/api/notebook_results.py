@@ -10,7 +10,7 @@ import msgspec
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.api.accountant import Accountant, conditions_of_rounds
-from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.api.frames import Tabular, html_table
 from p2p_labeldp.api.measuring import Row, printed_tables, result_files
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
@@ -82,5 +82,16 @@ class MeasureResult(Tabular):
         """Returns the Matplotlib figure that the command ``measure`` saves."""
         return result_files.figure(self.rows)
 
+    @property
+    def _resamples(self) -> bool:
+        return self.rows[0].flip_probability is not None
+
+    def _summary(self) -> str:
+        notes = printed_tables.notes(self.rows, all_tables=False)
+        return "\n".join([*notes, "frame() has all columns, such as the local epsilon, and figure() draws the result"])
+
+    def _html_table(self) -> str:
+        return html_table(printed_tables.cells(self.rows, resamples=self._resamples)[0])
+
     def __repr__(self) -> str:
-        return printed_tables.text(self.rows, resamples=self.rows[0].flip_probability is not None)
+        return printed_tables.text(self.rows, resamples=self._resamples)

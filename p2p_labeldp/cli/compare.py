@@ -14,11 +14,13 @@ from p2p_labeldp.config.uses import Use
 HELP = """\
 All mechanisms of `run` are compared with DP-SGD and with no privacy, at the same epsilon. --mechanism FILE.py:NAME adds
 your own. Each one runs several times on the population engine, each time with new held-out rows and random choices. The
-confidence interval of the mean accuracy accounts for rows that trials share. So does that of the difference between
-resampling and flipping alone (UniformRR), which is in the AUC if there are two classes.
+confidence interval of the mean accuracy accounts for rows that trials share.
 
-The same epsilon does not mean the same protection. The table says against whom epsilon holds, which party sees the true
-labels, what is released, and which mechanisms can be deployed.
+The verdict compares resampling with flipping alone, by the AUC if there are two classes. There, flipping alone also
+gets fits that know the flip probability, which `run` does not have, and its best fit counts.
+
+The same epsilon does not mean the same protection. The second table says against whom epsilon holds, and which
+mechanisms real peers can run. --json also says who sees the true labels, and what is released.
 
 The options are those of `run`. No setting depends on labels, but the accuracies do: they are computed from the true
 labels of all rows. Only compare on data that you may see, and do not publish the accuracies as private results.

@@ -21,3 +21,4 @@ def test_the_notebook_runs_and_is_saved_without_outputs():
         exec("".join(cell["source"]), names)
     assert len(names["spent"].parts) == 3
     assert len(names["axes"].lines) == 2
+    assert [list(line.get_xdata()) for line in names["by_epsilon"].lines] == [[0.1, 0.3, 1, 2]] * 3

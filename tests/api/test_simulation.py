@@ -79,6 +79,13 @@ def test_results_are_shown_in_four_lines_and_as_a_table():
         assert escape(repr(result)) in result._repr_html_()
 
 
+@pytest.mark.slow
+def test_a_notebook_shows_only_the_main_table_of_a_measurement():
+    page = p2p_labeldp.measure(data="breast-cancer", sizes=[64], trials=500, steps=0)._repr_html_()
+    assert page.count("</th>") == 10
+    assert page.count("conforms") == 1
+
+
 @pytest.mark.parametrize("has_pandas", [True, False])
 def test_a_notebook_shows_the_verdict_the_held_out_rows_and_the_seed(monkeypatch, has_pandas):
     features, positive = rows()

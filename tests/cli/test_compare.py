@@ -7,6 +7,7 @@ from support.inputs.table_mistakes import NAMED, write_all
 
 from p2p_labeldp.api.comparing import READS
 from p2p_labeldp.cli import main
+from p2p_labeldp.reports.terminal.comparison_table import name_of
 
 
 @pytest.fixture
@@ -28,13 +29,14 @@ def test_users_table_is_compared_and_trusted_parties_are_named(people, capsys):
     assert READS in out
     heads = [line for line in out.splitlines() if line.startswith("mechanism")]
     assert heads[0].split("  ")[-1] == "local epsilon"
-    assert "who sees true labels" in heads[1]
-    assert "what it releases" in heads[1]
-    names = ("Algorithm 2", "RRWithPrior, 2 stages", "UniformRR", "ClusterRR", "RRWithPrior, 1 stage", "DP-SGD")
-    for name in (*names, "no privacy", "always the commonest"):
-        said = [line for line in out.splitlines() if line.startswith(name)]
-        assert len(said) == 3, name
-        assert said[2].startswith(f"{name}: " + ("epsilon " if name in names else "none: "))
+    assert "epsilon holds against" in heads[1]
+    adversaries = {"resampling": "the learner alone", "flipping alone": "everybody ", "ClusterRR": "but the curator"}
+    for name, adversary in adversaries.items():
+        _, trust = [line for line in out.splitlines() if line.startswith(name)]
+        assert adversary in trust
+    assert out.count("false positives") == 1
+    assert "UniformRR" not in out
+    assert len(out.split()) < 420
     assert "2 trials, each with 30 other rows held out and 120 to train on, 2 classes" in out
     assert [line for line in err.splitlines() if line.startswith("trial")] == ["trial 1 of 2", "trial 2 of 2"]
     assert "note: suggestion, made without looking at labels" in err
@@ -52,13 +54,14 @@ def test_json_has_the_same_numbers(people, capsys):
     assert (record["trials"], record["seed"], record["epsilon"]) == (2, 5, 1.0)
     table = out.splitlines()
     for row in record["rows"]:
-        numbers = next(line for line in table if line.startswith(row["name"]))
+        name = name_of(row)
+        numbers, *trust = [line for line in table if line.startswith(name)]
         assert f"{row['accuracy']:.3f}" in numbers
         assert f"{row['low']:.3f} to {row['high']:.3f}" in numbers
-        assert f"{row['name']}: {row['guarantee']}" in table
-        trust = [line for line in table if line.startswith(row["name"])][1]
-        assert trust.removeprefix(row["name"]).split()[0] == ("yes" if row["deployable"] else "no")
-    assert record["against_flipping"]["summary"] in out
+        if row["epsilon"] != "inf":
+            assert row["against"] in trust[0]
+            assert trust[0].removeprefix(name).split()[0] == ("yes" if row["deployable"] else "no")
+    assert out.startswith(record["against_flipping"]["summary"])
     assert {row["local_epsilon"] for row in record["rows"] if row["trusted"] != "nobody"} == {"inf"}
 
 

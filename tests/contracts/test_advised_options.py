@@ -31,6 +31,7 @@ DEPLOYING = "deploy learner manifest open_round()"
 EXCEPTIONS = {
     "it is no message, but SQL, markup, a pattern or the command line of a process": [
         ("api.frames.Tabular", "style=", ANYONE),
+        ("api.frames._html_row", "style=", ANYONE),
         ("data.user_tables.csv_reader.parse", "sep=", ANYONE),
         ("data.user_tables.revealing_columns._CHOICE", "choice=", ANYONE),
         ("deployment.compose.SHARD_OPTIONS", "--state", ANYONE),

@@ -172,7 +172,7 @@ def test_compare_has_the_auc_of_each_mechanism():
     aucs = {row.key: row.auc for row in found.rows}
     assert aucs.pop("majority") == 0.5
     assert min(aucs["none"], aucs["masked_feature_sums"], aucs["dp_sgd"]) > 0.65
-    assert "highest AUC" in repr(found)
+    assert "Highest AUC" in repr(found)
 
 
 @pytest.mark.slow

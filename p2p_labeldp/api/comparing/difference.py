@@ -11,11 +11,16 @@ from statistics import fmean
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE, half_width
 
 _EQUAL = 1e-12  # differences that are closer than this differ only by rounding
+_NO_WINNER = "Neither resampling nor flipping alone is shown to be better"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PairedDifference:
     """The score of resampling minus that of flipping alone (``uniform_rr``), on the same held-out rows.
+
+    With logistic regression, and unless the method ``plain`` or ``means`` is demanded, flipping alone also gets fits
+    that know the flip probability. Its best fit counts, so the difference can be smaller than that of the two rows.
+    This choice is made on the held-out rows, which favours flipping alone slightly.
 
     The 95 % interval is for the mean difference on tables of this size, whose rows are drawn independently from the
     same population. It does not bound the result of a single run. It is approximate, and tends to be too wide:
@@ -47,25 +52,26 @@ class PairedDifference:
 
 
 def paired(
-    resampled: Sequence[float], flipped: Sequence[float], *, metric: str, held_out: int, trained_on: int
+    resampled: Sequence[float], flipped: Sequence[float], *, metric: str, held_out: int, trained_on: int, note: str = ""
 ) -> PairedDifference:
-    """Returns the difference of two mechanisms' scores, which are given in the same order of trials."""
+    """Returns the difference of two mechanisms' scores, which are given in the same order of trials.
+
+    The ``note`` ends the summary.
+    """
     differences = tuple(score - baseline for score, baseline in zip(resampled, flipped, strict=True))
     mean = fmean(differences)
     low = -1.0
     high = 1.0
-    metric_name = "AUC" if metric == "auc" else "Accuracy"
-    summary = f"{metric_name} of resampling minus that of flipping alone: {mean:+.3f}"
+    metric_name = "AUC" if metric == "auc" else "accuracy"
+    figures = f"Mean {metric_name} of resampling minus that of flipping alone: {mean:+.3f}"
     if max(differences) - min(differences) < _EQUAL:
-        summary += ".\nNo two trials gave different values, so the noise is unknown and neither is shown to be better."
+        conclusion = f"{_NO_WINNER}: all trials gave the same difference, so the noise is unknown."
     else:
         half = half_width(differences, held_out=held_out, trained_on=trained_on)
         low = max(low, mean - half)
         high = min(high, mean + half)
-        summary += (
-            f" ({CONFIDENCE:.0%} interval {low:+.3f} to {high:+.3f}).\n{_conclusion(low, high)}\n"
-            "The interval is a cautious approximation for the mean on tables like this one, not for a single run."
-        )
+        conclusion = _conclusion(low, high)
+        figures += f" (approximate {CONFIDENCE:.0%} interval {low:+.3f} to {high:+.3f})"
     return PairedDifference(
         metric=metric,
         mean=mean,
@@ -73,11 +79,16 @@ def paired(
         high=high,
         differences=differences,
         within_noise=low <= 0 <= high,
-        summary=summary,
+        summary=f"{conclusion}\n{figures}.\n{note}".rstrip(),
     )
 
 
 def _conclusion(low: float, high: float) -> str:
     if low <= 0 <= high:
-        return "This is within the noise: these trials do not show which of the two is better."
-    return f"This is more than the noise: {'resampling' if low > 0 else 'flipping alone'} is better here."
+        return f"{_NO_WINNER}: their difference is within the noise."
+    if low > 0:
+        return "On these data, resampling is better than flipping alone."
+    return (
+        "On these data, flipping alone is better than resampling.\n"
+        "It needs no peers, because each person can randomize their own answer in any survey tool."
+    )

@@ -5,9 +5,9 @@ from typing import Any
 
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
 from p2p_labeldp.api.comparing.difference import PairedDifference
-from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.api.frames import Tabular, html_table
 from p2p_labeldp.learning import convergence
-from p2p_labeldp.mechanisms.kinds import OWN
+from p2p_labeldp.reports.terminal import comparison_table
 
 READS = (
     "this comparison reads the true labels of all rows many times, so run it only on data that you may see; its"
@@ -82,7 +82,7 @@ class Comparison(Tabular):
         seed: Seed of the first trial; None for randomness of the operating system.
         model: Name of the model that is trained on released labels.
         left_out: Mechanisms that cannot run on these data, each with the reason.
-        against_flipping: How much better resampling did than flipping alone, with an interval.
+        against_flipping: How much better resampling did than the best fit of flipping alone, with an interval.
 
     Example:
         >>> from p2p_labeldp import compare
@@ -112,16 +112,15 @@ class Comparison(Tabular):
     def _rows(self) -> list[dict[str, Any]]:
         return [asdict(row) for row in self.rows]
 
+    def _html_table(self) -> str:
+        return html_table(comparison_table.score_cells(plain(self)))
+
     def __repr__(self) -> str:
-        best = max((row for row in self.rows[:-2] if row.key != OWN), key=lambda row: row.auc or row.accuracy)
-        name, value = ("accuracy", best.accuracy) if best.auc is None else ("AUC", best.auc)
-        text = (
-            f"{len(self.rows)} mechanisms at epsilon {self.epsilon:g}, {self.trials} trials; see frame()\n"
-            f"highest {name} with proved privacy: {value:.3f}, {best.name}, which trusts {best.trusted}"
-        )
-        if deployable := [row.name for row in self.rows if row.deployable]:
-            text += f"\ncan be deployed: {', '.join(deployable)}"
-        return f"{text}\n{self.against_flipping.summary}" if self.against_flipping else text
+        lines = [comparison_table.verdict(plain(self))]
+        if deployable := [comparison_table.name_of(row) for row in self._rows() if row["deployable"]]:
+            lines.append(f"can be deployed: {', '.join(deployable)}")
+        lines.append(f"{len(self.rows)} mechanisms at epsilon {self.epsilon:g}, {self.trials} trials; see frame()")
+        return "\n".join(lines)
 
 
 def plain(found: Comparison) -> dict[str, Any]:

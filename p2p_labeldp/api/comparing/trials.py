@@ -13,7 +13,7 @@ import numpy as np
 
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting.ranges import check_count
-from p2p_labeldp.api.comparing import methods
+from p2p_labeldp.api.comparing import flip_likelihood, methods
 from p2p_labeldp.api.comparing.confidence_interval import interval
 from p2p_labeldp.api.comparing.difference import PairedDifference, paired
 from p2p_labeldp.api.comparing.row import Compared, Comparison
@@ -25,14 +25,15 @@ from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import PreparedRun, config_checks, run_round, training
-from p2p_labeldp.learning import convergence
+from p2p_labeldp.learning import convergence, erm
 from p2p_labeldp.learning.dp_sgd import DPSGD
+from p2p_labeldp.learning.terms import Floats
 from p2p_labeldp.mechanisms import kinds, no_privacy, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.results import central_mechanisms, risk_figures, round_guarantees
-from p2p_labeldp.results.result import ClusterResult
+from p2p_labeldp.results.result import ClusterResult, NoisyReports
 
 TRIALS = 10
 MOST_TRIALS = 1000
@@ -70,11 +71,13 @@ class _Data(NamedTuple):
 class _Trial(NamedTuple):
     """Results of one trial: for each mechanism's key a score, or the reason why it could not run.
 
-    ``alternatives`` has a mechanism's scores with the further methods of ``_other_methods``.
+    ``alternatives`` has a mechanism's scores with the further methods of ``_other_methods``. ``strong_flipping`` has
+    those of flipping alone with each fit of ``flip_likelihood``.
     """
 
     scores: dict[str, _Score]
     alternatives: dict[str, list[_Score]]
+    strong_flipping: list[_Score]
     refusals: dict[str, str]
     sizes: list[int]
     trained_on: int
@@ -167,6 +170,7 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
     }
     refusals = {}
     alternatives: dict[str, list[_Score]] = {}
+    strong_flipping = []
     remaining_kinds = [kind for kind in (*own, *kinds.table().values()) if kind.key not in scores]
     for kind in remaining_kinds:
         try:
@@ -188,9 +192,13 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
         for method in _other_methods(trial, kind):
             score = _score(trial, partial(training.fit, training.with_method(released, method), noisy), guarantees)
             alternatives[kind.key].append(score._replace(converged=score.converged and in_round.converged))
+        if kind.key == uniform_rr.KIND.key:
+            strong_flipping = _score_strong_flipping(released, noisy)
     trained_on = len(split.train_labels)
     held_out = len(split.test_labels)
-    return _Trial(scores, alternatives, refusals, sizes, trained_on, held_out, split.label_space.classes)
+    return _Trial(
+        scores, alternatives, strong_flipping, refusals, sizes, trained_on, held_out, split.label_space.classes
+    )
 
 
 def _other_methods(trial: PreparedRun, kind: Kind) -> list[LearnerMethod]:
@@ -201,14 +209,30 @@ def _other_methods(trial: PreparedRun, kind: Kind) -> list[LearnerMethod]:
     return ["means", "risk"] if kind.key == uniform_rr.KIND.key else ["means"]
 
 
+def _score_strong_flipping(flipping: PreparedRun, noisy: NoisyReports) -> list[_Score]:
+    """Scores the fits of ``flip_likelihood``; none if the user has asked for another model or a simpler method."""
+    learner = flipping.config.learner
+    if learner.model != erm.CORRECTED or learner.method not in (None, "risk"):
+        return []
+    assert isinstance(flipping.mechanism, uniform_rr.UniformRR)
+    split = flipping.split
+    fits = flip_likelihood.probabilities(noisy.features, noisy.labels, flipping.mechanism, split.test_features)
+    return [_score_outputs(probabilities, split) for probabilities in fits]
+
+
 def _score_dp_sgd(data: _Data, trainer: DPSGD, delta: float, number: int) -> _Score:
     """Runs one trial of DP-SGD. The data are read again, because those of all trials may not fit into memory."""
     options = data.of_trial(number)
     split = experiment.split_of(data.config, **options)
     logits = methods.logits(trainer, split, _trainer_rng(options["seed"]))
-    accuracy = float(np.mean(logits.argmax(axis=1) == split.test_labels))
-    auc = risk_figures.auc(logits[:, 1] - logits[:, 0], split.test_labels == 1) if _has_auc(split) else None
-    return _Score(accuracy, auc, methods.trainers_epsilon(trainer, delta), delta)
+    return _score_outputs(logits, split)._replace(epsilon=methods.trainers_epsilon(trainer, delta), delta=delta)
+
+
+def _score_outputs(outputs: Floats, split: Split) -> _Score:
+    """Scores the logits or probabilities of the held-out rows, shape (m, K)."""
+    accuracy = float(np.mean(outputs.argmax(axis=1) == split.test_labels))
+    auc = risk_figures.auc(outputs[:, 1] - outputs[:, 0], split.test_labels == 1) if _has_auc(split) else None
+    return _Score(accuracy, auc)
 
 
 def _has_auc(split: Split) -> bool:
@@ -257,18 +281,31 @@ def _best_scores(kind: Kind, trials: Sequence[_Trial]) -> list[_Score]:
 
 
 def _against_flipping(trials: Sequence[_Trial]) -> PairedDifference:
-    """Pairs the scores behind two rows of the table. Whether a trial has an AUC depends only on its held-out rows."""
-    both = [_best_scores(kind, trials) for kind in (kinds.named(kinds.RESAMPLING), uniform_rr.KIND)]
-    aucs = [[score.auc for score in scores if score.auc is not None] for scores in both]
-    accuracies = [[score.accuracy for score in scores] for scores in both]
-    metric, (resampled, flipped) = ("auc", aucs) if aucs[0] else ("accuracy", accuracies)
-    return paired(resampled, flipped, metric=metric, held_out=trials[0].held_out, trained_on=trials[0].trained_on)
+    """Pairs the scores of resampling with those of the best fit of flipping alone."""
+    resampling = [trial.scores[kinds.RESAMPLING] for trial in trials]
+    metric = "auc" if any(score.auc is not None for score in resampling) else "accuracy"
+    in_row = _values(_best_scores(uniform_rr.KIND, trials), metric)
+    strong = [_values(scores, metric) for scores in zip(*(trial.strong_flipping for trial in trials), strict=True)]
+    flipped = max([in_row, *strong], key=fmean)
+    note = ""
+    if not strong:
+        note = "Flipping alone may do better with the default model and method."
+    elif flipped is not in_row:
+        note = f"For this, flipping alone got a stronger fit than in the table, and reached {fmean(flipped):.3f}."
+    resampled = _values(resampling, metric)
+    first = trials[0]
+    return paired(resampled, flipped, metric=metric, held_out=first.held_out, trained_on=first.trained_on, note=note)
+
+
+def _values(scores: Sequence[_Score], metric: str) -> list[float]:
+    """Returns the metric of the trials that have it. Whether a trial has an AUC depends only on its held-out rows."""
+    return [value for score in scores if (value := getattr(score, metric)) is not None]
 
 
 def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
     scores = _best_scores(kind, trials)
     accuracies = tuple(score.accuracy for score in scores)
-    aucs = [score.auc for score in scores if score.auc is not None]
+    aucs = _values(scores, "auc")
     low, high = interval(accuracies, held_out=trials[0].held_out, trained_on=trials[0].trained_on)
     worst = _worst(scores)
     if kind.claim and math.isfinite(worst["local_epsilon"]):  # it claims to need no curator

@@ -49,6 +49,12 @@ _STATED = ("size", "delta", "stated", "at least", "verdict")
 
 def text(rows: Sequence[Row], *, resamples: bool) -> str:
     """Returns the tables and notes. Only a mechanism that ``resamples`` has a measured and an exact epsilon."""
+    tables = ["\n".join(aligned(table, ">" * len(table[0]))) for table in cells(rows, resamples=resamples)]
+    return "\n\n".join([*tables, "\n".join(notes(rows))])
+
+
+def cells(rows: Sequence[Row], *, resamples: bool) -> list[list[list[str]]]:
+    """Returns the headings and rows of each table, the main one first."""
     layouts: list[tuple[str, ...]] = [_PRIVACY + _ACCURACY, _COMPARED] if resamples else [_STATED + _ACCURACY]
     if rows[0].classes > 2:
         layouts = [_BOUNDED + _ACCURACY, tuple(head for head in _COMPARED if head not in ("shuffle", "paper ~"))]
@@ -56,7 +62,7 @@ def text(rows: Sequence[Row], *, resamples: bool) -> str:
         layouts[0] = ("size", "pool", *layouts[0][1:])
     if any(row.accuracy_low is not None for row in rows):
         layouts.append(_SPREAD + _AUC * any(row.auc is not None for row in rows))
-    return "\n\n".join([*(_table(rows, columns) for columns in layouts), "\n".join(_notes(rows))])
+    return [_table(rows, columns) for columns in layouts]
 
 
 def unconverged(rows: Sequence[Row]) -> str:
@@ -65,20 +71,21 @@ def unconverged(rows: Sequence[Row]) -> str:
     return convergence.in_some_trials(f"size {', '.join(sizes)}") if sizes else ""
 
 
-def _table(rows: Sequence[Row], columns: Sequence[str]) -> str:
-    """Returns the table with right-aligned columns. Upper bounds are rounded up, lower bounds down."""
+def _table(rows: Sequence[Row], columns: Sequence[str]) -> list[list[str]]:
+    """Returns the headings and rows of one table. Upper bounds are rounded up, lower bounds down."""
     heads = [f"{measurements.percent(rows[0].confidence)} {head}" if head == "interval" else head for head in columns]
-    lines = [heads, *([_cell(row, COLUMNS[head]) for head in columns] for row in rows)]
-    return "\n".join(aligned(lines, ">" * len(columns)))
+    return [heads, *([_cell(row, COLUMNS[head]) for head in columns] for row in rows)]
 
 
-def _notes(rows: Sequence[Row]) -> Iterator[str]:
+def notes(rows: Sequence[Row], *, all_tables: bool = True) -> Iterator[str]:
+    """Yields explanations and warnings. Without ``all_tables``, only the columns of the main table are explained."""
     yield from (f"measured: {text}" for name, text in measurements.METHODS.items() if name in {r.method for r in rows})
     yield "at least: lower bound from plain rounds; it assumes only that rounds are independent"
     if rows[0].claim:
         yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
     if rows[0].flip_probability is not None:
         yield "epsilon is that of one label against the learner"
+    if rows[0].flip_probability is not None and all_tables:
         if rows[0].classes == 2:
             yield "'paper' is the paper's rate, (flip x size)^(-1/2); without its constants it can be below 'exact'"
             yield "'paper' is inf where that rate is 1 or more, because the paper states nothing there"

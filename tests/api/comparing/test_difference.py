@@ -27,6 +27,7 @@ def test_the_interval_is_negative_if_flipping_wins():
     assert found.low < found.high < 0
     assert not found.within_noise
     assert "flipping alone is better" in found.summary
+    assert "in any survey tool" in found.summary
 
 
 def test_many_trials_on_the_same_rows_do_not_make_a_small_difference_certain():

@@ -40,13 +40,45 @@ def test_every_guarantee_meets_the_target(found):
             assert f"for tables that {row.neighbours}, against {row.against}" in row.guarantee
 
 
-def test_the_paired_difference_is_that_of_two_rows_and_a_notebook_shows_it(found):
+def test_the_paired_difference_is_at_most_that_of_two_rows_and_a_notebook_shows_it(found):
     rows, difference = by_key(found), found.against_flipping
     assert difference.metric == ("auc" if len(found.classes) == 2 else "accuracy")
     resampled, flipped = (getattr(rows[key], difference.metric) for key in ("resampling", "uniform_rr"))
-    assert difference.mean == pytest.approx(resampled - flipped)
-    assert difference.summary in repr(found)
+    assert difference.mean <= resampled - flipped + 1e-12
+    assert repr(found).startswith(difference.summary)
     assert difference.summary in found._repr_html_()
+
+
+@pytest.mark.slow
+def test_flipping_alone_gets_a_stronger_fit_than_its_row():
+    found = comparing.compare(config.load("breast-cancer"), seed=0, trials=3)
+    rows = by_key(found)
+    flipped = rows["resampling"].auc - found.against_flipping.mean
+    assert flipped > rows["uniform_rr"].auc
+    assert f"a stronger fit than in the table, and reached {flipped:.3f}" in found.against_flipping.summary
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("setting", ["learner.method=plain", "learner.model=naive_bayes"])
+def test_a_demanded_fit_holds_for_both_sides_and_the_verdict_says_so(setting):
+    found = comparing.compare(config.load("iris", [setting]), seed=0, trials=2)
+    rows = by_key(found)
+    assert found.against_flipping.mean == pytest.approx(rows["resampling"].accuracy - rows["uniform_rr"].accuracy)
+    assert "Flipping alone may do better" in found.against_flipping.summary
+
+
+def test_python_says_against_whom_the_best_mechanism_protects(found):
+    winner = dataclasses.replace(found.rows[0], accuracy=1.0, auc=None, local_epsilon=3.5)
+    text = repr(dataclasses.replace(found, rows=(winner, *found.rows[1:]), against_flipping=None))
+    assert "resampling.\nIts epsilon holds against the learner alone, and its local epsilon is 3.500." in text
+    assert "nobody" not in text
+
+
+def test_a_notebook_shows_the_main_columns_as_text(found):
+    named = dataclasses.replace(found.rows[1], key="own", name="<b>mine")
+    page = dataclasses.replace(found, rows=(*found.rows, named))._repr_html_()
+    assert page.count("</th>") == (7 if len(found.classes) == 2 else 6)
+    assert "&lt;b&gt;mine (claimed)</td>" in page
 
 
 def test_only_the_mechanisms_of_real_peers_are_deployable(found):
