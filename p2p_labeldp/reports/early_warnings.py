@@ -22,7 +22,8 @@ from p2p_labeldp.results import round_guarantees
 def of_simulation(prepared: PreparedRun, *, has_fixed_count: bool) -> list[str]:
     """Returns the warnings for a local run. Without ``has_fixed_count``, its number of clusters was suggested."""
     sizes = prepared.sizes.tolist()
-    return [*_about_epsilon(prepared, sizes), *about_delta(prepared.config, sizes, has_fixed_count=has_fixed_count)]
+    of_delta = about_delta(prepared.config, sizes, has_fixed_count=has_fixed_count)
+    return [*_about_simulation(prepared), *_about_epsilon(prepared, sizes), *of_delta]
 
 
 def of_real_round(prepared: PreparedRun, *, has_fixed_count: bool) -> list[str]:
@@ -71,6 +72,17 @@ def _options_for(size: int, count: int | None) -> Wording:
     if count is not None:
         options.append(Wording(f" --clusters {count}", python=f" and clusters={count}"))
     return joined("", options)
+
+
+def _about_simulation(prepared: PreparedRun) -> Iterator[str]:
+    local = prepared.study
+    if local.seed is not None and prepared.config.data.csv is not None:  # the labels of a bundled data set are public
+        yield "anyone who knows the seed can compute every flip; for private labels, leave it out"
+    if local.conditions.affect_messages and local.terms.adversary == "curious":
+        option = Wording("--set exchange.adversary=malicious", python="adversary='malicious'")
+        yield "calls can fail on this network, so only the local epsilon will be proved; to prove both, use " + option
+    if not prepared.split.verified:
+        yield "the data differ from the published data set of this name; to compare results, fetch it again"
 
 
 def _about_epsilon(prepared: PreparedRun, sizes: Sequence[int]) -> Iterator[str]:

@@ -12,7 +12,7 @@ import pytest
 
 from p2p_labeldp import load, open_round, run
 from p2p_labeldp.cli import main
-from p2p_labeldp.experiment import deployed_learner
+from p2p_labeldp.experiment import deployed_learner, prepare
 from p2p_labeldp.reports import early_warnings, result_warnings
 from p2p_labeldp.runtime.address import Address
 
@@ -45,15 +45,14 @@ def features(tmp_path, monkeypatch):
         (["mechanism.target_epsilon=4"], "large-epsilon", "weak protection"),
         (["mechanism.flip_probability=0.0001"], "large-epsilon", "weak protection"),
         (["mechanism.kind=none"], "no-privacy", "no privacy"),
+        (["data.peers=24", "clusters.count=1", "conditions.delay=0.1"], "outside-proof", "only the local epsilon"),
     ],
 )
 def test_the_warnings_before_a_round_agree_with_its_report(settings, code, words):
-    early = []
-
-    def note(prepared):
-        early.extend(early_warnings.of_simulation(prepared, has_fixed_count=True))
-
-    done = run(load("breast-cancer", settings), engine="population", seed=0, warn=False, _on_prepared=note)
+    chosen = load("breast-cancer", settings)
+    engine = "virtual" if chosen.conditions.affect_round else "population"
+    early = early_warnings.of_simulation(prepare(chosen, engine=engine, seed=0), has_fixed_count=True)
+    done = run(chosen, engine=engine, seed=0, warn=False)
     codes = {caution.code for caution in result_warnings.due(done.result) if caution.remedy} - {"study"}
     if code is None:
         assert (early, codes) == ([], set())

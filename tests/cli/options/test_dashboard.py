@@ -13,7 +13,6 @@ from unittest.mock import Mock
 import pytest
 from support.network.free_ports import free_ports
 
-from p2p_labeldp import experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options.dashboard import ANYWHERE, spelt_out, stay_until_interrupted
 from p2p_labeldp.engines.phase_lengths import phases
@@ -98,7 +97,7 @@ def test_requests_for_a_users_table_are_drawn_only_in_a_seeded_run(capsys, monke
         sent.append(self._board.since(0, 0.0).cells)
         close(self)
 
-    monkeypatch.setattr(experiment, "run", stopped)
+    monkeypatch.setattr("p2p_labeldp.experiment.run_experiment.prepare_and_run", stopped)
     monkeypatch.setattr(Dashboard, "close", close)
     assert main(["run", "--csv", str(table), "--label", "ill", "--clusters", "1", "--dashboard", *seed]) == 2
     assert "seen enough" in capsys.readouterr().err
