@@ -41,6 +41,9 @@ EXCEPTIONS = {
         ("network.store.Store", "secure_delete= synchronous= user_version=", ANYONE),
         ("runtime.processes.", "--orders --table", ANYONE),
     ],
+    "the check runs only for a function that has this argument": [
+        ("api.arguments._refuse_own_clusters", "groups=", ANYONE),
+    ],
     "it is about the arguments of another function, or of a method of the result": [
         ("accounting.ledger.history.History", "fresh=", ANYONE),
         ("api.accountant.Accountant", "fresh= n_jobs=", ANYONE),
