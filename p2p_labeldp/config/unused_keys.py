@@ -48,9 +48,13 @@ def check(config: Config, use: Use, given: Given | None = None) -> list[str]:
 
 def refuse(config: Config, use: Use) -> None:
     """Raises ``ConfigurationError`` for the first key without an effect that its scope refuses in this use."""
-    for key in changed(config):
-        if use in SCOPES[key].refused and not SCOPES[key].includes(config, use):
-            raise _error(key, config, use)
+    if keys := refused_keys(config, use):
+        raise _error(keys[0], config, use)
+
+
+def refused_keys(config: Config, use: Use) -> list[str]:
+    """Returns the keys that are an error in this use, because they have no effect."""
+    return [key for key in changed(config) if use in SCOPES[key].refused and not SCOPES[key].includes(config, use)]
 
 
 def lost_on(engine: str, config: Config, use: Use, given: Given | None = None) -> list[str]:

@@ -10,14 +10,16 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.config import Learner
+from p2p_labeldp.config import Learner, Mechanism, unused_keys
 from p2p_labeldp.config.sections import LearnerMethod
+from p2p_labeldp.config.uses import Use
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.data.labels import LabelSpace
@@ -247,11 +249,19 @@ def held_out_verdict(
         commonest=commonest_class(noisy.labels, noisy.clusters, flips, len(split.label_space)),
         flip=max(flips.values(), default=0.0),
         risk=_risk_figures(prepared, model),
-        alternatives=[] if is_deployed else other_mechanisms(prepared.kind.key),
+        alternatives=[] if is_deployed else other_mechanisms(prepared.kind.key, partial(_keys_refused_with, prepared)),
     )
     if prepared.kind.key == kinds.RESAMPLING and len(np.unique(noisy.clusters)) == 1:
         return single_cluster.explained(verdict, prepared)
     return verdict
+
+
+def _keys_refused_with(prepared: PreparedRun, kind: kinds.Kind) -> list[str]:
+    """Returns the settings of a run that would be refused if it were repeated with another mechanism."""
+    engine = prepared.engine if kind.by_peers else "population"
+    default = Mechanism(kind=kind.key, target_epsilon=1.0)
+    config = msgspec.structs.replace(prepared.config, mechanism=default)
+    return unused_keys.refused_keys(config, Use("run", engine=engine))
 
 
 def is_judged_by_auc(prepared: PreparedRun) -> bool:

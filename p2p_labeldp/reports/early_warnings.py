@@ -57,7 +57,8 @@ def about_delta(config: Config, sizes: Sequence[int], *, has_fixed_count: bool, 
     count = most_clusters if has_fixed_count and config.clusters.count > most_clusters else None
     options = _options_for(needed, count)
     if most_clusters < 3:  # of two unequal clusters, the smaller one would be merged
-        return [f"{problem}; use more peers, or " + options + ", although that can leave a single cluster"]
+        single = ", although that can leave a single cluster, from which no model can be learned"
+        return [f"{problem}; use more peers, or " + options + single]
     return [f"{problem}; use " + options + f", although {epsilon_scale.COST_OF_LARGER_CLUSTERS}"]
 
 
@@ -81,6 +82,12 @@ def _about_simulation(prepared: PreparedRun) -> Iterator[str]:
     if local.conditions.affect_messages and local.terms.adversary == "curious":
         option = Wording("--set exchange.adversary=malicious", python="adversary='malicious'")
         yield "calls can fail on this network, so only the local epsilon will be proved; to prove both, use " + option
+    tolerated_loss = local.terms.tolerated_loss
+    if local.conditions.leaving > tolerated_loss:
+        yield (
+            f"a share of {local.conditions.leaving:g} of the peers will leave, but only {tolerated_loss:g} may be"
+            " missing, so clusters will probably be lost; raise mechanism.tolerated_loss well above that share"
+        )
     if not prepared.split.verified:
         yield "the data differ from the published data set of this name; to compare results, fetch it again"
 

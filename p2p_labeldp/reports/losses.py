@@ -39,7 +39,7 @@ _WHY_MISSING: dict[str, str] = {
     Outcome.LATE: "the round had gone on without the peer",
     Reason.NOT_IN_POOL: "the peer or a member that it needed had dropped out",
     Reason.NO_POOL: "too few members of the cluster stayed in contact",
-    Reason.NOT_READY: "the peer was not ready in time",
+    Reason.NOT_READY: "the peer could not begin in time, as happens if too many members leave",
     Reason.ROSTER_MISMATCH: "the peer could not confirm its roster",
     Reason.CLUSTER_TOO_SMALL: "too few members of the cluster joined",
     Reason.POLICY: "the round did not meet the peer's own limits",
@@ -128,6 +128,8 @@ def _simulated_loss_lines(result: Result) -> list[str]:
             patience = Wording("a larger exchange.patience", plain="a longer wait")
             remedy = "no tolerated loss would have saved them all; try "
             remedy += patience if conditions.settings.affect_messages else "larger clusters"
+        elif conditions.leaving and result.seed is None:
+            remedy += "; choose more, because more peers can leave in the next run"
         lines.append(
             f"lost clusters: {len(conditions.lost_clusters):,} ({as_ids(conditions.lost_clusters)}); " + remedy
         )

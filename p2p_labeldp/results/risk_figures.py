@@ -61,7 +61,7 @@ class RiskFigures(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def caution(self) -> str:
         """Says that the risks are too extreme or too cautious, if the slope clearly shows it. Otherwise it is empty."""
-        if self.slope is None:
+        if self.slope is None or self.auc.value <= 0.5:  # such risks are of no use for ranking either
             return ""
         if self.slope.value < _LEAST_SLOPE and self.slope.high < _CLEAR_SLOPE:
             fault = "too extreme: low ones are too low, and high ones too high"

@@ -8,7 +8,7 @@ from the noisy reports, so it costs no privacy.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from enum import Enum
 from typing import Any
 
@@ -220,11 +220,16 @@ def mechanisms_by_trust(reader: Reader = str) -> list[str]:
     return list(map(reader, other_mechanisms()))
 
 
-def other_mechanisms(in_use: str = "") -> list[str]:
-    """Says for each mechanism but the one ``in_use`` which trust it fits, and how a simulation chooses it."""
+def other_mechanisms(in_use: str = "", refused_keys: Callable[[kinds.Kind], list[str]] = lambda _kind: []) -> list[str]:
+    """Says for each mechanism but the one ``in_use`` which trust it fits, and how a simulation chooses it.
+
+    ``refused_keys`` returns the present settings that must be removed for a mechanism.
+    """
     suggestions: list[str] = []
     for kind in (kind for kind in kinds.table().values() if kind.fits and kind.key != in_use):
         options = f"--mechanism {kind.key}{'' if kind.by_peers else ' --engine population'}"
+        if keys := refused_keys(kind):
+            options += f" (without {', '.join(keys)})"
         suggestions.append(
             Wording(options, plain=f"the mechanism “{kind.key.replace('_', ' ')}”") + f" fits if {kind.fits}"
         )

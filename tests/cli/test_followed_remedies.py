@@ -78,3 +78,15 @@ def test_a_learner_has_no_limit_on_local_processes():
     Path("round.toml").write_text('[data]\ncsv = "table.csv"\nlabel = "ill"')
     assert main(["keygen", "a.key"]) == 0
     assert main(["manifest", "create", "round.toml", "--key", "a.key", "--out", "round.manifest"]) == 0
+
+
+@pytest.mark.slow
+def test_advice_on_another_mechanism_names_the_settings_that_it_would_refuse(capsys):
+    command = ["run", "--engine=virtual", "--set=data.peers=60", "--epsilon=0.1"]
+    settings = {"exchange.adversary": "malicious", "conditions.message_loss": 0.1}
+    assert main([*command, *(f"--set={key}={value}" for key, value in settings.items())]) == 0
+    advised = re.findall(r"advice: (--mechanism .*) \(without (.*?)\) fits", capsys.readouterr().out)
+    assert len(advised) >= 3
+    for options, removed in advised:
+        kept = [f"--set={key}={value}" for key, value in settings.items() if key not in removed]
+        assert main([*command, *options.split(), *kept]) == 0

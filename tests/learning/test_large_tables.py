@@ -37,6 +37,14 @@ def test_a_slope_that_is_clearly_off_is_put_into_words(factor, words):
     assert words in found.caution if words else not found.caution
 
 
+def test_risks_in_the_reverse_order_are_not_advised_for_ranking():
+    odds = np.linspace(-4, 4, 400)
+    cases = np.random.default_rng(0).random(400) < expit(odds)
+    found = figures_of(expit(-odds), cases, case="a", threshold=0.5, calibrated=True)
+    assert found.slope.high < 0
+    assert not found.caution
+
+
 def test_run_and_predict_both_say_it(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("p2p_labeldp.results.risk_figures._slope", lambda *_: Estimate(0.6, 0.55, 0.65))

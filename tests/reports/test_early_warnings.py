@@ -129,3 +129,11 @@ def test_a_learner_warns_at_its_start(capsys, monkeypatch):
     monkeypatch.setattr(deployed_learner, "lead", only_announce)
     main(["learner", *FEATURES, "--quiet"])
     assert "use --set clusters.minimum_size=32," in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("tolerated_loss", "count"), [(0.05, 1), (0.25, 0)])
+def test_more_leaving_peers_than_are_tolerated_get_a_warning(tolerated_loss, count):
+    settings = ["mechanism.kind=masked_counts", "conditions.leaving=0.1", f"mechanism.tolerated_loss={tolerated_loss}"]
+    prepared = prepare(load("iris", settings), engine="virtual", seed=0)
+    warnings = early_warnings.of_simulation(prepared, has_fixed_count=True)
+    assert sum("raise mechanism.tolerated_loss" in warning for warning in warnings) == count
