@@ -13,7 +13,7 @@ from typing import IO, TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.api.arguments import Default
-from p2p_labeldp.cli.options import data_source, measuring
+from p2p_labeldp.cli.options import data_source, measuring, named_engine
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.config.public_features import given_updates
@@ -97,13 +97,15 @@ def command(
         ),
     ] = None,
     engine: Annotated[
-        str | None,
+        str,
         typer.Option(
             metavar="processes|virtual|population",
             help="How to run the rounds: in real processes, in memory, or as arrays. Default: processes, unless there"
             " are too many peers for them.",
+            show_default=False,
+            callback=named_engine.mark_default,
         ),
-    ] = None,
+    ] = named_engine.DEFAULT,
     seed: Annotated[
         int,
         typer.Option(
@@ -135,8 +137,8 @@ def command(
             "updates.public_table": ("--public-table", public_table),
         },
     )
-    depends_on_size = engine is None and source.config.data.csv is not None
-    engine = engines.DEFAULT if engine is None else engine
+    depends_on_size = not named_engine.is_named(engine) and source.config.data.csv is not None
+    engine = str(engine)
     with renaming_field(source.options):
         engines.named(engine)
     use = Use("federate", "updates", engine)

@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.remedies import Wording, with_options
+from p2p_labeldp.remedies import with_options
 
 
 class EngineKind(NamedTuple):
@@ -44,40 +44,3 @@ def check_peers(engine: str, peers: int | None) -> None:
     if peers is not None and not named(engine).has_peers:
         engines = with_options("{} or {}", "--engine processes", "--engine virtual")
         raise ConfigurationError(f"{peers} given; it needs " + engines, field="peers")
-
-
-def check_processes(
-    engine: str, *, peers: int, packed: int, most: int = MAX_PROCESSES, needs_peers: bool = False
-) -> None:
-    """Refuses a table whose rows would be more than ``most`` processes, with ``packed`` peers in each.
-
-    ``needs_peers`` says that the population engine is no remedy, because a setting would have no effect there.
-    """
-    processes = -(-peers // packed)
-    if named(engine).has_processes and processes > most:
-        from p2p_labeldp.engines.processes import sharing
-
-        unit = "peers on one computer" if sharing.is_automatic(packed) else "processes"
-        problem = f"{peers} rows for training would be {processes} {unit}, more than {most}"
-        remedies = with_options("; use {}", "--engine virtual" if needs_peers else "--engine population")
-        for setting in settings_that_fit(peers=peers, packed=packed, most=most):
-            remedies += Wording(f", or --set {setting}", python=f", or {setting}")
-        raise ConfigurationError(problem + remedies, field="engine")
-
-
-def settings_that_fit(*, peers: int, packed: int, most: int = MAX_PROCESSES) -> list[str]:
-    """Returns settings, each of which makes a round of too many processes small enough for this computer."""
-    from p2p_labeldp.engines.processes import capacity, fitting, sharing
-    from p2p_labeldp.runtime.processes import machine_limits
-
-    limits = machine_limits.read()
-    settings = []
-    shared = sharing.in_few_processes(peers)
-    if fitting.shortage(limits, peers, shared) is None:
-        settings.append(f"network.peers_per_process={shared}")
-    fewer = fitting.most_peers(limits, packed, at_most=most)
-    if fewer < most:
-        fewer = fewer * 9 // 10  # so that they still fit if the free memory changes a little
-    if fewer >= capacity.LEAST_PEERS:
-        settings.append(f"data.peers={fewer}")
-    return settings

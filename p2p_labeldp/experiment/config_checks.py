@@ -12,6 +12,7 @@ from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
+from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds, no_privacy, randomized_response, uniform_rr
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -214,4 +215,4 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
         )
     packed = config.network.peers_per_process
     needs_peers = bool(unused_keys.needing_peers(config, Use("run")))
-    table.check_processes(engine, peers=peers, packed=packed, most=MAX_PROCESSES, needs_peers=needs_peers)
+    fitting.check_processes(engine, peers=peers, packed=packed, most=MAX_PROCESSES, needs_peers=needs_peers)

@@ -21,6 +21,7 @@ from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.split import majority, require_held_out
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
+from p2p_labeldp.engines.processes import fitting
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
 from p2p_labeldp.results.statement import Engine
@@ -100,7 +101,7 @@ class Prepared:
     def check_processes(self) -> None:
         """Refuses to run a large table with a process for each row. A deployment has its own limits."""
         if self.own is not None:
-            table.check_processes(self.engine, peers=len(self.study), packed=self.study.peers_per_process)
+            fitting.check_processes(self.engine, peers=len(self.study), packed=self.study.peers_per_process)
 
     @property
     def notes(self) -> list[str]:

@@ -72,7 +72,7 @@ def choose(source: Subject, use: Use, *, peers: int, is_watched: bool = False) -
         note += f"virtual engine, which {keys[0]} needs"
     else:
         note += "population engine"
-    settings = table.settings_that_fit(peers=peers, packed=setting)
+    settings = fitting.settings_that_fit(peers=peers, packed=setting)
     if settings and config.mechanism.kind in RUN_BY_PEERS:
         note += "; for real processes, add " + " or ".join(f"--set {one}" for one in settings)
     return Choice(engine, config, note)
@@ -106,7 +106,7 @@ def _on_shared_processes(config: Config, limits: MachineLimits, peers: int, *, n
     setting = config.network.peers_per_process
     packed = sharing.in_few_processes(peers)
     if not isinstance(setting, Default) or fitting.shortage(limits, peers, packed):
-        remedies = "".join(f", or --set {one}" for one in table.settings_that_fit(peers=peers, packed=setting))
+        remedies = "".join(f", or --set {one}" for one in fitting.settings_that_fit(peers=peers, packed=setting))
         raise ConfigurationError(
             f"given, which needs real processes, but {peers:,} peers are too many for them; leave it out{remedies}",
             field=needed_by,

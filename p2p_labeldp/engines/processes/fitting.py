@@ -10,7 +10,10 @@ import logging
 import math
 
 from p2p_labeldp.config.fields import Default
+from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import capacity, sharing
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.remedies import Wording, with_options
 from p2p_labeldp.runtime.processes import machine_limits, spawns
 from p2p_labeldp.runtime.processes.machine_limits import MachineLimits
 
@@ -61,6 +64,38 @@ def shortage(limits: MachineLimits, peers: int, setting: int) -> str | None:
 def most_peers(limits: MachineLimits, setting: int, *, at_most: int) -> int:
     """Returns the largest number of peers that fit, up to ``at_most``."""
     return bisect.bisect(range(1, at_most + 1), False, key=lambda peers: shortage(limits, peers, setting) is not None)
+
+
+def check_processes(
+    engine: str, *, peers: int, packed: int, most: int = table.MAX_PROCESSES, needs_peers: bool = False
+) -> None:
+    """Refuses a table whose rows would be more than ``most`` processes, with ``packed`` peers in each.
+
+    ``needs_peers`` says that the population engine is no remedy, because a setting would have no effect there.
+    """
+    processes = -(-peers // packed)
+    if table.named(engine).has_processes and processes > most:
+        unit = "peers on one computer" if sharing.is_automatic(packed) else "processes"
+        problem = f"{peers} rows for training would be {processes} {unit}, more than {most}"
+        remedies = with_options("; use {}", "--engine virtual" if needs_peers else "--engine population")
+        for setting in settings_that_fit(peers=peers, packed=packed, most=most):
+            remedies += Wording(f", or --set {setting}", python=f", or {setting}")
+        raise ConfigurationError(problem + remedies, field="engine")
+
+
+def settings_that_fit(*, peers: int, packed: int, most: int = table.MAX_PROCESSES) -> list[str]:
+    """Returns settings, each of which makes a round of too many processes small enough for this computer."""
+    limits = machine_limits.read()
+    settings = []
+    shared = sharing.in_few_processes(peers)
+    if shortage(limits, peers, shared) is None:
+        settings.append(f"network.peers_per_process={shared}")
+    fewer = most_peers(limits, packed, at_most=most)
+    if fewer < most:
+        fewer = fewer * 9 // 10  # so that they still fit if the free memory changes a little
+    if fewer >= capacity.LEAST_PEERS:
+        settings.append(f"data.peers={fewer}")
+    return settings
 
 
 def _packed(limits: MachineLimits, peers: int, setting: int) -> int:
