@@ -69,11 +69,12 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     risk: RiskFigures | None = None
     """Ranking and calibration; only for a user's table with two classes, if the held-out rows have both."""
     plain_advice: dict[str, str] | None = None
-    """The words of the report page for each ``advice`` that names an option."""
+    """The words of the report page for each ``advice`` that names an option. It can also have those of advice that
+    does not apply to this run."""
 
     def advising(self, advice: Sequence[str]) -> Verdict:
-        """Returns the verdict with this advice."""
-        plain = plain_words(advice) if advice else None
+        """Returns the verdict with this advice. ``plain_advice`` loses no key, because programs may look it up."""
+        plain = {**(self.plain_advice or {}), **plain_words(advice)} if advice else None
         return msgspec.structs.replace(self, advice=list(map(str, advice)), plain_advice=plain)
 
     def __str__(self) -> str:
@@ -151,6 +152,7 @@ def verdict_of(
         commonest=names[commonest],
         interval=share_interval(hits, total),
         advice=[],
+        plain_advice=plain_words(other_mechanisms()),
         risk=risk,
     ).advising([] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names), alternatives))
 
