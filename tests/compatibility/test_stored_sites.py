@@ -35,7 +35,7 @@ CORRECTED = 0.119  # the invitation says 0.1
 def study(monkeypatch):
     """The stored study, with learner and relay at free ports."""
     monkeypatch.setattr(five_sites, "STEP_SECONDS", 0.02)
-    found = five_sites.Small(ages=AGES)
+    found = five_sites.LocalStudy(ages=AGES)
     shutil.copytree(STORED, ".", dirs_exist_ok=True)
     stored, own = invitation.read("heart.invite"), found.invitation.study
     moved = msgspec.structs.replace(stored.study, learner=own.learner, relays=own.relays)
@@ -59,7 +59,7 @@ def test_a_round_finishes_with_warnings_and_its_statement_has_the_corrected_epsi
     async def play():
         await asyncio.sleep(STOPPED_AT)
         study.start("learner", "relay", *SITES)
-        assert await study.statuses(SITES) == [0] * 3
+        assert await study.statuses(SITES) == [Exit.REPORTED] * 3
         assert await study.tasks["learner"] == 9
 
     play()
@@ -83,8 +83,8 @@ def test_a_round_finishes_with_warnings_and_its_statement_has_the_corrected_epsi
 async def test_sites_stay_admitted_after_a_void_round_and_accept_the_next_by_the_earlier_check(study):
     await asyncio.sleep(10 * STOPPED_AT)
     study.start("learner", "relay", *SITES)
-    assert await study.statuses(SITES) == [0] * 3
-    assert await study.line("Graz", "voted the round void")
+    assert await study.statuses(SITES) == [Exit.REPORTED] * 3
+    assert await study.wait_for_line("Graz", "voted the round void")
 
 
 @five_sites.on_own_clock
@@ -92,15 +92,15 @@ async def test_a_site_that_has_only_applied_gets_new_ids_and_is_admitted_again(s
     before_the_round()
     before = site_state.site_list(Path("Graz"), study.invitation)
     study.start("learner", "Graz")
-    assert "ask the office to admit it again" in await study.line("Graz", "warning")
-    await study.line("Graz", "Site code")
+    assert "ask the office to admit it again" in await study.wait_for_line("Graz", "warning")
+    await study.wait_for_line("Graz", "Site code")
     async with study.client("office") as learner:
         await learner.ask(Listed(before.envelope), Listed)
     with pytest.raises(ConfigurationError, match="admit --remove"):
         await study.admit("Graz")
     await study.admit("Graz", remove=True)
     await study.admit("Graz")
-    await study.line("Graz", "1 of 3 sites present")
+    await study.wait_for_line("Graz", "1 of 3 sites present")
     after = study.learner.lobby.sites.site_of
     assert len(after) == 3
     assert not after.keys() & before.site_of.keys()
@@ -128,12 +128,12 @@ async def test_sites_refuse_the_earlier_flip_probability_in_a_new_invitation(stu
     study.invitation = dataclasses.replace(study.invitation, earlier=False)
     await asyncio.sleep(10 * STOPPED_AT)
     study.start("learner", "relay", *SITES)
-    assert await study.statuses(SITES) == [5] * 3
+    assert await study.statuses(SITES) == [Exit.REFUSED] * 3
     await study.crash("learner")
 
 
 def test_the_mark_of_an_earlier_invitation_is_signed():
-    five_sites.invited()
+    five_sites.new_invitation()
     text = Path("heart.invite").read_text()
     assert not invitation.opened(text).earlier
     with pytest.raises(ConfigurationError, match="was changed"):

@@ -112,7 +112,7 @@ def _table(tmp_path, monkeypatch):
     ],
 )
 def test_a_command_works_or_refuses_in_one_line(command, epsilon, capsys):
-    five_sites.described(epsilon=epsilon).rename("study.toml")  # with the keys
+    five_sites.write_description(epsilon=epsilon).rename("study.toml")  # with the keys
     if command.startswith(CHECK):
         assert main(["manifest", "create", "iris", "--key", "learner.key", "--out", "round.manifest"]) == 0
     capsys.readouterr()

@@ -125,7 +125,7 @@ def test_the_paths_in_other_texts_are_resolved(home, monkeypatch):
     monkeypatch.setattr("p2p_labeldp.sites.codes.COST", 2)
     (home / "learner.id").write_text(learner := five_sites.KEYS["learner"].peer_id.hex())
     (home / "table.csv").write_text(TABLE)
-    study = five_sites.described(clusters='{ count = 2, table = "~/table.csv" }')
+    study = five_sites.write_description(clusters='{ count = 2, table = "~/table.csv" }')
     study.write_text(study.read_text().replace(learner, "~/learner.id"))
     assert learner in office.invite(study, five_sites.KEYS["office"])
 

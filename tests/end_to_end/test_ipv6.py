@@ -18,6 +18,7 @@ from p2p_labeldp.network.monitoring import Operator
 from p2p_labeldp.network.options import keys_of
 from p2p_labeldp.runtime.sockets import tls
 from p2p_labeldp.sites import messages
+from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.roll_call import Direct, Reach
 
 HOST = "::1"
@@ -74,11 +75,11 @@ async def test_a_study_among_sites_with_tls_and_a_relay(monkeypatch, tmp_path):
     certificate, key = certified(tmp_path, host=HOST)
     monkeypatch.setenv("SSL_CERT_FILE", certificate)
     monkeypatch.setattr(five_sites, "HOST", HOST)
-    study = five_sites.Small(scheme="https")
+    study = five_sites.LocalStudy(scheme="https")
     study.tls = tls.load(certificate=certificate, key=key, authority=certificate).server
     await study.run_to(0)
     routes = {route for one in study.learner.lobby.reaches.values() for route in messages.verify(one, Reach)[1].results}
-    assert await study.statuses() == [0] * 5
+    assert await study.statuses() == [Exit.REPORTED] * 5
     assert {(True, Direct.ANSWERED), (True, Direct.NO_PORT)} <= routes
     await study.crash("relay")
 

@@ -7,19 +7,30 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from support.rounds.five_sites import NAMES, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
+from support.rounds.five_sites import (
+    NAMES,
+    PHASE,
+    START_WITH_THREE,
+    THREE,
+    LocalStudy,
+    new_invitation,
+    on_own_clock,
+    raise_disk_full,
+    released_labels,
+)
 
 from p2p_labeldp.legacy.sites.learner_round import LearnerRound, VotingRound
 from p2p_labeldp.legacy.sites.site_round import SiteRound
 from p2p_labeldp.network.store import Store, read_receipt
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.stored_events import AcceptedFrom, HeldBox
+from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.messages import Decision, Peers, Status
 
 pytestmark = pytest.mark.usefixtures("site_surroundings")
 
-Released = partial(Small, released=True)
+Released = partial(LocalStudy, released=True)
 
 
 @pytest.mark.slow
@@ -30,8 +41,8 @@ async def test_site_learner_and_relay_can_restart_in_a_round():
     for party in ("Graz", "Oslo", "learner", "relay"):
         await study.crash(party)
         study.start(party)
-    assert await study.statuses() == [0] * 5
-    assert len(releases("Oslo")) == 1, study.lines
+    assert await study.statuses() == [Exit.REPORTED] * 5
+    assert len(released_labels("Oslo")) == 1, study.lines
 
 
 @pytest.mark.slow
@@ -41,53 +52,53 @@ async def test_a_round_that_loses_a_site_is_repeated_without_it_and_with_the_sam
     study = Released(start="{ enough = 4, least = 3 }")
     await study.run_to(phases, NAMES[:4])
     await study.crash("Oslo")
-    assert await study.statuses(THREE) == [0] * 3
-    assert await study.line("Graz", "Oslo did not")
-    assert (len(releases("Graz")), len(set(releases("Graz").values()))) == (rounds, 1)
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
+    assert await study.wait_for_line("Graz", "Oslo did not")
+    assert (len(released_labels("Graz")), len(set(released_labels("Graz").values()))) == (rounds, 1)
 
 
 @pytest.mark.slow
 @on_own_clock
 async def test_a_site_that_is_away_at_the_end_of_the_round_reports_when_it_returns():
-    study = Released(start=OF_THREE)
+    study = Released(start=START_WITH_THREE)
     await study.run_to(2.9, THREE)
     await study.crash("Lyon")
     await asyncio.sleep(2 * PHASE)
     study.start("Lyon")
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
 
 
 @pytest.mark.slow
 @on_own_clock
 async def test_a_label_is_in_no_more_rounds_than_the_study_allows():
-    study = Released(attempts=1, start=OF_THREE)
+    study = Released(attempts=1, start=START_WITH_THREE)
     await study.run_to(1.9, THREE)
     await study.crash("Lyon")
-    assert await study.statuses(NAMES[:2]) == [4, 4]
+    assert await study.statuses(NAMES[:2]) == [Exit.SPENT, Exit.SPENT]
 
 
 @pytest.mark.slow
 @on_own_clock
 async def test_a_learner_that_hides_votes_gets_no_report_and_no_second_round(monkeypatch):
-    study = Released(start=OF_THREE)
+    study = Released(start=START_WITH_THREE)
     with monkeypatch.context() as patch:
         patch.setattr(VotingRound, "reply", lambda _self, _site, cast: Decision((cast.vote,) * 3))
         await study.run_to(5, THREE)
         assert not study.learner.round.collector.reports
         assert study.lines["Graz"][-1] == "waiting for the votes of Lyon, Turin"
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
 
 
 @pytest.mark.slow
 @on_own_clock
 async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
-    study = Released(start=OF_THREE)
+    study = Released(start=START_WITH_THREE)
     await study.run_to(1.9, THREE)
     await study.crash("Lyon")
     lost, shown = study.learner.round, study.learner.progress.now.opening
     monkeypatch.setattr(Learner, "_status", lambda *_: Status((), 3, opening=shown, elapsed=lost.elapsed))
-    await study.line("Graz", "voted the round void")
-    monkeypatch.setattr(SiteRound, "exchange", full)
+    await study.wait_for_line("Graz", "voted the round void")
+    monkeypatch.setattr(SiteRound, "exchange", raise_disk_full)
     await asyncio.sleep(PHASE)
     assert not study.tasks["Graz"].done()
     assert not any(isinstance(event, HeldBox) for event in study.states["Graz"].rows[0].store.facts())
@@ -96,26 +107,28 @@ async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
 @pytest.mark.slow
 @on_own_clock
 async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_later(monkeypatch):
-    study, write = Released(start=OF_THREE), Store.__call__
+    study, write = Released(start=START_WITH_THREE), Store.__call__
     with monkeypatch.context() as patch:
-        patch.setattr(Store, "__call__", lambda *given: (full if isinstance(given[1], AcceptedFrom) else write)(*given))
+        patch.setattr(
+            Store, "__call__", lambda *given: (raise_disk_full if isinstance(given[1], AcceptedFrom) else write)(*given)
+        )
         await study.assemble(THREE)
         with pytest.raises(OSError, match="No space"):
             await study.tasks["learner"]
     await asyncio.sleep(2 * PHASE)
     study.start("learner")
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     assert await study.tasks["learner"] == 3
 
 
 @on_own_clock
 async def test_sites_refuse_a_flip_probability_that_is_too_small_for_all_attempts():
-    once = invited(released=True, attempts=1, sites=json.dumps(THREE), start=OF_THREE).flip_probability
-    study = Released(start=OF_THREE)
+    once = new_invitation(released=True, attempts=1, sites=json.dumps(THREE), start=START_WITH_THREE).flip_probability
+    study = Released(start=START_WITH_THREE)
     study.invitation = dataclasses.replace(study.invitation, flip_probability=once)
     await study.assemble(THREE)
-    assert await study.statuses(THREE) == [5] * 3
-    assert not releases("Graz")
+    assert await study.statuses(THREE) == [Exit.REFUSED] * 3
+    assert not released_labels("Graz")
 
 
 @pytest.mark.slow
@@ -130,9 +143,9 @@ async def test_application_records_and_reports_are_in_the_order_of_the_ids(monke
 
     monkeypatch.setattr(LearnerRound, "accept", lambda *given: reporters.append(given[1]) or accept(*given))
     monkeypatch.setattr(SiteRound, "records", recorded)
-    study = Released(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=OF_THREE)
+    study = Released(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=START_WITH_THREE)
     await study.assemble(THREE)
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     keys = study.states["Graz"].keys
     applied = [[peer for peer, _ in site.peers] for site in study.learner.lobby.sites.sites.values()]
     reported = [[peer for peer in dict.fromkeys(reporters) if peer in site] for site in applied]

@@ -5,7 +5,7 @@ import math
 from collections import Counter
 
 import pytest
-from support.rounds.five_sites import KEYS, invited
+from support.rounds.five_sites import KEYS, new_invitation
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.errors import MalformedMessage
@@ -68,7 +68,7 @@ def delta(size, holding, flip, pools, **options):
 @pytest.mark.slow
 @pytest.mark.parametrize(("size", "holding", "attempts"), [(3, 3, 3), (4, 4, 2), (4, 3, 2)])
 def test_attempts_together_keep_the_guarantee_whichever_members_are_silent(size, holding, attempts):
-    flip = invited(
+    flip = new_invitation(
         released=True, start=f"{{ enough = 5, least = {size} }}", attempts=attempts, tolerated_loss=1 - holding / size
     ).flip_probability
     for pools in itertools.product(range(1, size + 1), repeat=attempts):

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from support.features import WINDOWS, in_quotes
-from support.rounds.five_sites import described, invited
+from support.rounds.five_sites import new_invitation, write_description
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.options.study import Lines
@@ -40,7 +40,7 @@ def code(monkeypatch):
 
     monkeypatch.setattr("p2p_labeldp.sites.site.take_part", take_part)
     Path("patients.csv").write_text("ward;Age;diagnosis\nA;61,5;Yes\n")
-    return codes.code_of(invited().digest)
+    return codes.code_of(new_invitation().digest)
 
 
 def test_the_code_is_typed_once_in_any_spelling_and_line_ends_do_not_matter(code, monkeypatch, capsys):
@@ -50,7 +50,7 @@ def test_the_code_is_typed_once_in_any_spelling_and_line_ends_do_not_matter(code
     shown = capsys.readouterr().err
     assert shown.count("Study code") == 1
     assert "any one site" in shown
-    invited("outsider")
+    new_invitation("outsider")
     assert main(JOIN) == 2
 
 
@@ -92,7 +92,7 @@ def test_a_user_without_a_state_directory_takes_part_with_a_warning(code, monkey
 
 
 def test_a_forged_invitation_is_refused_and_its_code_is_not_shown(code, refusal):
-    forged = codes.code_of(invited("outsider").digest)
+    forged = codes.code_of(new_invitation("outsider").digest)
     line = refusal(*JOIN, "--code", code)
     assert "forged" in line
     assert forged not in line
@@ -165,12 +165,12 @@ def test_a_site_is_warned_of_a_large_delta_and_can_refuse_it(code, capsys, refus
     ],
 )
 def test_an_impossible_study_is_refused(refusal, change, why):
-    assert why in refusal("invite", str(described(**change)), "--key", "office.key", "--out", "heart.invite")
+    assert why in refusal("invite", str(write_description(**change)), "--key", "office.key", "--out", "heart.invite")
 
 
 def test_invite_warns_of_a_large_delta_and_of_one_cluster(capsys):
     def warnings(out, **changes):
-        assert main(["invite", str(described(max_rows=4, **changes)), "--key", "office.key", "--out", out]) == 0
+        assert main(["invite", str(write_description(max_rows=4, **changes)), "--key", "office.key", "--out", out]) == 0
         return capsys.readouterr().err.splitlines()
 
     delta, cluster = warnings("poor.invite")
@@ -188,7 +188,7 @@ def test_each_role_needs_its_own_key(code, refusal):
 
 
 def test_the_learner_listens_at_the_invitations_address_unless_another_is_given(monkeypatch):
-    places, own = [], invited().study.learner.place()
+    places, own = [], new_invitation().study.learner.place()
     monkeypatch.setattr(
         "p2p_labeldp.cli.study_learner.run", lambda _, at, **__: places.append(at[:2]) or Ending(Exit.FREE, "")
     )

@@ -8,7 +8,17 @@ from pathlib import Path
 
 import pytest
 from support.network.own_clock import NOON
-from support.rounds.five_sites import KEYS, NAMES, OF_THREE, THREE, Small, invited, listed, on_own_clock, reach
+from support.rounds.five_sites import (
+    KEYS,
+    NAMES,
+    START_WITH_THREE,
+    THREE,
+    LocalStudy,
+    admitted_sites,
+    new_invitation,
+    on_own_clock,
+    signed_reach,
+)
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.rule import Rule
@@ -17,11 +27,12 @@ from p2p_labeldp.errors import PrivacyError
 from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.sites import flips, guarantee, messages, opening, roll_call
+from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.messages import HelloFlips, No
 
 TEN = {"classes": json.dumps(list("abcdefghij")), "max_rows": 2}
-OF_THREE_SITES = {"sites": json.dumps(THREE), "start": OF_THREE, **TEN}
+OF_THREE_SITES = {"sites": json.dumps(THREE), "start": START_WITH_THREE, **TEN}
 
 
 def of_version_0_5(invitation):
@@ -35,13 +46,13 @@ def flips_of(site):
 
 
 def lined_up(invitation, names=NAMES):
-    sites = listed(invitation, names)
-    reaches = [reach(sites, name) for name in names]
+    sites = admitted_sites(invitation, names)
+    reaches = [signed_reach(sites, name) for name in names]
     return roll_call.line_up(sites, roll_call.open_reaches(reaches, sites, b"call")), tuple(reaches)
 
 
 def test_an_invitation_allows_a_range_whose_end_the_earlier_bound_accepts():
-    invitation = invited(**TEN)
+    invitation = new_invitation(**TEN)
     (least, most), study = invitation.flip_range, invitation.study
     assert least < most - 0.05
     for size in range(study.minimum_size, study.most_rows + 1):
@@ -54,12 +65,12 @@ def test_an_invitation_allows_a_range_whose_end_the_earlier_bound_accepts():
 
 
 def test_an_invitation_with_two_classes_has_one_flip_probability():
-    assert invited().least_flip_probability is None
+    assert new_invitation().least_flip_probability is None
     assert "least flip" not in Path("heart.invite").read_text()
 
 
 def test_a_site_refuses_a_round_outside_its_own_range():
-    invitation = invited(**TEN)
+    invitation = new_invitation(**TEN)
     least, most = invitation.flip_range
     line_up, reaches = lined_up(invitation)
 
@@ -77,7 +88,7 @@ def test_a_site_refuses_a_round_outside_its_own_range():
 
 def test_absent_sites_count_unless_no_later_attempt_can_follow():
     def chosen(**changes):
-        invitation = invited(**TEN, **changes)
+        invitation = new_invitation(**TEN, **changes)
         line_up, _ = lined_up(invitation, NAMES[:4])
         accepted = dict.fromkeys(line_up.members, invitation.least_flip_probability)
         return invitation.flip_range, flips.of_first_round(line_up, accepted)
@@ -93,7 +104,7 @@ def test_absent_sites_count_unless_no_later_attempt_can_follow():
 def test_all_sites_report_with_the_fewest_flips_that_they_accept(special, monkeypatch):
     @on_own_clock
     async def play():
-        study = Small(**OF_THREE_SITES)
+        study = LocalStudy(**OF_THREE_SITES)
         expected, most = study.invitation.flip_range
         if special == "an older site":
             study.seen_by["Turin"], expected = of_version_0_5(study.invitation), most
@@ -109,7 +120,7 @@ def test_all_sites_report_with_the_fewest_flips_that_they_accept(special, monkey
             study.seen_by["Turin"] = flips.within(study.invitation, local_epsilon((expected + most) / 2, 10))
             expected = study.seen_by["Turin"].least_flip_probability
         await study.assemble(THREE)
-        assert await study.statuses(THREE) == [0] * 3
+        assert await study.statuses(THREE) == [Exit.REPORTED] * 3
         assert [flips_of(site) for site in THREE] == [[expected]] * 3
         assert any("because of Turin" in line for line in study.lines["learner"]) == ("site" in special)
         await study.tasks["learner"]
@@ -125,13 +136,13 @@ def test_all_sites_report_with_the_fewest_flips_that_they_accept(special, monkey
 @on_own_clock
 async def test_a_repeated_round_keeps_the_flips_of_the_first_also_if_the_learner_restarts(frozen):
     frozen.add("Oslo")
-    study = Small(sites=json.dumps(NAMES[:4]), start="{ enough = 4, least = 3 }", **TEN)
+    study = LocalStudy(sites=json.dumps(NAMES[:4]), start="{ enough = 4, least = 3 }", **TEN)
     await study.run_to(0.5, NAMES[:4])
     await study.crash("Oslo")
-    await study.line("learner", "voted the round void")
+    await study.wait_for_line("learner", "voted the round void")
     await study.crash("learner")
     study.start("learner")
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     assert flips_of("Graz") == [study.invitation.least_flip_probability] * 2
     await study.tasks["learner"]
 
@@ -140,9 +151,9 @@ async def test_a_repeated_round_keeps_the_flips_of_the_first_also_if_the_learner
 def test_a_site_that_has_reported_does_not_claim_the_local_epsilon_of_a_later_limit(capsys):
     @on_own_clock
     async def play():
-        study = Small(**OF_THREE_SITES)
+        study = LocalStudy(**OF_THREE_SITES)
         await study.assemble(THREE)
-        assert await study.statuses(THREE) == [0] * 3
+        assert await study.statuses(THREE) == [Exit.REPORTED] * 3
         await study.tasks["learner"]
         return studies.append(study.invitation)
 

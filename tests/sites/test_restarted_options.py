@@ -28,7 +28,7 @@ FREE_TO_CHANGE = {"--bind", "--json"}
 
 def in_a_round(monkeypatch, **changes):
     """Stops three sites of a study without a relay as Graz enters its round. Returns a function that runs `join`."""
-    study = five_sites.Small(start=five_sites.OF_THREE, relays="[]", **changes)
+    study = five_sites.LocalStudy(start=five_sites.START_WITH_THREE, relays="[]", **changes)
 
     @five_sites.on_own_clock
     async def enter():
@@ -71,7 +71,7 @@ def test_every_option_of_join_is_considered():
 def test_a_site_keeps_its_round_if_an_option_does_not_fit(monkeypatch, capsys):
     join, before = in_a_round(monkeypatch), Path("Graz/progress.json").read_bytes()
     invitation = Path("heart.invite").read_bytes()
-    other = five_sites.invited(title='"Another"')
+    other = five_sites.new_invitation(title='"Another"')
     Path("heart.invite").rename("other.invite")
     Path("heart.invite").write_bytes(invitation)
     for option, (changes, text) in CONFLICTS.items():

@@ -14,14 +14,14 @@ from support.rounds.five_sites import (
     HOST,
     KEYS,
     NAMES,
-    OF_THREE,
     PHASE,
+    START_WITH_THREE,
     THREE,
-    Small,
-    full,
-    invited,
+    LocalStudy,
+    new_invitation,
     on_own_clock,
-    releases,
+    raise_disk_full,
+    released_labels,
 )
 
 from p2p_labeldp.cli.app import main
@@ -45,7 +45,7 @@ def failing_to_store(kind, path=""):
     write = Store.__call__
 
     def store(self, event):
-        (full if isinstance(event, kind) and path in str(self.path) else write)(self, event)
+        (raise_disk_full if isinstance(event, kind) and path in str(self.path) else write)(self, event)
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Store, "__call__", store)
@@ -55,9 +55,9 @@ def failing_to_store(kind, path=""):
 @pytest.mark.slow
 @on_own_clock
 async def test_without_a_fault_a_round_ends_long_before_its_first_phase_and_leaves_no_secret_behind():
-    study = Small()
+    study = LocalStudy()
     await study.assemble()
-    assert await study.statuses() == [0] * 5
+    assert await study.statuses() == [Exit.REPORTED] * 5
     assert study.learner.round.elapsed < PHASE / 2
     log = Store(Path("Graz/site.state"), peer_id=study.states["Graz"].keys.peer_id.hex())
     with contextlib.closing(log):
@@ -69,16 +69,16 @@ def test_a_site_that_drops_out_within_the_tolerated_loss_does_not_void_the_round
     @on_own_clock
     async def play():
         frozen.add("Oslo")
-        study, others = Small(ages=AGES, max_rows=20, tolerated_loss=0.2), [*THREE, "Porto"]
+        study, others = LocalStudy(ages=AGES, max_rows=20, tolerated_loss=0.2), [*THREE, "Porto"]
         await study.assemble()
-        assert await study.statuses(others) == [0] * 4
-        assert len(releases("Graz")) == 1
-        assert await study.line("Graz", "no answer from Oslo yet")
-        assert await study.line("learner", "voted to send their reports, without Oslo")
+        assert await study.statuses(others) == [Exit.REPORTED] * 4
+        assert len(released_labels("Graz")) == 1
+        assert await study.wait_for_line("Graz", "no answer from Oslo yet")
+        assert await study.wait_for_line("learner", "voted to send their reports, without Oslo")
         # All 80 rows report with probability 0.8^80 < 2e-8.
         assert any("labels were needed from Oslo" in study.tasks[name].result().line for name in others)
         frozen.clear()
-        assert await study.statuses(["Oslo"]) == [4]
+        assert await study.statuses(["Oslo"]) == [Exit.SPENT]
         assert "did not finish the exchange, and the other sites reported" in study.tasks["Oslo"].result().line
         assert await study.tasks["learner"] < 80
 
@@ -94,21 +94,21 @@ def test_a_site_that_drops_out_within_the_tolerated_loss_does_not_void_the_round
 @on_own_clock
 async def test_site_learner_and_relay_can_restart_in_a_round(frozen):
     frozen.add("Porto")
-    study = Small()
+    study = LocalStudy()
     await study.run_to(0.4)
     for party in ("Graz", "Oslo", "learner", "relay"):
         await study.crash(party)
         study.start(party)
     frozen.clear()
-    assert await study.statuses() == [0] * 5
-    assert len(releases("Oslo")) == 1, study.lines
+    assert await study.statuses() == [Exit.REPORTED] * 5
+    assert len(released_labels("Oslo")) == 1, study.lines
 
 
 @pytest.mark.slow
 @on_own_clock
 async def test_all_parties_stop_in_order_and_return_later_one_of_them_at_a_new_address(frozen):
     frozen.add("Porto")
-    study = Small()
+    study = LocalStudy()
     await study.run_to(0.4)
     study.stopped.set()
     assert await study.statuses() == [Exit.STOPPED] * 5
@@ -119,15 +119,15 @@ async def test_all_parties_stop_in_order_and_return_later_one_of_them_at_a_new_a
     frozen.clear()
     study.places["Graz"] = Place(HOST, free_ports(1)[0])
     study.start("learner", "relay", *NAMES)
-    assert await study.statuses() == [0] * 5
-    assert len(releases("Graz")) == 1
+    assert await study.statuses() == [Exit.REPORTED] * 5
+    assert len(released_labels("Graz")) == 1
 
 
 @pytest.mark.slow
 @on_own_clock
 async def test_a_site_that_restarts_with_a_clock_beyond_the_last_day_keeps_its_round(frozen, monkeypatch):
     frozen.add("Porto")
-    study = Small()
+    study = LocalStudy()
     await study.run_to(0.4)
     await study.crash("Graz")
     wrong = SimpleNamespace(time=lambda: time.time() + 30 * 86_400)
@@ -135,21 +135,26 @@ async def test_a_site_that_restarts_with_a_clock_beyond_the_last_day_keeps_its_r
         for module in (site_host, services):
             patch.setattr(module, "time", wrong)
         study.start("Graz")
-        assert "ahead of the learner's" in await study.line("Graz", "warning: this clock is")
+        assert "ahead of the learner's" in await study.wait_for_line("Graz", "warning: this clock is")
     frozen.clear()
-    assert await study.statuses() == [0] * 5
+    assert await study.statuses() == [Exit.REPORTED] * 5
 
 
 @pytest.mark.slow
 def test_a_learner_that_has_saved_its_result_tells_the_sites_that_return(frozen, monkeypatch):
-    study = Small(ages=AGES, max_rows=20, tolerated_loss=0.2)
+    study = LocalStudy(ages=AGES, max_rows=20, tolerated_loss=0.2)
 
     @on_own_clock
     async def play():
         frozen.add("Oslo")
         with failing_to_store(GotReceipts, "Graz"):
             await study.assemble()
-            assert await study.statuses(["Graz", "Turin", "Lyon", "Porto"]) == [Exit.FAULT, 0, 0, 0]
+            assert await study.statuses(["Graz", "Turin", "Lyon", "Porto"]) == [
+                Exit.FAULT,
+                Exit.REPORTED,
+                Exit.REPORTED,
+                Exit.REPORTED,
+            ]
         await study.crash("Oslo")
         await study.crash("learner")
 
@@ -161,7 +166,7 @@ def test_a_learner_that_has_saved_its_result_tells_the_sites_that_return(frozen,
         ended = EndedStudy(study.invitation, KEYS["learner"], progress, evidence_checks.read(Path("heart")))
         assert ended.missing == "Graz, Oslo"
         study.start("Graz", "Oslo")
-        await study._serve(ended.server, study.invitation.study.learner, ended.run)
+        await study.serve(ended.server, study.invitation.study.learner, ended.run)
         assert await study.statuses(["Graz", "Oslo"]) == [Exit.REPORTED, Exit.SPENT]
 
     play()
@@ -176,12 +181,12 @@ def test_a_round_that_loses_too_many_rows_is_repeated_with_the_same_flips_and_ep
     @on_own_clock
     async def play():
         frozen.add("Oslo")
-        study = Small(start="{ enough = 4, least = 3 }")
+        study = LocalStudy(start="{ enough = 4, least = 3 }")
         await study.run_to(0.5, NAMES[:4])
         await study.crash("Oslo")
-        assert await study.statuses(THREE) == [0] * 3
-        assert await study.line("Graz", "voted the round void")
-        assert (len(releases("Graz")), len(set(releases("Graz").values()))) == (2, 1)
+        assert await study.statuses(THREE) == [Exit.REPORTED] * 3
+        assert await study.wait_for_line("Graz", "voted the round void")
+        assert (len(released_labels("Graz")), len(set(released_labels("Graz").values()))) == (2, 1)
         await study.tasks["learner"]
 
     play()
@@ -195,11 +200,11 @@ def test_a_round_that_loses_too_many_rows_is_repeated_with_the_same_flips_and_ep
 @on_own_clock
 async def test_the_learner_saves_its_reports_if_half_of_the_sites_never_finish(frozen):
     frozen.add("Oslo")
-    study = Small(start="{ enough = 4, least = 3 }", tolerated_loss=0.25, ages=AGES, max_rows=20)
+    study = LocalStudy(start="{ enough = 4, least = 3 }", tolerated_loss=0.25, ages=AGES, max_rows=20)
     with failing_to_store(SentReports, "Graz"):
         await study.assemble(NAMES[:4])
-        assert await study.statuses(THREE) == [1, 0, 0]
-    assert await study.line("learner", "awaited        Graz, Oslo, until")
+        assert await study.statuses(THREE) == [Exit.FAULT, Exit.REPORTED, Exit.REPORTED]
+    assert await study.wait_for_line("learner", "awaited        Graz, Oslo, until")
     assert await study.tasks["learner"]
     await study.crash("Oslo")
 
@@ -208,27 +213,27 @@ async def test_the_learner_saves_its_reports_if_half_of_the_sites_never_finish(f
 @on_own_clock
 async def test_a_site_that_was_away_learns_from_a_later_round_that_its_own_is_void(frozen):
     frozen.add("Oslo")
-    study = Small(start="{ enough = 4, least = 3 }")
+    study = LocalStudy(start="{ enough = 4, least = 3 }")
     await study.run_to(0.5, NAMES[:4])
     await study.crash("Oslo")
-    await study.line("Graz", "voted the round void")
+    await study.wait_for_line("Graz", "voted the round void")
     frozen.clear()
     study.start("Oslo")
-    assert await study.statuses(NAMES[:4]) == [0] * 4
+    assert await study.statuses(NAMES[:4]) == [Exit.REPORTED] * 4
 
 
 @pytest.mark.slow
 @on_own_clock
 @pytest.mark.parametrize("kind", [GotSealedLabels, Voted, GotReceipts, LeftRound], ids=lambda kind: kind.__name__)
 async def test_a_site_with_a_full_disk_stops_and_reports_when_it_returns(kind, caplog):
-    study = Small(start=OF_THREE)
+    study = LocalStudy(start=START_WITH_THREE)
     with failing_to_store(kind, "Lyon"):
         await study.assemble(THREE)
         ending = await study.tasks["Lyon"]
     assert (ending.status, ending.line.count("No space left")) == (1, 1)
     await asyncio.sleep(PHASE / 3 if kind is GotSealedLabels else 2 * PHASE)  # calls need the other sites
     study.start("Lyon")
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     assert await study.tasks["learner"] == 3
     assert not caplog.text
 
@@ -237,15 +242,15 @@ async def test_a_site_with_a_full_disk_stops_and_reports_when_it_returns(kind, c
 @on_own_clock
 async def test_a_learner_that_cannot_store_its_pool_stops_and_costs_no_attempt(frozen, caplog):
     frozen.add("Oslo")
-    study = Small(tolerated_loss=0.2, ages=AGES, max_rows=20)
+    study = LocalStudy(tolerated_loss=0.2, ages=AGES, max_rows=20)
     with failing_to_store(Proposed):
         await study.assemble()
         with pytest.raises(OSError, match="No space"):
             await study.tasks["learner"]
     await asyncio.sleep(4 * PHASE)
     study.start("learner")
-    assert await study.statuses(THREE) == [0] * 3
-    assert len(releases("Graz")) == 1
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
+    assert len(released_labels("Graz")) == 1
     assert not caplog.text
     study.stopped.set()
     await study.crash("learner")
@@ -255,21 +260,21 @@ async def test_a_learner_that_cannot_store_its_pool_stops_and_costs_no_attempt(f
 @on_own_clock
 async def test_a_label_is_in_no_more_rounds_than_the_study_allows(frozen):
     frozen.add("Lyon")
-    study = Small(attempts=1, start=OF_THREE)
+    study = LocalStudy(attempts=1, start=START_WITH_THREE)
     await study.assemble(THREE)
-    assert await study.statuses(NAMES[:2]) == [4, 4]
+    assert await study.statuses(NAMES[:2]) == [Exit.SPENT, Exit.SPENT]
 
 
 @pytest.mark.slow
 @on_own_clock
 async def test_a_site_does_not_enter_a_void_round_again(frozen, monkeypatch):
     frozen.add("Lyon")
-    study = Small(start=OF_THREE)
+    study = LocalStudy(start=START_WITH_THREE)
     await study.run_to(0.5, THREE)
     lost, shown = study.learner.round, study.learner.progress.now.opening
     monkeypatch.setattr(Learner, "_status", lambda *_: Status((), 3, opening=shown, elapsed=lost.elapsed))
-    await study.line("Graz", "voted the round void")
-    monkeypatch.setattr(SiteHost, "run", full)
+    await study.wait_for_line("Graz", "voted the round void")
+    monkeypatch.setattr(SiteHost, "run", raise_disk_full)
     await asyncio.sleep(PHASE)
     assert not study.tasks["Graz"].done()
 
@@ -277,7 +282,7 @@ async def test_a_site_does_not_enter_a_void_round_again(frozen, monkeypatch):
 @on_own_clock
 async def test_a_site_that_has_lost_its_vote_does_not_continue(frozen):
     frozen.add("Lyon")
-    study = Small(start=OF_THREE)
+    study = LocalStudy(start=START_WITH_THREE)
     await study.run_to(0.5, THREE)
     await study.crash("Graz")
     empty = sqlite3.connect("Graz/site.state")  # as in a copy from before the round
@@ -293,20 +298,20 @@ async def test_a_site_that_has_lost_its_vote_does_not_continue(frozen):
         if file.name != "site.key":
             file.unlink()
     study.start("Graz")
-    assert await study.statuses(["Graz"]) == [5]
-    assert not releases("Graz")
+    assert await study.statuses(["Graz"]) == [Exit.REFUSED]
+    assert not released_labels("Graz")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("epsilon", "rows", "sizes"), [(0.01, 20, range(45, 101, 3)), (20, 200, (700, 850, 1000))])
 def test_the_flip_probability_covers_large_rosters_at_an_extreme_epsilon(epsilon, rows, sizes):
-    made = invited(epsilon=epsilon, max_rows=rows)
+    made = new_invitation(epsilon=epsilon, max_rows=rows)
     assert all(guarantee.covers(made, size) for size in sizes)
 
 
 def test_the_attempts_cost_no_flips():
-    assert invited(attempts=5).flip_probability == invited(attempts=1).flip_probability
-    assert invited(attempts=5).flip_probability < invited(attempts=5, released=True).flip_probability
+    assert new_invitation(attempts=5).flip_probability == new_invitation(attempts=1).flip_probability
+    assert new_invitation(attempts=5).flip_probability < new_invitation(attempts=5, released=True).flip_probability
 
 
 @pytest.mark.parametrize(
@@ -324,7 +329,7 @@ def test_join_names_the_adversary_and_trusts_no_learner_unasked(released, option
 
     monkeypatch.setattr("p2p_labeldp.sites.site.take_part", take_part)
     Path("patients.csv").write_text("age,diagnosis\n61,yes\n")
-    code = codes.code_of(invited(released=released).digest)
+    code = codes.code_of(new_invitation(released=released).digest)
     join = ["join", "heart.invite", "patients.csv", "--site=Graz", f"--code={code}", "--max-epsilon=1"]
     assert main([*join, *options]) == status
     assert shown in "".join(capsys.readouterr())

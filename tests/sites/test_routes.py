@@ -11,7 +11,16 @@ import pytest
 from support.network.certificates import certified
 from support.network.free_ports import free_ports
 from support.network.raw_http import other_tasks
-from support.rounds.five_sites import HOST, KEYS, NAMES, Small, application, invited, listed, on_own_clock
+from support.rounds.five_sites import (
+    HOST,
+    KEYS,
+    NAMES,
+    LocalStudy,
+    admitted_sites,
+    new_invitation,
+    on_own_clock,
+    signed_application,
+)
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PeerUnreachable, ReplayedMessage
 from p2p_labeldp.legacy.sites.site_round import SiteRound
@@ -20,6 +29,7 @@ from p2p_labeldp.protocol.messages import Answer, Ask, Done, Place, Probe
 from p2p_labeldp.runtime.sockets import tls
 from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.sites import codes, messages, office
+from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.messages import Carry, Data, Fetch, Forward, Found, Letter, Listed, No
 from p2p_labeldp.sites.relay import Relay
 from p2p_labeldp.sites.roll_call import Direct
@@ -51,15 +61,15 @@ async def test_the_requests_probes_and_replies_of_an_earlier_invitation_travel_i
         return sealed
 
     monkeypatch.setattr(messages, "seal", measured)
-    study = Small(ages=(30.0, 40.0, 50.0, 60.0), max_rows=4, start="{ enough = 3, least = 3 }", released=True)
+    study = LocalStudy(ages=(30.0, 40.0, 50.0, 60.0), max_rows=4, start="{ enough = 3, least = 3 }", released=True)
     await study.run_to(3, NAMES[:3])
-    assert await study.statuses(NAMES[:3]) == [0] * 3
+    assert await study.statuses(NAMES[:3]) == [Exit.REPORTED] * 3
     # With probability 3^-12, all rows select a row of their own site, and no request travels.
     assert len(sizes[Ask] | sizes[Probe] | sizes[Answer] | sizes[Done]) == len(sizes[Answer]) == 1
 
 
 def test_a_site_answers_a_letter_once_and_only_from_an_admitted_site():
-    sites = listed(invited())
+    sites = admitted_sites(new_invitation())
     graz = routes("Graz", sites)
 
     def letter(sender="Lyon", to=GRAZ, age=0, study=sites.invitation.digest):
@@ -75,7 +85,7 @@ def test_a_site_answers_a_letter_once_and_only_from_an_admitted_site():
 
 
 def test_a_site_speaks_only_for_its_own_peers():
-    sites = listed(invited())
+    sites = admitted_sites(new_invitation())
     agreed = SimpleNamespace(line_up=SimpleNamespace(sites=sites, members=sites.sites))
     peers = SiteRound(SimpleNamespace(rows=[], keys=KEYS["Graz"]), agreed, None)
     graz, turin, lyon, *_ = sites.site_of
@@ -97,7 +107,9 @@ async def test_a_private_address_is_called_only_if_the_invitation_lists_its_netw
 
     async with await asyncio.start_server(stranger, HOST, 0) as server, HttpClient() as client:
         place = Place(host, server.sockets[0].getsockname()[1])
-        lyon = routes("Lyon", listed(invited() if allowed else invited(networks="[]"), place=place), client)
+        lyon = routes(
+            "Lyon", admitted_sites(new_invitation() if allowed else new_invitation(networks="[]"), place=place), client
+        )
         with pytest.raises(PeerUnreachable):
             await lyon.ask(GRAZ, Data(), Data, timeout=60)
     await asyncio.gather(*other_tasks())
@@ -106,7 +118,7 @@ async def test_a_private_address_is_called_only_if_the_invitation_lists_its_netw
 
 async def test_a_closed_port_is_distinguished_from_a_firewall():
     async with HttpClient() as client:
-        lyon = routes("Lyon", listed(invited(), place=Place(HOST, *free_ports(1))), client)
+        lyon = routes("Lyon", admitted_sites(new_invitation(), place=Place(HOST, *free_ports(1))), client)
         with pytest.raises(PeerUnreachable):
             await lyon.ask(GRAZ, Data(), Data, timeout=60)
     assert lyon.direct[GRAZ] is Direct.REFUSED
@@ -114,7 +126,7 @@ async def test_a_closed_port_is_distinguished_from_a_firewall():
 
 @on_own_clock
 async def test_the_relay_serves_only_admitted_sites_and_bounds_what_waits():
-    sites = listed(invited())
+    sites = admitted_sites(new_invitation())
     relay = Relay(sites.invitation, KEYS["relay"])
     await relay.reply(OUTSIDER, Listed(sites.envelope))
     assert await relay.reply(LYON, Forward(GRAZ, b"")) == No("not there")
@@ -128,7 +140,12 @@ async def test_the_relay_serves_only_admitted_sites_and_bounds_what_waits():
 
 @on_own_clock
 async def test_letters_pass_https_proxy_and_relay_unread_and_equally_long(monkeypatch, tmp_path):
-    sites, (certificate, key), tunnels, seen = listed(invited(scheme="https")), certified(tmp_path), [], []
+    sites, (certificate, key), tunnels, seen = (
+        admitted_sites(new_invitation(scheme="https")),
+        certified(tmp_path),
+        [],
+        [],
+    )
     [service], relay = sites.invitation.study.relays, Relay(sites.invitation, KEYS["relay"])
     monkeypatch.setattr(relay, "reply", lambda *given: (seen.append(given[1]), Relay.reply(relay, *given))[1])
 
@@ -171,16 +188,16 @@ async def test_letters_pass_https_proxy_and_relay_unread_and_equally_long(monkey
 
 
 async def test_the_office_admits_only_the_application_with_the_code_that_was_read_out():
-    study = invited()
-    real, false = application(study, "Graz"), application(study, "Graz", signer="outsider")
+    study = new_invitation()
+    real, false = signed_application(study, "Graz"), signed_application(study, "Graz", signer="outsider")
     assert (await office.application_with(codes.code_of(real), study, replying(Found((false, real)))))[0] == real
     with pytest.raises(ConfigurationError, match="no waiting site has it"):
         await office.application_with(codes.code_of(real), study, replying(Found((false,))))
 
 
 async def test_a_learner_that_hides_the_list_cannot_make_the_office_sign_another():
-    study = invited()
+    study = new_invitation()
     own = {"sites": SiteList(study), "key_file": Path("office.key"), "keys": KEYS["office"]}
     for name in ("Graz", "Lyon"):
-        sites = await office.enter(name, application(study, name), learner=replying(Listed()), **own)
+        sites = await office.enter(name, signed_application(study, name), learner=replying(Listed()), **own)
     assert list(sites.applications) == ["Graz", "Lyon"]

@@ -5,17 +5,18 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from support.rounds.five_sites import OF_THREE, THREE, Small, invited, on_own_clock
+from support.rounds.five_sites import START_WITH_THREE, THREE, LocalStudy, new_invitation, on_own_clock
 
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyWarning
 from p2p_labeldp.network.store import read_receipt
 from p2p_labeldp.sites import site_state
+from p2p_labeldp.sites.endings import Exit
 
 
 def two_clusters(ages=(20, 21, 80, 81)):
     Path("public.csv").write_text("age,ward\n" + "".join(f"{age},A\n" for age in ages))
-    return invited(max_rows=4, clusters='{ count = 2, table = "public.csv" }')
+    return new_invitation(max_rows=4, clusters='{ count = 2, table = "public.csv" }')
 
 
 def peers_of(study, *ages, label=0):
@@ -25,9 +26,9 @@ def peers_of(study, *ages, label=0):
 
 @on_own_clock
 async def test_application_and_reports_are_in_the_order_of_the_ids():
-    study = Small(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=OF_THREE)
+    study = LocalStudy(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=START_WITH_THREE)
     await study.assemble(THREE)
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     reports = study.learner.round.collector.reports  # in the order of their arrival
     applied = [[peer for peer, _ in site.peers] for site in study.learner.lobby.sites.sites.values()]
     assert applied == [[peer for peer in reports if peer in site] for site in applied] == list(map(sorted, applied))
@@ -51,9 +52,9 @@ def test_a_corrected_cell_keeps_the_application_if_the_row_stays_in_its_cluster(
 
 @on_own_clock
 async def test_an_older_copy_of_the_progress_does_not_let_a_changed_table_remove_spent_ledgers():
-    study = Small(ages=(30.0, 60.0), max_rows=3, start=OF_THREE)
+    study = LocalStudy(ages=(30.0, 60.0), max_rows=3, start=START_WITH_THREE)
     await study.assemble(THREE)
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     progress = Path("Graz/progress.json")
     progress.write_text(json.dumps(json.loads(progress.read_text()) | {"opening": None, "ending": None}))
     with pytest.raises(LabelAlreadyReleased, match="its label is spent"):

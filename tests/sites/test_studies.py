@@ -8,7 +8,18 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from support.rounds.five_sites import NAMES, NOON, OF_THREE, PHASE, THREE, Small, full, invited, on_own_clock, releases
+from support.rounds.five_sites import (
+    NAMES,
+    NOON,
+    PHASE,
+    START_WITH_THREE,
+    THREE,
+    LocalStudy,
+    new_invitation,
+    on_own_clock,
+    raise_disk_full,
+    released_labels,
+)
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
@@ -17,6 +28,7 @@ from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.protocol.stored_events import AcceptedFrom
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.sites import site_state
+from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.sites.study import Study
 
 
@@ -25,16 +37,16 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
     @on_own_clock
     async def play():
         Path("public.csv").write_text("age,ward\n20,A\n21,A\n80,B\n81,B\n")
-        study = Small(ages=(20.0, 25.0, 85.0), max_rows=3, clusters='{ count = 2, table = "public.csv" }')
+        study = LocalStudy(ages=(20.0, 25.0, 85.0), max_rows=3, clusters='{ count = 2, table = "public.csv" }')
         await study.assemble()
-        assert await study.statuses() == [0] * 5
+        assert await study.statuses() == [Exit.REPORTED] * 5
         assert await study.tasks["learner"] == 15
 
     play()
     monkeypatch.setattr("p2p_labeldp.sites.learner.absent_after", lambda _study: 0)
     learner = ["learner", "heart.invite", "--key", "learner.key", "--out", "heart"]
     with monkeypatch.context() as patch:
-        patch.setattr(run_directory, "_write_noisy", full)
+        patch.setattr(run_directory, "_write_noisy", raise_disk_full)
         assert main(learner) == 1
     assert "Accepted reports are safe" in capsys.readouterr().out
     assert main(learner) == 0
@@ -67,9 +79,9 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
 def test_the_learner_of_a_study_uses_and_names_its_method(changes, method, monkeypatch, capsys):
     @on_own_clock
     async def play():
-        study = Small(**changes)
+        study = LocalStudy(**changes)
         await study.assemble()
-        assert await study.statuses() == [0] * 5
+        assert await study.statuses() == [Exit.REPORTED] * 5
         assert await study.tasks["learner"] == 5
 
     play()
@@ -82,22 +94,24 @@ def test_the_learner_of_a_study_uses_and_names_its_method(changes, method, monke
 @pytest.mark.slow
 @on_own_clock
 async def test_a_learner_with_a_full_disk_signs_no_receipt_and_gets_all_reports_later(monkeypatch):
-    study, write = Small(start=OF_THREE), Store.__call__
+    study, write = LocalStudy(start=START_WITH_THREE), Store.__call__
     with monkeypatch.context() as patch:
-        patch.setattr(Store, "__call__", lambda *given: (full if isinstance(given[1], AcceptedFrom) else write)(*given))
+        patch.setattr(
+            Store, "__call__", lambda *given: (raise_disk_full if isinstance(given[1], AcceptedFrom) else write)(*given)
+        )
         await study.assemble(THREE)
         with pytest.raises(OSError, match="No space"):
             await study.tasks["learner"]
     await asyncio.sleep(2 * PHASE)
     study.start("learner")
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     assert await study.tasks["learner"] == 3
 
 
 @on_own_clock
 async def test_a_site_without_disk_space_stops_before_a_round(monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=0))
-    study = Small()
+    study = LocalStudy()
     await study.assemble(["Graz"])
     ending = await study.tasks["Graz"]
     assert ending.status == 1
@@ -107,70 +121,70 @@ async def test_a_site_without_disk_space_stops_before_a_round(monkeypatch):
 @pytest.mark.slow
 @on_own_clock
 async def test_a_site_outside_the_allowed_networks_is_named_and_left_out_with_a_free_label():
-    study = Small(start=OF_THREE)
+    study = LocalStudy(start=START_WITH_THREE)
     study.places["Oslo"] = Place("127.0.0.2", study.places["Graz"].port)
     await study.assemble(NAMES[:4])
     await study.crash("relay")
-    await study.line("Oslo", "a round of")
+    await study.wait_for_line("Oslo", "a round of")
     await study.crash("Oslo")
     await study.statuses(THREE)
     await asyncio.sleep(PHASE)
     study.start("Oslo")  # the learner has waited to tell it
-    assert await study.statuses(NAMES[:4]) == [0, 0, 0, 3]
+    assert await study.statuses(NAMES[:4]) == [Exit.REPORTED, Exit.REPORTED, Exit.REPORTED, Exit.FREE]
     for party in ("learner", "Oslo"):
-        assert await study.line(party, "Oslo: 3 of 3 sites may not call 127.0.0.2")
-    assert not releases("Oslo")
+        assert await study.wait_for_line(party, "Oslo: 3 of 3 sites may not call 127.0.0.2")
+    assert not released_labels("Oslo")
 
 
 @on_own_clock
 async def test_a_forwarded_invitation_gets_an_outsider_neither_a_place_nor_a_name():
-    study = Small(start=OF_THREE)
+    study = LocalStudy(start=START_WITH_THREE)
     study.start("outsider")
     await study.assemble(THREE)
     with pytest.raises(ConfigurationError, match="Graz is admitted with another code"):
         await study.admit("outsider")
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     assert await study.tasks["learner"] == 3
     study.stopped.set()
-    assert await study.statuses(["outsider"]) == [143]
+    assert await study.statuses(["outsider"]) == [Exit.STOPPED]
 
 
 @on_own_clock
 async def test_a_removed_site_is_not_present_and_all_end_with_free_labels_after_the_last_day(monkeypatch):
     monkeypatch.setattr(Study, "last_start", NOON + 2 * PHASE)
-    study = Small(start=OF_THREE)
+    study = LocalStudy(start=START_WITH_THREE)
     await study.assemble(THREE)
     await study.admit("Lyon", remove=True)
-    assert await study.statuses(THREE) == [3] * 3
+    assert await study.statuses(THREE) == [Exit.FREE] * 3
     assert await study.tasks["learner"] is None
-    assert await study.line("Graz", "not admitted   Lyon, Oslo, Porto")
+    assert await study.wait_for_line("Graz", "not admitted   Lyon, Oslo, Porto")
     assert "too few sites were present" in study.tasks["Graz"].result().line
 
 
 @on_own_clock
 async def test_sites_refuse_a_flip_probability_that_is_too_small():
-    study = Small(start=OF_THREE)
+    study = LocalStudy(start=START_WITH_THREE)
     study.invitation = dataclasses.replace(study.invitation, flip_probability=0.9 * study.invitation.flip_probability)
     await study.assemble(THREE)
-    assert await study.statuses(THREE) == [5] * 3
-    assert not releases("Graz")
+    assert await study.statuses(THREE) == [Exit.REFUSED] * 3
+    assert not released_labels("Graz")
 
 
 @on_own_clock
 async def test_reported_labels_are_not_released_again():
-    study = Small(ages=(30.0, 60.0), max_rows=2, start=OF_THREE)
+    study = LocalStudy(ages=(30.0, 60.0), max_rows=2, start=START_WITH_THREE)
     await study.assemble(THREE)
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3
     Path("Turin/progress.json").unlink()
     Path("Lyon/row-2.state").unlink()
     study.start(*THREE)
-    assert await study.statuses(["Graz", "Turin"]) == [0, 5]
+    assert await study.statuses(["Graz", "Turin"]) == [Exit.REPORTED, Exit.REFUSED]
     with pytest.raises(ConfigurationError, match="removed or replaced"):
         await study.tasks["Lyon"]
     with pytest.raises(ConfigurationError, match="rows have changed"):
         site_state.opened(Path("Graz"), study.invitation, study.examples[::-1]).__enter__()
     with pytest.raises(LabelAlreadyReleased, match="another study"):
-        site_state.opened(Path("Graz"), invited(), study.examples).__enter__()
+        site_state.opened(Path("Graz"), new_invitation(), study.examples).__enter__()
     Path("Graz/progress.json").write_text("{")
     with pytest.raises(ConfigurationError, match="is damaged"):
         site_state.confirmed(Path("Graz"), study.invitation)
@@ -179,7 +193,7 @@ async def test_reported_labels_are_not_released_again():
 @on_own_clock
 async def test_sites_fetch_their_letters_while_all_their_other_connections_wait(monkeypatch):
     monkeypatch.setattr("p2p_labeldp.sites.services.CONNECTIONS", 1)
-    study = Small(start=OF_THREE)
+    study = LocalStudy(start=START_WITH_THREE)
     study.places.clear()
     await study.assemble(THREE)
-    assert await study.statuses(THREE) == [0] * 3
+    assert await study.statuses(THREE) == [Exit.REPORTED] * 3

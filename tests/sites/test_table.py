@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from support.inputs.table_formats import named
 from support.inputs.workbooks import Percent, hiding
-from support.rounds.five_sites import invited
+from support.rounds.five_sites import new_invitation
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.data.user_tables.findings import quoted
@@ -25,7 +25,7 @@ def join(monkeypatch, capsys):
         return Ending(Exit.REPORTED, "reported")
 
     def run(file, *options, **study):
-        code = codes.code_of(invited(max_rows=20, **study).digest)
+        code = codes.code_of(new_invitation(max_rows=20, **study).digest)
         status = main(["join", "heart.invite", file, "--site", "Graz", "--code", code, *options])
         return status, rows, capsys.readouterr().err
 

@@ -21,7 +21,7 @@ from pathlib import Path
 
 import pytest
 from support.network.free_ports import free_ports
-from support.rounds.five_sites import Small, described, on_own_clock
+from support.rounds.five_sites import LocalStudy, on_own_clock, write_description
 
 import p2p_labeldp
 from p2p_labeldp import durable_files
@@ -34,6 +34,7 @@ from p2p_labeldp.network import key_state
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.runtime.processes import parent_death
 from p2p_labeldp.sites import codes, invitation
+from p2p_labeldp.sites.endings import Exit
 
 SYSTEM = os.environ.get("STAND_IN", sys.platform)
 SMALL = "--set data.peers=12 --set clusters.count=1 --set clusters.minimum_size=12"
@@ -212,7 +213,7 @@ def test_a_learner_with_its_dashboard_and_three_peers(run, start):
 
 
 def test_the_commands_of_a_study(run, start):
-    run(f"invite {described()} --key office.key --out heart.invite")
+    run(f"invite {write_description()} --key office.key --out heart.invite")
     Path("patients.csv").write_text("age,diagnosis\n61,yes\n")
     start("relay heart.invite --key relay.key").says("relay of")
     learner = start("learner heart.invite --key learner.key --out heart")
@@ -229,9 +230,9 @@ def test_the_commands_of_a_study(run, start):
 
 @on_own_clock
 async def test_a_whole_study():
-    study = Small()
+    study = LocalStudy()
     await study.assemble()
-    assert await study.statuses() == [0] * 5
+    assert await study.statuses() == [Exit.REPORTED] * 5
 
 
 @pytest.mark.parametrize("hold", [run_directory.claimed, saved_rows.opened])

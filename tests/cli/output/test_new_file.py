@@ -40,7 +40,7 @@ def folder(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder := tmp_path_factory.mktemp("files"))
         Path("table.csv").write_text(TABLE)
-        five_sites.described()
+        five_sites.write_description()
         assert run("run table.csv --label ill --engine population --out saved") == 0
     return folder
 
