@@ -50,8 +50,9 @@ MINIMUM_BLOCKS = {
     "docs/optional/sites.md": 1,
     "docs/optional/updates.md": 4,
     "docs/optional/updates-in-depth.md": 5,
+    "docs/reference/containers.md": 2,
     "docs/reference/files.md": 3,
-    "docs/reference/operations.md": 3,
+    "docs/reference/operations.md": 1,
     "docs/reference/proof.md": 1,
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not

@@ -38,6 +38,8 @@ NAVIGATION = {
         "docs/reference/result-keys",
         "docs/reference/study-keys",
         "docs/reference/operations",
+        "docs/reference/containers",
+        "docs/reference/platforms",
         "docs/reference/protocol",
         "docs/reference/proof",
         "docs/reference/benchmarks",

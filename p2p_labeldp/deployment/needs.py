@@ -1,6 +1,6 @@
 """How much memory and how many open files the containers of a round need. ``deploy`` and ``doctor`` both ask here.
 
-The figures were measured with ``benchmarks/deployed_needs.py``; docs/reference/operations.md lists the formulas.
+The figures were measured with ``benchmarks/deployed_needs.py``; docs/reference/containers.md lists the formulas.
 """
 
 import math

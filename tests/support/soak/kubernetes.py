@@ -45,7 +45,7 @@ NEW_POD_SECONDS = 30  # from the start of a drain of several pods until all thei
 AT_ONCE = 6  # cases; their pods request 1.8 cores
 
 SMALL = "breast-cancer --peers 24 --shards 2 --clusters 1"
-# The settings that docs/reference/operations.md gives for pods that may be replaced. Slow gossip saves CPU time.
+# The settings that docs/reference/containers.md gives for pods that may be replaced. Slow gossip saves CPU time.
 PATIENT = (
     f"{SMALL} --set exchange.quorum=0 --set exchange.deadlines.join=90 --set exchange.deadlines.exchange=120"
     " --set network.gossip_period=2"
