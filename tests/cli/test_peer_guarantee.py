@@ -6,7 +6,7 @@ import logging
 import threading
 
 import pytest
-from support.rounds.deployed_rounds import CLASSES, LEARNER, SUM, Round
+from support.rounds.deployed_rounds import CLASSES, LEARNER, SUM, DeployedRound
 
 from p2p_labeldp.cli import main, peer
 from p2p_labeldp.events import Guaranteed
@@ -26,7 +26,7 @@ def run(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     example = {"features": [1.0], "label": "no"}
     (tmp_path / "alice.json").write_text(json.dumps(example))
-    (tmp_path / "manifest").write_bytes(Round().envelope)
+    (tmp_path / "manifest").write_bytes(DeployedRound().envelope)
     main(["keygen", "alice.key"])
     commands = {
         "peer": f"peer alice.json --key alice.key --classes no,yes --listen 127.0.0.1:7801 --learner {ADDRESS}",
@@ -84,9 +84,9 @@ def test_a_quiet_shard_warns_without_a_limit(run, limits, warnings):
 
 
 def told(*states, label_budget=None, **parameters):
-    played = Round(**parameters)
+    played = DeployedRound(**parameters)
     assert played.play(*states, label_budget=label_budget) == "reported"
-    return played.of_first(Guaranteed)
+    return played.first_peer_events(Guaranteed)
 
 
 @pytest.mark.parametrize("command", ["peer", "shard"])

@@ -6,14 +6,14 @@ import shutil
 
 import pytest
 from support.features import needs
-from support.rounds.deployed_rounds import SUM, Round
+from support.rounds.deployed_rounds import SUM, DeployedRound
 
 from p2p_labeldp.cli import main
 
 
 @pytest.fixture(scope="module")
 def kept(tmp_path_factory):
-    played = Round()
+    played = DeployedRound()
     played.play()
     return played.save(tmp_path_factory.mktemp("runs") / "one")
 
@@ -83,7 +83,7 @@ def test_a_run_with_a_seed_or_without_noise_holds_but_is_not_private(tmp_path, v
 def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verified, earlier, total):
     state = tmp_path / "state"
     for parameters in (*earlier, {}):
-        played = Round(**parameters)
+        played = DeployedRound(**parameters)
         assert played.play(state, another_roster=True, label_budget=10.0) == "reported"
     verdict = verified(played.save(tmp_path / "run"), "--receipt", state)
     local = json.loads((tmp_path / "run" / "result.json").read_text())["clusters"][0]["local_epsilon"]

@@ -12,7 +12,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from support.rounds.stored_rounds import check_predictions, said, statuses, work_in_copy_of
+from support.rounds.stored_rounds import check_predictions, json_output, verified_statuses, work_in_copy_of
 
 from p2p_labeldp.cli.dialogue import earlier_answers, own_folder
 from p2p_labeldp.user_state import state_directory
@@ -33,9 +33,9 @@ def test_an_earlier_answer_stays_spent_and_keeps_its_name(own_state):
 
 @pytest.mark.slow
 def test_a_round_with_merged_rosters_fits_the_receipt_and_gets_a_report_page(capsys):
-    checks = statuses(capsys, "verify merged --receipt answers/9404ebc7ce045847.receipt")
+    checks = verified_statuses(capsys, "verify merged --receipt answers/9404ebc7ce045847.receipt")
     assert (checks["signature"], checks["model"], checks["own receipt"]) == ("ok", "ok", "ok")
-    said(capsys, "report merged --out page.html")
+    json_output(capsys, "report merged --out page.html")
 
 
 @pytest.mark.slow

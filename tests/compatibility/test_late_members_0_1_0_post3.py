@@ -75,10 +75,10 @@ def _earlier_learner(monkeypatch):
 )
 def test_a_peer_accepts_an_earlier_roster_unless_its_true_epsilon_is_above_the_peers_limit(round_of, limit, end):
     run = round_of(seed=3, sizes=(SIZE,), target_epsilon=TARGET, adversary=None)
-    scene = Scene(run, own=lambda _, party: dataclasses.replace(party, policy=Policy(epsilon=limit))).play()
+    scene = Scene(run, change_setup=lambda _, party: dataclasses.replace(party, policy=Policy(epsilon=limit))).play()
     assert scene.ends() == dict.fromkeys(range(SIZE), end)
     (signed,) = scene.collector.rosters.values()
-    accepted, opened = roster.reopen(signed.envelope, keys=scene.rings[0]), scene.collector.opened
+    accepted, opened = roster.reopen(signed.envelope, keys=scene.keys[0]), scene.collector.opened
     assert roster.met_target(accepted, opened) is None  # so a peer prints the epsilon that it computes
 
 

@@ -15,7 +15,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from support.rounds.deployed_rounds import LEARNER, SUM, Round
+from support.rounds.deployed_rounds import LEARNER, SUM, DeployedRound
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.network import store
@@ -59,13 +59,13 @@ def test_receipts_are_read_from_states_that_are_not_upgraded(capsys):
 @pytest.mark.parametrize("state", ["flipped.state", "summed.state"])
 @pytest.mark.parametrize("terms", [{}, SUM])
 def test_a_released_label_stays_spent(state, terms):
-    assert Round(**terms).play(Path(state)) == "label_spent"
+    assert DeployedRound(**terms).play(Path(state)) == "label_spent"
 
 
 @pytest.mark.parametrize(("limit", "outcome"), [(7.19, "policy"), (7.21, "reported")])
 def test_a_sum_without_a_recorded_local_epsilon_counts_as_in_the_largest_group(limit, outcome):
     """Among 512 members the stored sum has a local epsilon of 6.44; the new one, among three, of 0.77."""
-    played = Round(**SUM, target_epsilon=0.2)
+    played = DeployedRound(**SUM, target_epsilon=0.2)
     assert played.play(Path("summed.state"), label_budget=0.4, policy=Policy(local_epsilon=limit)) == outcome
 
 
@@ -73,6 +73,6 @@ def test_an_interrupted_sum_finishes_with_the_counts_that_it_had_without_interru
     states = Path("interrupted-sum")
     with closing(store.Store(states / "learner.state", peer_id=LEARNER.peer_id.hex())) as learner:
         log = learner.facts()
-    played = Round(envelope=log[0].manifest, log=log)
+    played = DeployedRound(envelope=log[0].manifest, log=log)
     assert played.play(*(states / f"{number}.state" for number in range(3)), since=19.0) == "reported"
     assert [(one.members, one.counts) for one in collected(played.learner).counted] == [(3, (4, -1))]

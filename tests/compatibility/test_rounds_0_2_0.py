@@ -15,8 +15,8 @@
 from pathlib import Path
 
 import pytest
-from support.rounds.deployed_rounds import SUM, Round
-from support.rounds.stored_rounds import continued, said, statuses, work_in_copy_of
+from support.rounds.deployed_rounds import SUM, DeployedRound
+from support.rounds.stored_rounds import json_output, resume_round, verified_statuses, work_in_copy_of
 
 from p2p_labeldp.protocol.round_outcome import collected
 
@@ -28,24 +28,24 @@ def _stored(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("run", ["run", "masked-run", "signed"])
 def test_a_run_verifies_and_gets_a_report_page(capsys, run):
-    assert statuses(capsys, f"verify {run}")["epsilons"] == "ok"
-    said(capsys, f"report {run} --out page.html")
+    assert verified_statuses(capsys, f"verify {run}")["epsilons"] == "ok"
+    json_output(capsys, f"report {run} --out page.html")
 
 
 def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
-    found = statuses(capsys, "verify signed --receipt flipped.state")
+    found = verified_statuses(capsys, "verify signed --receipt flipped.state")
     assert (found["signature"], found["model"], found["own receipt"]) == ("ok", "ok", "ok")
 
 
 def test_a_manifest_is_shown(capsys):
-    shown = said(capsys, "manifest show round.manifest")
+    shown = json_output(capsys, "manifest show round.manifest")
     assert (shown["classes"], shown["target_epsilon"]) == (["no", "yes"], 1.0)
 
 
 @pytest.mark.parametrize("state", ["flipped.state", "interrupted-exchange/0.state"])
 @pytest.mark.parametrize("terms", [{"target_epsilon": 2.0}, SUM])
 def test_a_released_label_stays_spent(state, terms):
-    assert Round(**terms).play(Path(state)) == "label_spent"
+    assert DeployedRound(**terms).play(Path(state)) == "label_spent"
 
 
 @pytest.mark.parametrize(
@@ -58,9 +58,9 @@ def test_a_released_label_stays_spent(state, terms):
     ],
 )
 def test_an_interrupted_round_ends_as_it_does_in_that_version(phase, since, end):
-    continued(f"interrupted-{phase}", since=since, end=end)
+    resume_round(f"interrupted-{phase}", since=since, end=end)
 
 
 def test_an_interrupted_sum_finishes():
-    [counted] = collected(continued("interrupted-sum", since=18.0).learner).counted
+    [counted] = collected(resume_round("interrupted-sum", since=18.0).learner).counted
     assert counted.members == 3

@@ -16,8 +16,8 @@ regenerate these folders.
 from pathlib import Path
 
 import pytest
-from support.rounds.deployed_rounds import SUM, Round
-from support.rounds.stored_rounds import continued, said, statuses, work_in_copy_of
+from support.rounds.deployed_rounds import SUM, DeployedRound
+from support.rounds.stored_rounds import json_output, resume_round, verified_statuses, work_in_copy_of
 
 
 @pytest.fixture(autouse=True, params=["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
@@ -28,31 +28,31 @@ def _stored(request, tmp_path, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("run", ["run", "updates", "signed"])
 def test_a_run_verifies_and_gets_a_report_page(capsys, run):
-    assert "ok" in statuses(capsys, f"verify {run}").values()
-    said(capsys, f"report {run} --out page.html")
+    assert "ok" in verified_statuses(capsys, f"verify {run}").values()
+    json_output(capsys, f"report {run} --out page.html")
 
 
 def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
-    found = statuses(capsys, "verify signed --receipt flipped.state")
+    found = verified_statuses(capsys, "verify signed --receipt flipped.state")
     assert (found["signature"], found["model"], found["own receipt"]) == ("ok", "ok", "ok")
 
 
 def test_a_manifest_is_shown(capsys):
-    shown = said(capsys, "manifest show round.manifest")
+    shown = json_output(capsys, "manifest show round.manifest")
     assert (shown["classes"], shown["target_epsilon"]) == (["no", "yes"], 1.0)
 
 
 @pytest.mark.parametrize("state", ["flipped.state", "interrupted-pool/0.state"])
 @pytest.mark.parametrize("parameters", [{"target_epsilon": 2.0}, SUM])
 def test_a_released_label_stays_spent(state, parameters):
-    assert Round(**parameters).play(Path(state)) == "label_spent"
+    assert DeployedRound(**parameters).play(Path(state)) == "label_spent"
 
 
 @pytest.mark.parametrize("phase", ["pool", "reports"])
 def test_an_interrupted_round_is_finished(phase):
-    assert len(continued(f"interrupted-{phase}", since=18.0).learner.reports) == 3
+    assert len(resume_round(f"interrupted-{phase}", since=18.0).learner.reports) == 3
 
 
 @pytest.mark.parametrize("_stored", ["0.4.0", "0.5.0", "0.6.0", "0.7.0"], indirect=True)
 def test_a_round_is_finished_after_its_rosters_were_stored():
-    assert len(continued("interrupted-rosters", since=18.0).learner.reports) == 3
+    assert len(resume_round("interrupted-rosters", since=18.0).learner.reports) == 3

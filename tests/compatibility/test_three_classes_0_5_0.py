@@ -13,7 +13,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from support.rounds.stored_rounds import said, statuses, work_in_copy_of
+from support.rounds.stored_rounds import json_output, verified_statuses, work_in_copy_of
 
 from p2p_labeldp import Accountant, open_round, take_part
 from p2p_labeldp.api.measuring.row import from_line
@@ -27,13 +27,13 @@ def _stored(tmp_path, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("run", ["run", "signed"])
 def test_a_run_verifies_and_gets_a_report_page(capsys, run):
-    assert "ok" in statuses(capsys, f"verify {run}").values()
-    said(capsys, f"report {run} --out page.html")
+    assert "ok" in verified_statuses(capsys, f"verify {run}").values()
+    json_output(capsys, f"report {run} --out page.html")
 
 
 @pytest.mark.slow
 def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
-    found = statuses(capsys, "verify signed --receipt 0.key.state")
+    found = verified_statuses(capsys, "verify signed --receipt 0.key.state")
     assert (found["signature"], found["model"], found["own receipt"]) == ("ok", "ok", "ok")
 
 

@@ -12,7 +12,7 @@ import json
 from pathlib import Path
 
 import pytest
-from support.rounds.stored_rounds import check_predictions, said, statuses, work_in_copy_of
+from support.rounds.stored_rounds import check_predictions, json_output, verified_statuses, work_in_copy_of
 
 from p2p_labeldp.cli import main
 
@@ -26,12 +26,12 @@ def _stored(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("run", ["run", "signed"])
 def test_a_run_verifies_and_gets_a_report_page(capsys, run):
-    assert "ok" in statuses(capsys, f"verify {run}").values()
-    said(capsys, f"report {run} --out page.html")
+    assert "ok" in verified_statuses(capsys, f"verify {run}").values()
+    json_output(capsys, f"report {run} --out page.html")
 
 
 def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
-    checks = statuses(capsys, "verify signed --receipt 0.key.state")
+    checks = verified_statuses(capsys, "verify signed --receipt 0.key.state")
     assert (checks["signature"], checks["model"], checks["own receipt"]) == ("ok", "ok", "ok")
 
 
@@ -40,7 +40,7 @@ def test_a_model_predicts_the_same_classes_and_scores():
 
 
 def test_the_looser_epsilon_of_a_very_large_cluster_verifies(capsys):
-    checks = statuses(capsys, "verify large-cluster.json")
+    checks = verified_statuses(capsys, "verify large-cluster.json")
     assert (checks["epsilons"], checks["views"]) == ("ok", "ok")
 
 

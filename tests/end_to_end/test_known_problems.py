@@ -22,7 +22,7 @@ from support.network.own_clock import on_own_clock
 from support.network.raw_http import ADA, BEN, Place, ask, client, clock, listening, parsed, request, send
 from support.rounds.faulty_peers import Scene
 from support.rounds.launched_round import MOMENTS, assert_that_a_signal_leaves_no_process, processes_of
-from support.rounds.restarting_peers import LEARNER, Lives
+from support.rounds.restarting_peers import LEARNER, RestartingRound
 from support.rounds.socket_round import REPORTED, SKEW, play
 
 from p2p_labeldp.engines import virtual
@@ -51,7 +51,7 @@ PEERS, RESTART = 12, 8.0  # seconds after the opening; the join deadline is at 1
 def restarted(study, *, loses):
     """Restarts all peers one after the other. The first one returns last, at another address and with its clock set
     back. Returns the peers that know its new address two gossip periods later."""
-    lives = Lives(study, loses=loses)
+    lives = RestartingRound(study, loses=loses)
 
     def restart(name):
         lives.network.remove(lives.parties[name].keys.peer_id)
@@ -351,8 +351,8 @@ def cpu_seconds(pid):
 
 
 def test_10_a_finished_round_is_not_marked_as_incomplete(twelve):
-    assert Lives(twelve).play().collected.complete
-    lives = Lives(twelve)
+    assert RestartingRound(twelve).play().collected.complete
+    lives = RestartingRound(twelve)
     lives.network.at(20.0, lambda: lives.machines[LEARNER].close(20.0))
     lives.network.run(30.0)
     assert not lives.collected.complete

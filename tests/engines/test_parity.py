@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from support.rounds.every_engine import accuracy, on_arrays, on_machines
+from support.rounds.every_engine import accuracy, population_result, virtual_result
 from support.rounds.faulty_peers import ADVERSARIES
 
 from p2p_labeldp import events
@@ -15,8 +15,8 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(round_of, seed):
     local = round_of(seed=seed, **({"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}))
-    transcript, reports = on_arrays(local)
-    again, machine_reports, features = on_machines(local)
+    transcript, reports = population_result(local)
+    again, machine_reports, features = virtual_result(local)
     assert again == transcript
     assert machine_reports == reports
     assert len(reports) == len(local) == 80
@@ -28,16 +28,16 @@ def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(round_o
 @pytest.mark.parametrize("terms", [{"flip_probability": 0.2}, {"target_epsilon": 1.0}])
 @pytest.mark.parametrize("seed", range(2))
 def test_a_seed_gives_the_same_reports_against_both_adversaries(round_of, seed, terms):
-    expected = on_arrays(round_of(seed=seed, **terms))
+    expected = population_result(round_of(seed=seed, **terms))
     for adversary in ADVERSARIES:
         local = round_of(seed=seed, adversary=adversary, **terms)
-        assert on_arrays(local) == on_machines(local)[:2] == expected
+        assert population_result(local) == virtual_result(local)[:2] == expected
 
 
 @pytest.mark.parametrize("terms", [{"flip_probability": 0.2}, {"target_epsilon": 1.0}])
 def test_the_engines_also_agree_under_the_rule_of_0_2_0(round_of, terms):
     local = round_of(seed=1, adversary=None, **terms)
-    assert on_machines(local)[:2] == on_arrays(local)
+    assert virtual_result(local)[:2] == population_result(local)
 
 
 @pytest.mark.parametrize("adversary", ADVERSARIES)
@@ -46,8 +46,8 @@ def test_the_engines_also_agree_under_the_rule_of_0_2_0(round_of, terms):
 def test_more_than_two_classes_give_the_same_reports(round_of, num_classes, seed, terms, adversary):
     local = round_of(seed=seed, adversary=adversary, classes=tuple(map(str, range(num_classes))), **terms)
     assert len(np.unique(local.labels)) == num_classes
-    transcript, reports = on_arrays(local)
-    again, machine_reports, features = on_machines(local)
+    transcript, reports = population_result(local)
+    again, machine_reports, features = virtual_result(local)
     assert (again, machine_reports) == (transcript, reports)
     assert len(reports) == len(local)
     assert {label for _, _, label in reports} == set(range(num_classes))
@@ -58,8 +58,8 @@ def test_another_seed_gives_another_transcript(round_of):
     transcripts = []
     for seed in (0, 1):
         local = round_of(seed=seed, topology_seed=5)
-        transcript, reports, _ = on_machines(local)
-        assert transcript == on_arrays(local)[0]
+        transcript, reports, _ = virtual_result(local)
+        assert transcript == population_result(local)[0]
         transcripts.append((transcript, reports))
     assert transcripts[0][0] != transcripts[1][0]
     assert transcripts[0][1] != transcripts[1][1]
@@ -67,7 +67,7 @@ def test_another_seed_gives_another_transcript(round_of):
 
 @pytest.mark.parametrize("adversary", ADVERSARIES)
 def test_first_contacts_and_latency_do_not_change_the_round(round_of, adversary):
-    expected = on_arrays(round_of(seed=3))
-    assert on_machines(round_of(seed=3, adversary=adversary, topology_seed=8))[:2] == expected
+    expected = population_result(round_of(seed=3))
+    assert virtual_result(round_of(seed=3, adversary=adversary, topology_seed=8))[:2] == expected
     slow = virtual.play(round_of(seed=3, adversary=adversary), latency=(0.05, 0.2))
     assert events.transcript(slow.facts) == expected[0]

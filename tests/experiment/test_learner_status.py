@@ -3,7 +3,7 @@
 from itertools import pairwise
 
 import pytest
-from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster, leaving
+from support.rounds.one_cluster import NEXT, SELF, SIZE, Cluster, crash_after_roster
 
 from p2p_labeldp.events import Accepted, Pooled, Signed
 from p2p_labeldp.experiment.learner_status import LearnerStatus
@@ -76,7 +76,9 @@ def test_a_patient_round_that_stands_still_gets_a_line_each_minute_for_an_hour()
 
 def waiting_cluster(adversary="malicious", selections=NEXT):
     """Returns a round that waits for three members, which have left after they accepted the roster."""
-    return Cluster(adversary, selections=selections, crash=leaving(0, 1, 2), quorum=SIZE, patience=86_400).play(200)
+    return Cluster(
+        adversary, selections=selections, crash=crash_after_roster(0, 1, 2), quorum=SIZE, patience=86_400
+    ).play(200)
 
 
 @pytest.mark.parametrize("selections", [NEXT, SELF])

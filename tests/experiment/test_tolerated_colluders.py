@@ -8,7 +8,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from support.network import own_clock
-from support.rounds.deployed_rounds import LEARNER, ROUND_KEYS, Round
+from support.rounds.deployed_rounds import LEARNER, ROUND_KEYS, DeployedRound
 
 from p2p_labeldp import config, experiment, open_round, take_part
 from p2p_labeldp.accounting import masked_sums
@@ -57,9 +57,9 @@ def test_a_peer_that_insists_refuses_a_group_with_only_the_share(size, local):
 
 @pytest.mark.parametrize(("colluders", "end"), [(0, "policy"), (2, "reported")])
 def test_a_peer_that_insists_takes_part_if_the_manifest_has_its_number(colluders, end):
-    played = Round(masking=Masking(colluding_share=0.05, one_group=True, colluders=colluders))
+    played = DeployedRound(masking=Masking(colluding_share=0.05, one_group=True, colluders=colluders))
     assert played.play(policy=Policy(colluders=2, colluder_epsilon=1.0)) == end
-    assert [one.colluders for one in played.of_first(Guaranteed)] == [2] * (end == "reported")
+    assert [one.colluders for one in played.first_peer_events(Guaranteed)] == [2] * (end == "reported")
 
 
 @pytest.mark.parametrize(

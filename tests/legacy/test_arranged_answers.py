@@ -65,12 +65,12 @@ def honest(study):
 
 def clock_set_back(study):
     """The peer asks when all others have closed the exchange."""
-    return Scene(study, made=wrong_clock(-EXCHANGE_SECONDS / 2, PEER), joins={PEER: EXCHANGE_SECONDS / 2 + 0.1})
+    return Scene(study, change_peer=wrong_clock(-EXCHANGE_SECONDS / 2, PEER), joins={PEER: EXCHANGE_SECONDS / 2 + 0.1})
 
 
 def others_ahead(study):
     """The learner gives all other peers a higher age of the round, so their exchange is over when the peer asks."""
-    return Scene(study, made=wrong_clock(EXCHANGE_SECONDS / 2, *range(1, SIZE)))
+    return Scene(study, change_peer=wrong_clock(EXCHANGE_SECONDS / 2, *range(1, SIZE)))
 
 
 def cut_off(study):
@@ -96,7 +96,7 @@ def rosters_late(study):
         return Refusal("not_yet", retry=True) if late else reply
 
     ahead = wrong_clock(3.0, PEER)
-    scene = Scene(study, tamper=tamper, made=ahead)
+    scene = Scene(study, tamper=tamper, change_peer=ahead)
     return scene
 
 

@@ -3,7 +3,15 @@
 import collections
 
 import pytest
-from support.rounds.attacked_round import BAD_BOX, NEXT_ROUND, REPORTED, VICTIM, abouts, outcomes, unbound
+from support.rounds.attacked_round import (
+    BAD_BOX,
+    NEXT_ROUND,
+    REPORTED,
+    VICTIM,
+    count_endings,
+    count_rejections,
+    weaken_answer_binding,
+)
 from support.rounds.faulty_peers import Scene
 
 from p2p_labeldp.errors import ProtocolError
@@ -52,14 +60,14 @@ def test_an_answer_for_another_member_is_not_accepted(local_run):
     thieves = robbed(scene)
     assert len(thieves) >= 2
     assert scene.ends() == {i: BAD_BOX if i in thieves else REPORTED for i in range(12)}
-    assert abouts(scene)["bad_box"] == len(thieves)
+    assert count_rejections(scene)["bad_box"] == len(thieves)
 
 
 def test_without_the_recipient_in_the_seal_answers_for_others_are_accepted(local_run, monkeypatch):
-    unbound(monkeypatch, binds=(True, True, False))
+    weaken_answer_binding(monkeypatch, binds=(True, True, False))
     scene = swapped(lambda tamper: Scene(local_run, tamper=tamper).play())
     assert len(robbed(scene)) >= 2
-    assert outcomes(scene) == {REPORTED: 12}
+    assert count_endings(scene) == {REPORTED: 12}
 
 
 def from_another_round(local_run):
@@ -86,10 +94,10 @@ def test_an_answer_of_another_round_is_not_accepted(local_run):
 
 
 def test_without_the_round_in_the_seal_old_answers_are_accepted(local_run, monkeypatch):
-    unbound(monkeypatch, binds=(False, False, True))
+    weaken_answer_binding(monkeypatch, binds=(False, False, True))
     scene, victims = from_another_round(local_run)
     assert victims
-    assert outcomes(scene) == {REPORTED: 12}
+    assert count_endings(scene) == {REPORTED: 12}
 
 
 def garbled(local_run, sealed_label):
@@ -126,7 +134,7 @@ def test_if_the_learner_does_not_open_sealed_labels_an_invalid_one_is_accepted(l
 
     monkeypatch.setattr(report, "open_report", lax)
     scene = garbled(local_run, b"garbage")
-    assert outcomes(scene) == {REPORTED: 12}
+    assert count_endings(scene) == {REPORTED: 12}
     assert len(scene.facts(Accepted)) == 12
 
 
@@ -149,8 +157,8 @@ def asked_again(local_run):
 def test_a_second_label_request_is_refused_and_logged_and_changes_nothing_else(local_run):
     scene, replies = asked_again(local_run)
     assert replies == [Refusal("second_ask")] * 12
-    assert abouts(scene) == {"second_ask": 12}
-    assert outcomes(scene) == {REPORTED: 12}
+    assert count_rejections(scene) == {"second_ask": 12}
+    assert count_endings(scene) == {REPORTED: 12}
     assert len(scene.facts(Answered)) == 12
 
 
@@ -179,7 +187,7 @@ def test_a_label_request_sent_by_another_peer_gives_it_no_usable_answer(local_ru
         replies.extend(scene.network.request(to, ask, name) for name in (sender, other, b"stranger" * 4))
 
     scene.network.at(IN_EXCHANGE, forge)
-    assert outcomes(scene.play()) == {REPORTED: 12}
+    assert count_endings(scene.play()) == {REPORTED: 12}
     given, again, others, strangers = replies
     assert again == given  # the control: the right sender's repeat
     assert isinstance(others, Answer)

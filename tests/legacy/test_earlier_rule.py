@@ -40,7 +40,7 @@ def tolerant(round_of):
 def test_without_faults_all_peers_report_and_each_asks_one_member(round_of):
     scene = Scene(round_of()).play()
     assert scene.ends() == dict.fromkeys(range(80), REPORTED)
-    assert asked(scene) == {peer: {member} for peer, member in scene.mates().items() if member != peer}
+    assert asked(scene) == {peer: {member} for peer, member in scene.selections().items() if member != peer}
     assert len(scene.facts(Answered)) == len(scene.facts(Accepted)) == 80
     assert scene.facts(Flipped) == []  # kept by its peer
 
@@ -81,18 +81,18 @@ def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(toler
     assert {ends[i] for i in askers} == {(Outcome.ABSTAINED, Reason.MATE_TIMEOUT)}
     assert {ends[i] for i in range(20) if i not in askers} == {REPORTED}
     assert set(ends) == set(range(20))
-    assert scene.mates() == usual.mates()
+    assert scene.selections() == usual.selections()
     assert all(len(whom) == 1 for whom in asked(scene).values())
 
 
 def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(round_of):
     """A request without a reply is repeated after its timeout."""
     run = round_of(seed=1, sizes=(20,), deadlines=Deadlines(join=16.0, exchange=56.0, closing=64.0, report=70.0))
-    members = Scene(run).play().mates()
+    members = Scene(run).play().selections()
     scene = Scene(run, deaf={i: lambda now: now < 42.0 for i in range(20)}).play()
     assert scene.unheard
     assert scene.ends() == dict.fromkeys(range(20), REPORTED)
-    assert scene.mates() == members
+    assert scene.selections() == members
 
 
 def test_if_only_one_member_answers_no_peer_reports(round_of):
@@ -102,7 +102,7 @@ def test_if_only_one_member_answers_no_peer_reports(round_of):
     scene = Scene(run, deaf=deaf).play()
     assert set(scene.ends()) == set(range(20))
     reasons = collections.Counter(reason for _, reason in scene.ends().values())
-    holding = sum(member in (peer, hearing) for peer, member in scene.mates().items())
+    holding = sum(member in (peer, hearing) for peer, member in scene.selections().items())
     assert reasons == {Reason.MATE_TIMEOUT: 20 - holding, Reason.TOO_FEW_HOLDING: holding}
     assert scene.facts(Accepted) == []
     assert holding > 1  # a peer that selected the answering member held an answer, but did not report it
@@ -115,7 +115,7 @@ def test_peers_report_if_the_losses_are_within_the_tolerated_share(round_of):
         scene.lose(i, AFTER_ASKS)
     ends = scene.play().ends()
     outcomes = collections.Counter(ends.values())
-    lost = sum(member in (3, 17) for peer, member in scene.mates().items() if peer not in (3, 17))
+    lost = sum(member in (3, 17) for peer, member in scene.selections().items() if peer not in (3, 17))
     assert outcomes == {REPORTED: 38 - lost, (Outcome.ABSTAINED, Reason.MATE_NOT_READY): lost}
     assert len(scene.facts(Accepted)) == 38 - lost
 
@@ -132,11 +132,11 @@ def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(ro
     (roster_,) = scene.collector.rosters.values()
     assert roster_.plan == usual.collector.rosters[0].plan  # the guarantee is the roster's
     abstained = {i for i, end in ends.items() if end == (Outcome.ABSTAINED, Reason.MATE_NOT_READY)}
-    assert abstained == {i for i, member in scene.mates().items() if member < 3 and i >= 3}
+    assert abstained == {i for i, member in scene.selections().items() if member < 3 and i >= 3}
     assert {ends[i] for i in range(3, 60) if i not in abstained} == {REPORTED}
     assert len(abstained) >= 2
     assert asked(scene) == {
-        peer: {member} for peer, member in usual.mates().items() if member != peer
+        peer: {member} for peer, member in usual.selections().items() if member != peer
     }  # no second member
 
 

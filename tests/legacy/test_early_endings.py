@@ -25,7 +25,7 @@ def test_a_peer_that_is_stopped_in_the_closing_phase_still_finds_the_others():
         return first < now < first + 3
 
     first = ready_at(scene().play())
-    played = scene(made=losing(stopped, of=[5])).play()
+    played = scene(change_peer=losing(stopped, of=[5])).play()
     assert set(played.ends().values()) == {REPORTED}
 
 
@@ -57,12 +57,14 @@ HELD_BACK = 5
 
 def seen(member, **changes):
     """All messages but calls, in a round in which peer 2 selects ``member``. Of its calls, only the times count."""
-    played = scene(sizes=(SIZES_OF_ONE,), own=partial(selecting, member), terms={"tolerated_loss": 0.2}, **changes)
+    played = scene(
+        sizes=(SIZES_OF_ONE,), change_setup=partial(selecting, member), terms={"tolerated_loss": 0.2}, **changes
+    )
     played.network._links._latency_spread = (
         0.0  # all messages take equally long, so that one more does not delay others
     )
     played.play()
-    assert played.mates()[2] == member
+    assert played.selections()[2] == member
     return played, [
         (round(now, 6), sender, receiver, type(message), type(reply))
         for now, sender, receiver, message, reply in played.traffic
@@ -108,7 +110,7 @@ def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_
         return isinstance(message, RosterReply) and now < first + seconds
 
     first = min(event.at for event in seen(3, seed=2)[0].facts(events.Signed))
-    runs = [seen(member, seed=2, made=losing(held_back, of=[HELD_BACK])) for member in (HELD_BACK, 9)]
+    runs = [seen(member, seed=2, change_peer=losing(held_back, of=[HELD_BACK])) for member in (HELD_BACK, 9)]
     end = min(_timetable(played).exchange for played, _ in runs)
     before = [[one for one in messages if one[0] < end] for _, messages in runs]
     assert any(kind is Probe for *_, kind, _ in before[0])
@@ -118,7 +120,7 @@ def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_
 def _timetable(played):
     begin = next(message for _, _, _, message, _ in played.traffic if isinstance(message, Begin))
     opened = played.collector.opened
-    return timetable.open_timetable(begin.timetable, keys=played.rings[0], opened=opened)
+    return timetable.open_timetable(begin.timetable, keys=played.keys[0], opened=opened)
 
 
 @pytest.mark.parametrize("defence", [True, False])
@@ -146,7 +148,7 @@ def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypa
 
 def test_two_timetables_are_a_proof_and_no_peer_reports():
     run = make_round(seed=4, sizes=(12,), quorum=12, deadlines=LATEST, adversary=None)
-    played = Scene(run, made=lambda ordinal, machine: Misled(machine, played) if ordinal < 6 else None)
+    played = Scene(run, change_peer=lambda ordinal, machine: Misled(machine, played) if ordinal < 6 else None)
     ends = played.play().ends()
     assert set(ends.values()) == {(Outcome.REFUSED, Reason.ROSTER_MISMATCH)}
 

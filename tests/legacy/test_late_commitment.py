@@ -43,7 +43,7 @@ def study(round_of):
 def kept_waiting(study, until):
     """The most frequently selected peer gets its roster only at ``until``. Returns this peer and the peers that
     selected it."""
-    members = Scene(study).play().mates()
+    members = Scene(study).play().selections()
     late = max(range(20), key=lambda i: sum(member == i for member in members.values()))
 
     def tamper(machine, message, sender, reply):

@@ -1,8 +1,8 @@
 """Under the rule of 0.2.0, late label requests and answers are refused. Without the checks they are taken."""
 
 import pytest
+from support.rounds.attacked_round import REPORTED, VICTIM, replay_requests
 from support.rounds.faulty_peers import Scene
-from support.rounds.replayed_messages import REPORTED, VICTIM, replayed
 
 from p2p_labeldp.events import Held, Outcome, Reason
 from p2p_labeldp.legacy.exchange_phase import ExchangePhase
@@ -19,7 +19,7 @@ def local_run(round_of):
 
 
 def test_a_label_request_after_the_exchange_is_too_late(local_run):
-    scene, replies = replayed(local_run, bytes(16), late=8.0)
+    scene, replies = replay_requests(local_run, bytes(16), late=8.0)
     asks = {reply for message, reply in replies if isinstance(message, Ask)}
     assert asks == {Refusal("too_late")}
     assert scene.ends() == dict.fromkeys(range(12), REPORTED)
@@ -40,7 +40,7 @@ def test_without_the_check_of_phases_a_late_label_request_is_answered(local_run,
             peer.state = state
 
     monkeypatch.setattr(ExchangePhase, "reply", any_time)
-    _, replies = replayed(local_run, bytes(16), late=8.0)
+    _, replies = replay_requests(local_run, bytes(16), late=8.0)
     assert any(isinstance(reply, Answer) for message, reply in replies if isinstance(message, Ask))
 
 

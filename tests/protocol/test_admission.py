@@ -139,7 +139,7 @@ def intruded(round_of, brings):
         if ordinal == INTRUDER:
             machine._not_admitted = None
 
-    scene = Scene(run, own=own, made=made)
+    scene = Scene(run, change_setup=own, change_peer=made)
     return scene.play()
 
 

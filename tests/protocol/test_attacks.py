@@ -3,7 +3,15 @@
 import collections
 
 import pytest
-from support.rounds.attacked_round import BAD_BOX, NEXT_ROUND, REPORTED, VICTIM, abouts, outcomes, unbound
+from support.rounds.attacked_round import (
+    BAD_BOX,
+    NEXT_ROUND,
+    REPORTED,
+    VICTIM,
+    count_endings,
+    count_rejections,
+    weaken_answer_binding,
+)
 from support.rounds.faulty_peers import ADVERSARIES, Scene
 
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Outcome, Reason, transcript
@@ -34,7 +42,7 @@ def with_boxes(local_run, patch, wrong, **options):
 
     patch.setattr(Exchange, "seal", sealed)
     scene.play()
-    assert scene.mates()[VICTIM] != VICTIM
+    assert scene.selections()[VICTIM] != VICTIM
     return scene
 
 
@@ -42,12 +50,12 @@ def with_boxes(local_run, patch, wrong, **options):
 def test_a_box_that_the_learner_cannot_open_ends_the_round_only_for_its_recipient(local_run, monkeypatch, wrong):
     scene = with_boxes(local_run, monkeypatch, wrong)
     assert scene.ends() == {i: BAD_BOX if i == VICTIM else REPORTED for i in range(12)}
-    assert abouts(scene)["bad_box"] == 1
+    assert count_rejections(scene)["bad_box"] == 1
 
 
 def test_without_the_recipient_in_the_seal_a_box_for_another_member_is_accepted(local_run, monkeypatch):
-    unbound(monkeypatch, binds=(True, True, False))
-    assert outcomes(with_boxes(local_run, monkeypatch, lambda _, others: others)) == {REPORTED: 12}
+    weaken_answer_binding(monkeypatch, binds=(True, True, False))
+    assert count_endings(with_boxes(local_run, monkeypatch, lambda _, others: others)) == {REPORTED: 12}
 
 
 @pytest.mark.slow
@@ -87,7 +95,7 @@ def test_a_call_that_another_peer_repeats_as_its_own_gets_no_answer(local_run):
         return reply
 
     scene = Scene(local_run, tamper=tamper)
-    assert outcomes(scene.play()) == {REPORTED: 12}
+    assert count_endings(scene.play()) == {REPORTED: 12}
     again, others, strangers = replies
     assert isinstance(again, CallReply)  # the control: the right sender's repeat
     assert (others, strangers) == (Refusal("malformed"), Refusal("not_in_roster"))

@@ -61,7 +61,7 @@ def test_a_round_without_its_quorum_follows_the_manifest(adversary):
 @pytest.mark.parametrize("lost", [RosterReply, Begin, (RosterReply, Begin)])
 @pytest.mark.parametrize("adversary", TIMED)
 def test_if_all_peers_lose_the_learners_messages_all_report_by_the_manifest(lost, adversary):
-    played = scene(adversary=adversary, made=losing(lambda message, _: isinstance(message, lost))).play()
+    played = scene(adversary=adversary, change_peer=losing(lambda message, _: isinstance(message, lost))).play()
     assert set(played.ends().values()) == {REPORTED}
     assert WITHOUT_TIMETABLE[adversary] < ends_at(played) < LATEST.report + 1
 
@@ -69,7 +69,7 @@ def test_if_all_peers_lose_the_learners_messages_all_report_by_the_manifest(lost
 @pytest.mark.parametrize("adversary", TIMED)
 def test_a_peer_that_loses_the_timetable_gets_it_from_a_member(adversary):
     played = scene(
-        adversary=adversary, made=losing(lambda message, _: isinstance(message, Begin), of=[3, 7, 11])
+        adversary=adversary, change_peer=losing(lambda message, _: isinstance(message, Begin), of=[3, 7, 11])
     ).play()
     assert set(played.ends().values()) == {REPORTED}
     assert ends_at(played) < LATEST.join
@@ -79,7 +79,7 @@ def test_a_peer_that_loses_the_timetable_gets_it_from_a_member(adversary):
 def test_a_peer_that_loses_its_roster_costs_the_others_no_report(adversary):
     played = scene(
         adversary=adversary,
-        made=losing(lambda message, _: isinstance(message, RosterReply), of=[3]),
+        change_peer=losing(lambda message, _: isinstance(message, RosterReply), of=[3]),
         terms={"tolerated_loss": 0.2},
     )
     ends = played.play().ends()
@@ -142,9 +142,9 @@ def test_on_loopback_only_a_deployment_with_quick_rosters_has_a_shorter_exchange
 def test_one_member_on_another_computer_keeps_the_room_for_lost_calls(third, short, monkeypatch):
     hosts = zip(deployed_rounds.KEYS, ("127.0.0.1", "127.0.0.2", third), strict=True)
     monkeypatch.setattr(deployed_rounds, "ADDRESSES", tuple(Address(keys.peer_id, host, 1) for keys, host in hosts))
-    played = deployed_rounds.Round(quorum=3)
+    played = deployed_rounds.DeployedRound(quorum=3)
     assert played.play() == Outcome.REPORTED
-    (committed,), (ready,) = played.of_first(events.Committed), played.of_first(events.Ready)
+    (committed,), (ready,) = played.first_peer_events(events.Committed), played.first_peer_events(events.Ready)
     assert (ready.at - committed.at < timetable.LEAST_EXCHANGE_SECONDS) is short
 
 

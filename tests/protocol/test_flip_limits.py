@@ -5,7 +5,7 @@ import dataclasses
 import msgspec
 import pytest
 from support.inputs.earlier_releases import release
-from support.rounds.one_cluster import MINIMUM, SIZE, TERMS, Cluster
+from support.rounds.one_cluster import MIN_POOL_SIZE, PARAMETERS, SIZE, Cluster
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
@@ -22,7 +22,7 @@ from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Introduced
 
-TEN = msgspec.structs.replace(TERMS, classes=tuple("0123456789"), target_epsilon=1.0, flip_probability=None)
+TEN = msgspec.structs.replace(PARAMETERS, classes=tuple("0123456789"), target_epsilon=1.0, flip_probability=None)
 NO_LIMITS = FlipLimits()
 
 
@@ -35,7 +35,7 @@ def fewest():
 
 
 def earlier():
-    return earlier_rosters.planned_flip(SIZE, MINIMUM, 1.0, 10)
+    return earlier_rosters.planned_flip(SIZE, MIN_POOL_SIZE, 1.0, 10)
 
 
 def chosen(*limits, plan=None):
@@ -46,7 +46,7 @@ def played(**options):
     """Returns the flip probability of a round with ten classes, and the number of its reports."""
     cluster = Cluster(terms=TEN, **options)
     cluster.play()
-    [roster] = set(cluster.of(None, Signed))
+    [roster] = set(cluster.events_of(None, Signed))
     return roster.flip_probability, len(cluster.reports)
 
 
@@ -110,7 +110,7 @@ def test_a_peer_that_distrusts_a_curious_learner_has_its_limit_on_the_local_epsi
 
 
 def test_a_limit_on_colluders_that_only_the_earlier_flips_meet_gets_them():
-    earlier_bound = earlier_rosters.roster(SIZE, MINIMUM, 10, Rule.MALICIOUS, 1)
+    earlier_bound = earlier_rosters.roster(SIZE, MIN_POOL_SIZE, 10, Rule.MALICIOUS, 1)
     limit = local_epsilon(earlier(), 10) - 0.02
     assert earlier_bound.fits(earlier(), limit, 1 / SIZE**2)
     assert played(policies={2: Policy(colluders=1, colluder_epsilon=limit)}) == (earlier(), SIZE)
@@ -160,7 +160,7 @@ def test_manifest_check_expects_the_flips_that_the_peer_will_get(tmp_path, monke
 @pytest.mark.parametrize("limit", [0.5, 0.1])
 def test_a_limit_on_colluders_that_no_allowed_flip_meets_raises_no_flips(limit):
     policy = Policy(colluders=1, colluder_epsilon=limit)
-    roster = {"size": SIZE, "holding_minimum": MINIMUM, "num_classes": 10, "adversary": "malicious"}
+    roster = {"size": SIZE, "holding_minimum": MIN_POOL_SIZE, "num_classes": 10, "adversary": "malicious"}
     assert policy.against_roster(flip_probability=earlier(), **roster) is not None
     assert chosen(flip_limits.of_peer(policy, Ledger(), "label", num_classes=10)) == fewest()
 

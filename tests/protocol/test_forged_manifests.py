@@ -62,17 +62,17 @@ def forged(round_of, why, monkeypatch, *, labels=(0, 1) * (SIZE // 2)):
             parameters["minimum_size"] = 2
         case "a class left out":
             parameters["classes"] = ("no", "other")
-            options["own"] = of_their_own(("no", "yes"))
+            options["change_setup"] = of_their_own(("no", "yes"))
         case "one class fewer":
             parameters["classes"] = ("no", "yes")
-            options["own"] = of_their_own(("no", "yes", "perhaps"))
+            options["change_setup"] = of_their_own(("no", "yes", "perhaps"))
         case "another enrolment key":
             parameters["enrolment_key"] = IMPOSTOR.peer_id
-            options["own"] = enrolled_and_pinning
+            options["change_setup"] = enrolled_and_pinning
         case "open admission":
-            options["own"] = enrolled_and_pinning
+            options["change_setup"] = enrolled_and_pinning
         case "changed after signing":
-            options |= {"ring": Keys, "forge": with_a_smaller_minimum}
+            options |= {"make_keys": Keys, "forge": with_a_smaller_minimum}
         case "a flip too small":
             planned = rosters.plan_for
 
@@ -156,5 +156,5 @@ def test_without_the_check_the_same_forgery_is_accepted(round_of, monkeypatch, w
 @pytest.mark.slow
 @pytest.mark.parametrize("ring", [transparent_keys, Keys])
 def test_an_honest_round_passes_all_checks(round_of, ring):
-    scene = Scene(round_of(seed=3, sizes=(SIZE,), target_epsilon=1.0), ring=ring).play()
+    scene = Scene(round_of(seed=3, sizes=(SIZE,), target_epsilon=1.0), make_keys=ring).play()
     assert scene.ends() == dict.fromkeys(range(SIZE), REPORTED)

@@ -63,7 +63,7 @@ def told(local_run, forge, *, at=SAID_AT, to=range(12), **scene_options):
 
 def changed(scene, liar, **changes):
     """Another record of the malicious peer."""
-    return sign_record(msgspec.structs.replace(content_of(liar), **changes), scene.rings[LIAR])
+    return sign_record(msgspec.structs.replace(content_of(liar), **changes), scene.keys[LIAR])
 
 
 def members(scene):

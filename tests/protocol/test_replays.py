@@ -2,8 +2,8 @@
 
 import msgspec
 import pytest
+from support.rounds.attacked_round import REPORTED, ROUND_REQUESTS, VICTIM, replay_requests
 from support.rounds.faulty_peers import RULES, Scene
-from support.rounds.replayed_messages import BOUND, REPORTED, VICTIM, replayed
 
 from p2p_labeldp.events import Accepted, Outcome, Reason, transcript
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -31,7 +31,7 @@ def requests_of(local_run):
 
 @pytest.mark.slow
 def test_messages_of_another_round_are_refused_and_change_nothing(local_run):
-    scene, replies = replayed(local_run, NEXT_ROUND)
+    scene, replies = replay_requests(local_run, NEXT_ROUND)
     kinds = {type(message) for message, _ in replies}
     assert kinds >= requests_of(local_run)
     for message, reply in replies:
@@ -53,7 +53,7 @@ def test_messages_repeated_in_their_own_round_are_answered_and_change_nothing(lo
         replies.append((message, scene.network.request(to, message, sender)))
 
     def tamper(machine, message, sender, reply):
-        if isinstance(message, BOUND) and (said := (machine.peer_id, message, sender)) not in repeated:
+        if isinstance(message, ROUND_REQUESTS) and (said := (machine.peer_id, message, sender)) not in repeated:
             repeated.add(said)
             scene.network.at(scene.network.now + 0.3, again, *said)
         return reply
@@ -92,12 +92,12 @@ def believed(monkeypatch):
 @pytest.mark.slow
 def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered(local_run, monkeypatch):
     believed(monkeypatch)
-    _, replies = replayed(local_run, NEXT_ROUND, late=0.3)
+    _, replies = replay_requests(local_run, NEXT_ROUND, late=0.3)
     assert Refusal("another_round") not in {reply for _, reply in replies}
     served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
     assert served >= {Digest, GetRoster}
     # Before this round's own requests to the same members.
-    _, replies = replayed(local_run, NEXT_ROUND, late=-0.2, said=Ask | Call)
+    _, replies = replay_requests(local_run, NEXT_ROUND, late=-0.2, said=Ask | Call)
     if local_run.terms.adversary is None:
         assert any(isinstance(reply, Answer) for _, reply in replies)
     else:  # the key of a call derives from the round, so even then it cannot be decrypted

@@ -4,7 +4,7 @@ import io
 
 import pytest
 from support.results.example_runs import changed, kept
-from support.rounds.deployed_rounds import Round
+from support.rounds.deployed_rounds import DeployedRound
 
 from p2p_labeldp.reports.html import page
 from p2p_labeldp.reports.terminal import result_table
@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 
 def test_a_learner_saves_the_name_of_its_label(tmp_path):
-    played = Round()
+    played = DeployedRound()
     played.play()
     saved = played.save(tmp_path / "out")
     assert result.from_json((saved / "result.json").read_bytes()).question == "y"

@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 from support.commands.scripted_dialogue import ScriptedTerminal, question
-from support.rounds.mail_round import OFFICE
+from support.rounds.mail_round import ENROLMENT_KEYS
 
 from p2p_labeldp.cli.dialogue import conversation, own_folder, participation, preview
 from p2p_labeldp.cli.running_peers import take_part
@@ -151,7 +151,7 @@ def test_a_closed_round_asks_once_for_an_enrolment_of_this_id(account):
     account.talk({"Paste the reply": KeyboardInterrupt()})
     with own_folder.opened() as folder:
         own_id = folder.keys.peer_id
-    replies = ["hello", admission.enrol(bytes(32), OFFICE).hex(), admission.enrol(own_id, OFFICE).hex()]
+    replies = ["hello", admission.enrol(bytes(32), ENROLMENT_KEYS).hex(), admission.enrol(own_id, ENROLMENT_KEYS).hex()]
     _, terminal = account.talk({"Paste the reply": replies, "public ": KeyboardInterrupt()})
     assert f"  {own_id.hex()}" in terminal.lines
     assert terminal.screen.count("That is no enrolment of your id") == 2

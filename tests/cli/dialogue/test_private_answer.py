@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 from support.commands.scripted_dialogue import question
-from support.rounds.mail_round import OFFICE
+from support.rounds.mail_round import ENROLMENT_KEYS
 
 from p2p_labeldp import randomness
 from p2p_labeldp.cli.dialogue import own_folder, participation
@@ -113,7 +113,7 @@ def test_every_round_needs_consent_to_the_sentence_about_an_ally(account, is_clo
 
     def enrolment():
         _, own_id = keys_of(str(account.folder / "peer.key"))
-        return admission.enrol(bytes.fromhex(own_id), OFFICE).hex()
+        return admission.enrol(bytes.fromhex(own_id), ENROLMENT_KEYS).hex()
 
     status, terminal = account.talk({"Type 'yes'": "no", "Paste the reply": enrolment})
     assert "one ally among the members can learn your private answer almost for certain" in terminal.screen

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from support.computer import PLENTY
 from support.features import needs
-from support.rounds.launched_round import EARLY, SIZES, held_still, processes_of, simulated
+from support.rounds.launched_round import EARLY, SIZES, processes_of, suspend_processes, with_simulated_clock
 
 from p2p_labeldp.engines.processes import capacity, launcher, sharing
 from p2p_labeldp.events import Held
@@ -64,14 +64,14 @@ def test_fewer_cores_give_longer_rounds_but_not_fewer_peers():
 def test_a_real_round_needs_the_resources_that_were_estimated(round_of):
     """Memory of every process late in a round, its descriptors and threads. The number of peers that fit is too low by
     less than half, and never too high."""
-    local = simulated(round_of(seed=1, sizes=SIZES, **EARLY))
+    local = with_simulated_clock(round_of(seed=1, sizes=SIZES, **EARLY))
     holding, seen = [], {}
 
     def look(event):
         holding.append(isinstance(event, Held))  # later, the peers of the first cluster with a pool have exited
         if sum(holding) == len(local) and not seen:
             pids = processes_of(os.getpid())
-            with held_still(pids):
+            with suspend_processes(pids):
                 seen.update({pid: taken(pid) for pid in pids})
 
     launcher.play(local, on_fact=look)

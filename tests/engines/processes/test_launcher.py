@@ -20,16 +20,16 @@ import numpy as np
 import pytest
 from scipy.stats import chi2
 from support.features import needs
-from support.rounds.every_engine import accuracy, on_arrays
+from support.rounds.every_engine import accuracy, population_result
 from support.rounds.launched_round import (
     EARLY,
     MOMENTS,
     SIZES,
     assert_that_a_signal_leaves_no_process,
-    held_still,
     processes_of,
-    simulated,
+    suspend_processes,
     wait_for,
+    with_simulated_clock,
 )
 
 from p2p_labeldp import config, events, experiment
@@ -58,7 +58,7 @@ def rounds(round_of):
         parameters |= EARLY | {"classes": tuple(map(str, range(classes))), "quorum": repeats * sum(SIZES)}
         parameters["adversary"] = "malicious" if seed in MALICIOUS else "curious"
         packed = 1 if repeats == 1 else sum(SIZES)
-        local = simulated(round_of(seed=seed, sizes=SIZES * repeats, **parameters), peers_per_process=packed)
+        local = with_simulated_clock(round_of(seed=seed, sizes=SIZES * repeats, **parameters), peers_per_process=packed)
         return seed, (local, launcher.play(local))
 
     with ThreadPoolExecutor(AT_ONCE) as pool:
@@ -68,7 +68,7 @@ def rounds(round_of):
 @pytest.mark.slow
 def test_three_engines_give_the_same_round(rounds):
     for local, played in rounds.values():
-        transcript, reports = on_arrays(local)
+        transcript, reports = population_result(local)
         assert events.transcript(played.facts) == transcript
         assert events.transcript(virtual.play(local).facts) == transcript
         collected = played.collected.reports
@@ -168,7 +168,7 @@ def holds(pid):
 @pytest.mark.slow
 def test_a_peer_process_holds_only_its_own_example(round_of):
     """Searches the memory of the running processes, including freed memory that was not overwritten."""
-    local = marked(simulated(round_of(seed=1, sizes=(5, 5), **EARLY | {"quorum": 10})))
+    local = marked(with_simulated_clock(round_of(seed=1, sizes=(5, 5), **EARLY | {"quorum": 10})))
     seen = {}
     joined = []
 
@@ -176,7 +176,7 @@ def test_a_peer_process_holds_only_its_own_example(round_of):
         joined.append(isinstance(event, Joined))
         if sum(joined) == len(local) and not seen:
             pids = processes_of(os.getpid())
-            with held_still(pids):
+            with suspend_processes(pids):
                 seen.update({pid: holds(pid) for pid in pids})
 
     launcher.play(local, on_fact=look)
@@ -226,8 +226,8 @@ def test_peers_packed_into_processes_have_the_same_transcript(round_of, packed):
         if isinstance(event, Joined) and not processes:  # the round opens when all listen
             processes.update(processes_of(os.getpid()))
 
-    played = launcher.play(simulated(local, peers_per_process=packed), on_fact=look)
-    assert events.transcript(played.facts) == on_arrays(local)[0]
+    played = launcher.play(with_simulated_clock(local, peers_per_process=packed), on_fact=look)
+    assert events.transcript(played.facts) == population_result(local)[0]
     assert len(processes) - 2 == math.ceil(len(local) / packed)  # learner and zygote have none
 
 

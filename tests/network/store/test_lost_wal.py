@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 from support.inputs.stored_events import ME, A, joined
-from support.rounds.deployed_rounds import KEYS, LEARNER, Round
+from support.rounds.deployed_rounds import KEYS, LEARNER, DeployedRound
 
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import stored_events as stored
@@ -51,7 +51,7 @@ def test_the_replies_to_a_learner_are_in_the_file_itself_once_it_has_acted_on_th
 
 
 def test_a_peer_that_restarts_from_such_a_copy_confirms_no_second_list(tmp_path):
-    played = Round(masking=Masking(colluding_share=0.0, one_group=True), tolerated_loss=0.4)
+    played = DeployedRound(masking=Masking(colluding_share=0.0, one_group=True), tolerated_loss=0.4)
     requests = []
 
     def copy_after_a_list(_store, event):

@@ -24,7 +24,7 @@ def scene_of(seed=1, sizes=SIZES, **more):
 
 def members_of(scene):
     """Returns the numbers of the members of cluster 0, with its root first."""
-    clusters = scene.collector.opened.clustering.assign(scene.study.features)
+    clusters = scene.collector.opened.clustering.assign(scene.local_round.features)
     ids = [one for one, cluster in zip(scene.ids, clusters, strict=True) if not cluster]
     return [scene.ids.index(one) for one in nearest_first(ids, meeting_point(scene.collector.opened.round_id, 0))]
 

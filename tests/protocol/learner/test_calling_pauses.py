@@ -1,7 +1,7 @@
 """Members that are still calling poll by their cluster's speed, and the learner does not take that for a standstill."""
 
 import pytest
-from support.rounds.one_cluster import IDS, SIZE, Cluster, leaving
+from support.rounds.one_cluster import IDS, SIZE, Cluster, crash_after_roster
 
 from p2p_labeldp.protocol import pool
 from p2p_labeldp.protocol.learner import pools
@@ -48,7 +48,7 @@ def test_a_reach_that_was_claimed_before_excuses_no_further_silence():
 
 def test_a_cluster_does_not_count_as_waiting_during_the_pause_that_the_learner_asked_for(monkeypatch):
     monkeypatch.setattr(pools, "POLLS_A_SECOND", SIZE / USUAL)
-    learner = Cluster(crash=leaving(0, 1, 2), quorum=SIZE, patience=86_400).play(200).learner
+    learner = Cluster(crash=crash_after_roster(0, 1, 2), quorum=SIZE, patience=86_400).play(200).learner
     assert learner.awaited(200.0)
 
     poll = GetPool(learner.rosters[0].digest, reach_of(SIZE - 1, SIZE), b"")

@@ -50,7 +50,9 @@ def reports(scene):
 def first_cluster(scene):
     """Returns the ordinals of the members of cluster 0."""
     return [
-        i for i, cluster in enumerate(scene.collector.opened.clustering.assign(scene.study.features)) if not cluster
+        i
+        for i, cluster in enumerate(scene.collector.opened.clustering.assign(scene.local_round.features))
+        if not cluster
     ]
 
 
@@ -126,7 +128,9 @@ def test_a_peer_that_nobody_knows_gets_the_records_from_the_learner_after_a_limi
     alone = [[j for j in known if members[0] not in (i, j)] for i, known in enumerate(run.neighbours)]
     wrong = (Address(bytes(32), "nowhere", 1),)
     scene = Scene(
-        replace(run, neighbours=alone), fan_out=1, own=lambda _, peer: replace(peer, contacts=peer.contacts or wrong)
+        replace(run, neighbours=alone),
+        fan_out=1,
+        change_setup=lambda _, peer: replace(peer, contacts=peer.contacts or wrong),
     )
     scene.play()
     assert MAX_PERIODS < signed_at(scene) < MAX_PERIODS + 2

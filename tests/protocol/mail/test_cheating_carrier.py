@@ -10,7 +10,7 @@ from contextlib import suppress
 import pytest
 from msgspec.structs import replace
 from support.bugs.stored_reach import store_the_reach
-from support.rounds.mail_round import ROUND, MailRound
+from support.rounds.mail_round import ROUND_KEYS, MailRound
 
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Away
@@ -94,7 +94,9 @@ def opened_reports(played):
     for peer in range(SIZE):
         for sent in played.sent_by(peer, Report):
             with suppress(ProtocolError):
-                found[peer] = report.open_report(sent, played.ids[peer], keys=ROUND, dimension=1, num_classes=2).label
+                found[peer] = report.open_report(
+                    sent, played.ids[peer], keys=ROUND_KEYS, dimension=1, num_classes=2
+                ).label
     return found
 
 
@@ -111,11 +113,11 @@ def view(cheat, *, secret, visits):
             played.network.at(3.0 + restarted, played.start, restarted)
     played.wait(300)
     labels = opened_reports(played)
-    assert len({played.of(peer, TookPool)[0].pool for peer in labels}) <= 1
+    assert len({played.events_of(peer, TookPool)[0].pool for peer in labels}) <= 1
     assert all(label == played.flipped(played.selected(peer)) for peer, label in labels.items())
     end = min((at for at, _, _, message in played.messages if isinstance(message, Report)), default=300)
     seen = [(at, *ends, *visible(message)) for at, *ends, message in played.messages if at < end]
-    return seen, [[away for away in played.of(peer, Away) if away.at < end] for peer in range(SIZE)]
+    return seen, [[away for away in played.events_of(peer, Away) if away.at < end] for peer in range(SIZE)]
 
 
 def visible(message):
@@ -165,12 +167,12 @@ def test_the_key_of_the_round_opens_no_part_of_a_letter():
     assert len(data) >= 2 * 84
     for start in range(len(data) - 48):
         with pytest.raises(ProtocolError):
-            ROUND.open(data[start : start + 49], info=info)
+            ROUND_KEYS.open(data[start : start + 49], info=info)
 
 
 def selections_from_stolen_keys(played):
     """Opens the stored calls after the round, with all that is left on the members' computers."""
-    roster, found = reopen(played.learner.rosters[0].envelope, keys=ROUND), {}
+    roster, found = reopen(played.learner.rosters[0].envelope, keys=ROUND_KEYS), {}
     for thief in range(SIZE):
         joined = [event for event in played.stores[thief].facts() if isinstance(event, JoinedAs)]
         left = [RoundKey(played.ids[thief], event.round_secret) for event in joined if event.round_secret]
@@ -224,7 +226,7 @@ def test_no_secret_byte_becomes_an_object_that_python_shares(monkeypatch):
     watching(Exchange, "wants", lambda _arguments, _named, result: [result])
     watching(Channel, "call", lambda _arguments, named, _result: [named["wanted"]])
     watching(Channel, "open_call", lambda _arguments, _named, result: [result])
-    watching(type(ROUND), "seal", lambda arguments, _named, _result: [arguments[2]] * (len(arguments[2]) == 1))
+    watching(type(ROUND_KEYS), "seal", lambda arguments, _named, _result: [arguments[2]] * (len(arguments[2]) == 1))
     assert len(MailRound(4, 2).play(60).reports) == 4
     assert set(map(bytes, seen)) == {b"\0", b"\1"}
     assert not [one for one in seen if any(one is common for common in shared)]

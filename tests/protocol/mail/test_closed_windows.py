@@ -35,8 +35,8 @@ def test_closed_windows_count_for_the_quorum_only_when_they_are_back():
 def test_a_quorum_of_others_goes_on_without_them():
     played = close(MailRound(6, quorum=5).play(10, peers=range(4)), 0).wait(15)
     assert sorted(played.play(30, peers=[4, 5]).reports) == [1, 2, 3, 4, 5]
-    assert played.play(10, peers=[0]).of(0, Ended)[-1].outcome is Outcome.LATE
-    assert not played.of(0, Flipped)
+    assert played.play(10, peers=[0]).events_of(0, Ended)[-1].outcome is Outcome.LATE
+    assert not played.events_of(0, Flipped)
 
 
 @pytest.mark.parametrize(("returning", "reporting"), [([], [2, 3, 4]), ([0, 1], [0, 1, 2, 3, 4])])

@@ -2,8 +2,7 @@
 
 import msgspec
 import pytest
-from support.rounds.mail_round import HOUR, LEARNER, MailRound
-from support.rounds.sparse_round import SparseRound
+from support.rounds.mail_round import HOUR, LEARNER, MailRound, SparseRound
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome
@@ -28,8 +27,8 @@ def test_those_who_have_joined_report_and_a_later_peer_keeps_its_label(quorum):
     played.play(30, peers=[5])
     assert sorted(played.reports) == [0, 1, 2, 3, 4]
     assert played.learner.complete
-    assert played.of(5, Ended)[-1].outcome is Outcome.LATE
-    assert not played.of(5, Flipped)
+    assert played.events_of(5, Ended)[-1].outcome is Outcome.LATE
+    assert not played.events_of(5, Flipped)
 
 
 def test_a_peer_whose_window_was_closed_is_silent_and_delays_nobody():
@@ -37,8 +36,8 @@ def test_a_peer_whose_window_was_closed_is_silent_and_delays_nobody():
     played.network.kill(played.ids[0])
     assert presence(played.wait(15)) == [[1, 2, 3, 4], [0]]
     assert sorted(start(played).wait(30).reports) == [1, 2, 3, 4]
-    assert played.play(10, peers=[0]).of(0, Ended)[-1].outcome is Outcome.LATE
-    assert not played.of(0, Flipped)
+    assert played.play(10, peers=[0]).events_of(0, Ended)[-1].outcome is Outcome.LATE
+    assert not played.events_of(0, Flipped)
 
 
 def test_a_peer_that_polls_ever_more_slowly_is_never_silent():

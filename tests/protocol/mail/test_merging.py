@@ -2,7 +2,7 @@
 
 import msgspec
 import pytest
-from support.rounds.sparse_round import SparseRound
+from support.rounds.mail_round import SparseRound
 
 from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
 from p2p_labeldp.experiment import low_turnout
@@ -33,8 +33,8 @@ def test_the_members_of_merged_rosters_report_and_the_others_keep_their_labels(h
     assert len(played.reports) == len("".join(rosters))
     assert played.learner.complete
     for peer in set(range(len(homes))) - set(played.reports):
-        assert not played.of(peer, Flipped)
-        assert played.of(peer, Ended)[-1].reason is Reason.CLUSTER_TOO_SMALL
+        assert not played.events_of(peer, Flipped)
+        assert played.events_of(peer, Ended)[-1].reason is Reason.CLUSTER_TOO_SMALL
 
 
 @pytest.mark.parametrize(("homes", "rosters"), [("001122", []), ("000011", ["0000"])])
@@ -42,7 +42,7 @@ def test_nothing_is_merged_if_a_single_roster_would_remain(homes, rosters):
     played = SparseRound(homes, join=30.0).play(400)
     assert played.roster_homes == rosters
     assert played.learner.grouping.is_declined
-    assert sum(bool(played.of(peer, Flipped)) for peer in range(6)) == len("".join(rosters))
+    assert sum(bool(played.events_of(peer, Flipped)) for peer in range(6)) == len("".join(rosters))
     assert "In a new round, --clusters 1 gives" in low_turnout.declined_merging(played.learner.grouping)
 
 
@@ -84,5 +84,5 @@ def test_a_peer_that_has_not_agreed_refuses_a_merged_roster(monkeypatch):
     played.play(20)
     monkeypatch.setattr(PeerRecord, "is_mergeable", True)  # the peers have read their own records by now
     played.wait(100)
-    assert played.of(0, Ended)[-1].outcome is Outcome.REFUSED
-    assert not played.of(0, Flipped)
+    assert played.events_of(0, Ended)[-1].outcome is Outcome.REFUSED
+    assert not played.events_of(0, Flipped)

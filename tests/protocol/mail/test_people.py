@@ -38,7 +38,7 @@ def on_the_hour(played, hours, peers=ALL, *, restarts=False):
 
 
 def in_vain(played):
-    return {peer for peer in ALL if played.of(peer, Flipped)} - played.reports.keys()
+    return {peer for peer in ALL if played.events_of(peer, Flipped)} - played.reports.keys()
 
 
 def listed(played):
@@ -67,13 +67,13 @@ def test_those_who_are_first_after_an_outage_do_not_go_on_without_the_last(is_me
 
 def test_a_member_that_is_always_late_holds_up_its_cluster_only_a_few_times():
     played = hourly_round().visit(*ALL, *[*range(1, 8)] * 3)
-    assert on_the_hour(played, range(2, 12, 2), range(1, 8)).of(None, Pooled)
+    assert on_the_hour(played, range(2, 12, 2), range(1, 8)).events_of(None, Pooled)
 
 
 def test_a_pool_with_few_reports_needs_a_majority_that_came_during_the_silence():
     played = on_the_hour(hourly_round(), range(2))
-    assert not on_the_hour(played, range(2, 7), range(4)).of(None, Pooled)
-    assert on_the_hour(played, range(7, 11), range(5)).of(None, Pooled)
+    assert not on_the_hour(played, range(2, 7), range(4)).events_of(None, Pooled)
+    assert on_the_hour(played, range(7, 11), range(5)).events_of(None, Pooled)
 
 
 @pytest.mark.parametrize(("back", "reports"), [(17, 8), (19, 7)])
@@ -98,7 +98,7 @@ def test_a_peer_that_was_left_out_is_told_so_and_keeps_its_label():
     played = on_the_hour(hourly_round(quorum=0, join=3.5 * HOUR).visit(0), range(1, 5), range(1, 8))
     played.start(None)
     assert len(on_the_hour(played, range(5, 10)).reports) == 7
-    assert ([end.outcome for end in played.of(0, Ended)], played.of(0, Flipped)) == ([Outcome.LATE], [])
+    assert ([end.outcome for end in played.events_of(0, Ended)], played.events_of(0, Flipped)) == ([Outcome.LATE], [])
 
 
 def test_the_learner_says_once_why_the_rosters_wait_and_how_many_they_leave_out():
@@ -113,7 +113,7 @@ def test_the_learner_says_once_why_the_rosters_wait_and_how_many_they_leave_out(
 
 def test_a_peer_counts_for_the_quorum_again_when_it_returns():
     played = on_the_hour(hourly_round(join=20.0 * HOUR).visit(0), range(2, 8), range(1, 8))
-    assert not played.of(None, Rostered)
+    assert not played.events_of(None, Rostered)
     assert listed(played.visit(0)) == [*ALL]
 
 
@@ -144,7 +144,7 @@ def test_peers_that_stay_online_show_a_short_outage_before_the_rosters():
 
 def test_peers_that_stay_online_show_a_short_outage_before_the_pool():
     played = cut_off(hourly_round(), 0.1, 1.5).visit(0, 1).play(0, peers=range(2, 8))
-    assert not played.wait(1.9 * HOUR).of(None, Pooled)
+    assert not played.wait(1.9 * HOUR).events_of(None, Pooled)
 
 
 def test_people_who_all_come_too_rarely_still_go_on_without_one_that_has_gone():
@@ -160,7 +160,7 @@ def test_a_peer_that_is_known_to_be_absent_puts_nothing_off():
 def test_a_quorum_that_is_lost_while_the_learner_is_in_doubt_gives_no_early_roster():
     played = on_the_hour(hourly_round(quorum=7, join=20.0 * HOUR).visit(0), [5], range(1, 8))
     played.network.reached(played.ids[None], Refusal("left"), played.ids[1])
-    assert not on_the_hour(played, range(6, 10), range(2, 8)).of(None, Rostered)
+    assert not on_the_hour(played, range(6, 10), range(2, 8)).events_of(None, Rostered)
 
 
 def test_absent_peers_take_no_room_in_a_full_cluster(monkeypatch):
@@ -171,7 +171,7 @@ def test_absent_peers_take_no_room_in_a_full_cluster(monkeypatch):
 
 def test_the_rosters_are_put_off_only_while_members_could_still_accept_them():
     played = hourly_round(quorum=0).visit(*ALL).wait(30 * HOUR)
-    assert played.of(None, Rostered)[0].at == played.opened.manifest.last_roster - MAIL
+    assert played.events_of(None, Rostered)[0].at == played.opened.manifest.last_roster - MAIL
 
 
 @pytest.mark.parametrize("restarts", [False, True])
@@ -184,12 +184,12 @@ def test_peers_that_stay_online_go_on_without_those_that_were_switched_off(witho
     if restarts:
         played.start(None)
     assert sorted(played.wait(400).reports) == listed(played) == [3, 4, 5, 6, 7]
-    assert not played.of(None, Visited)
+    assert not played.events_of(None, Visited)
 
 
 def test_a_peer_cannot_fill_the_disk_with_visits():
     played = hourly_round().play(MAIL, peers=[0])
-    assert len(played.of(None, Visited)) == 4
+    assert len(played.events_of(None, Visited)) == 4
 
 
 @MENDED
@@ -204,7 +204,7 @@ def test_a_peer_without_a_roster_is_told_to_return_while_it_can_accept_one():
     played = hourly_round().visit(*ALL)
     played.change = lambda _sender, to, one: Refusal("not_yet", retry=True) if hasattr(one, "proofs") else one
     last = played.opened.manifest.last_roster
-    away = played.wait(last - 600 - played.network.now).visit(0).of(0, Away)[-1]
+    away = played.wait(last - 600 - played.network.now).visit(0).events_of(0, Away)[-1]
     assert away.at + away.seconds == pytest.approx(last)
 
 
@@ -222,7 +222,7 @@ def test_a_peer_that_joins_again_with_a_new_key_keeps_its_label(checks, ending, 
     played.stores[0]._log.clear()  # as when it joins the round of another learner
     assert on_the_hour(played, range(1, 10)).reports
     assert (0 in in_vain(played)) == (ending is None)
-    assert ending in (None, *((end.outcome, end.reason) for end in played.of(0, Ended)))
+    assert ending in (None, *((end.outcome, end.reason) for end in played.events_of(0, Ended)))
 
 
 def test_a_delayed_record_from_before_a_peer_joined_again_does_not_count_against_it():

@@ -19,11 +19,11 @@ from p2p_labeldp.runtime.effects import Persist
 
 
 def endings(played, peers=None):
-    return {(end.outcome, end.reason) for peer in peers or range(played.size) for end in played.of(peer, Ended)}
+    return {(end.outcome, end.reason) for peer in peers or range(played.size) for end in played.events_of(peer, Ended)}
 
 
 def spent(played):
-    return [peer for peer in range(played.size) if played.of(peer, Flipped)]
+    return [peer for peer in range(played.size) if played.events_of(peer, Flipped)]
 
 
 def refuses_with_free_labels(played):
@@ -47,7 +47,7 @@ def test_members_with_ports_gossip_and_call_each_other_directly():
     }
     assert Digest in {kind for _, _, kind in between}
     assert set(letters.unpack(played.sent_by(6, Post)[0].calls, 7)) == {0, 1, 2}
-    said = [(one.by_letter, one.has_port) for peer in (0, 6) for one in played.of(peer, Guaranteed)]
+    said = [(one.by_letter, one.has_port) for peer in (0, 6) for one in played.events_of(peer, Guaranteed)]
     assert said == [(6, False), (3, True)]
 
 
@@ -75,7 +75,7 @@ def test_in_a_round_without_mail_such_a_peer_keeps_its_label_and_names_both_reme
         [1, 2, 3, 4, 5],
         5,
     )
-    [refusal] = played.of(0, Rejected)
+    [refusal] = played.events_of(0, Rejected)
     assert "--listen" in refusal.about
     assert "exchange.mail" in refusal.about
     assert played.learner.receive(Post(bytes(32), b""), played.ids[1], 60.0) == Refusal("not_for_a_learner")
@@ -140,7 +140,7 @@ def test_a_member_with_invalid_answers_is_left_out_of_the_pool(monkeypatch):
     monkeypatch.setattr(Exchange, "seal", seal)
     played.play(600)
     assert set(played.reports) == {peer for peer in range(7) if played.selected(peer) != 7}
-    assert [len(played.of(peer, Rejected)) for peer in range(7)] == [1] * 7
+    assert [len(played.events_of(peer, Rejected)) for peer in range(7)] == [1] * 7
 
 
 CALL = bytes(letters.CALL_BYTES)
@@ -175,17 +175,17 @@ def test_a_peer_says_once_that_its_letters_are_malformed_and_goes_on(data):
     played.change = lambda _s, to, one: (
         replace(one, answers=data) if isinstance(one, Mail) and to == 0 and played.network.now < 20 else one
     )
-    assert (len(played.play(100).reports), len(played.of(0, Rejected))) == (6, 1)
+    assert (len(played.play(100).reports), len(played.events_of(0, Rejected))) == (6, 1)
 
 
 def test_a_member_cannot_make_the_learner_store_more_than_one_letter_a_slot():
     played = exchanging()
-    before, digest = len(played.of(None, Posted)), played.learner.rosters[0].digest
+    before, digest = len(played.events_of(None, Posted)), played.learner.rosters[0].digest
     for filler in range(20):
         calls, answers = ({place: bytes([filler]) * size for place in range(6)} for size in (33, 112))
         post = Post(digest, bytes([filler]), b"", letters.pack(calls), letters.pack(answers))
         played.network.reached(played.ids[None], post, played.ids[2])
-    stored = played.of(None, Posted)[before:]
+    stored = played.events_of(None, Posted)[before:]
     assert len(stored) <= 2 * 6 + 1
     assert sum(len(one.calls + one.answers) for one in stored) == 5 * 36 + 115  # only peer 0 has called it
 
@@ -196,7 +196,7 @@ def test_the_state_file_of_the_learner_loses_letters_and_records_at_the_end(tmp_
         for event in played.stores[None].facts():
             store(event)
         assert {Posted, Recorded, Visited, Waited} <= set(map(type, store.facts()))
-        store(played.wait(25 * HOUR).of(None, Closed)[0])
+        store(played.wait(25 * HOUR).events_of(None, Closed)[0])
         for kept in (store, played.stores[None]):
             assert not {Posted, Recorded, Visited, Waited} & set(map(type, kept.facts()))
 

@@ -41,7 +41,7 @@ def test_all_report_within_six_visits(restarts):
 
 def test_a_learner_that_stored_no_reaches_would_find_no_pool(monkeypatch):
     monkeypatch.setattr(mail_pool.MailPool, "_recall_poll", lambda self, event: self._mailbox.keep(event))
-    assert not hourly(slow_round(), 6, restarts=True).of(None, Pooled)
+    assert not hourly(slow_round(), 6, restarts=True).events_of(None, Pooled)
 
 
 @pytest.mark.parametrize("counts_on", [True, False])
@@ -54,8 +54,8 @@ def test_a_learner_that_restarts_every_hour_goes_on_without_a_member_that_has_le
 
 def test_the_learner_waits_for_a_member_that_comes_back_by_the_time_that_it_was_told():
     played = hourly(slow_round(), 2)
-    while not played.of(7, Ended):
-        away = played.of(7, Away)[-1]
+    while not played.events_of(7, Ended):
+        away = played.events_of(7, Away)[-1]
         played.visit(*range(7), *range(7)).wait(away.at + away.seconds - played.network.now - 141).visit(7)
     assert len(played.visit(*ALL, *ALL).reports) == 8
 
@@ -85,11 +85,11 @@ def test_a_visit_ends_only_when_the_learner_has_answers_reach_and_endorsement():
     played.change = lose_the_first_try
     for peer in [*ALL] * 5:
         played.visit(peer)
-        if (rule := played.peers[peer].rule) is None or played.of(peer, Ended):
+        if (rule := played.peers[peer].rule) is None or played.events_of(peer, Ended):
             continue
-        stored = [event for event in played.of(None, Posted) if event.place == peer]
+        stored = [event for event in played.events_of(None, Posted) if event.place == peer]
         assert not [mail for _, _, to, mail in played.messages if to == peer and isinstance(mail, Mail)][-1].calls
-        if played.of(peer, TookPool):
+        if played.events_of(peer, TookPool):
             assert any(event.endorsement for event in stored)
         else:
             assert [event.reach for event in stored if event.reach][-1] == pool.bitmap(rule.calls.reach, 8)
@@ -102,7 +102,7 @@ def test_a_visit_that_breaks_off_does_not_shrink_the_reach_that_the_learner_has(
     played.start(0, once=True)
     played.wait(1).network.kill(played.ids[0])
     assert played.sent_by(0, Post)[-1].reach == b"\1"
-    assert played.visit(*range(1, 8), *range(1, 8)).of(None, Pooled)
+    assert played.visit(*range(1, 8), *range(1, 8)).events_of(None, Pooled)
 
 
 def test_a_visit_checks_the_options_and_keeps_the_round():
@@ -129,15 +129,15 @@ def test_a_restart_cannot_add_or_drop_the_port(peer, place):
 def test_a_peer_accepts_its_roster_only_while_there_is_time_for_eight_visits(late, accepts):
     played = slow_round(patience=16 * HOUR).visit(*ALL)
     played.wait(played.opened.manifest.limit - 14 * HOUR - played.network.now - 30 + late).visit(0)
-    assert bool(played.of(0, Flipped)) == accepts
-    assert [end.reason for end in played.of(0, Ended)] == [Reason.POLICY] * (not accepts)
+    assert bool(played.events_of(0, Flipped)) == accepts
+    assert [end.reason for end in played.events_of(0, Ended)] == [Reason.POLICY] * (not accepts)
 
 
 def test_near_its_end_the_round_stops_waiting_for_missing_members():
     played = hourly(hourly(slow_round(), 1), 3, peers=range(7))
     played.network.kill(played.ids[None])
     played.wait(played.opened.manifest.limit - 5 * HOUR - played.network.now).start(None)
-    assert played.wait(60).of(None, Pooled)
+    assert played.wait(60).events_of(None, Pooled)
 
 
 def with_a_pool_without_peer_0():
@@ -145,20 +145,20 @@ def with_a_pool_without_peer_0():
     played.visit(*[*range(1, 8)] * 3)
     for _ in range(3):  # after visits in quick succession, the first hour looks like an outage
         played.wait(HOUR).visit(1)
-    assert played.of(None, Pooled)
-    assert not played.of(None, Certified)
+    assert played.events_of(None, Pooled)
+    assert not played.events_of(None, Certified)
     return played
 
 
 def test_a_latecomer_keeps_its_label_once_the_pool_is_fixed():
     played = with_a_pool_without_peer_0().visit(0)
-    assert (played.of(0, Ended)[0].outcome, played.of(0, Flipped)) == (Outcome.LATE, [])
+    assert (played.events_of(0, Ended)[0].outcome, played.events_of(0, Flipped)) == (Outcome.LATE, [])
 
 
 def test_a_latecomer_gets_its_roster_if_the_pool_lacks_its_endorsement():
     played = with_a_pool_without_peer_0().visit(2, 3, 4).wait(HOUR).visit(1).wait(HOUR + 60).visit(0)
-    assert not played.of(0, Flipped | Ended)  # the learner may only have been cut off
-    assert played.visit(1, 0).of(None, Certified)
+    assert not played.events_of(0, Flipped | Ended)  # the learner may only have been cut off
+    assert played.visit(1, 0).events_of(None, Certified)
     assert played.visit(1, 2, 3, 4).reports
 
 

@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from support.rounds.deployed_rounds import SUM, Round
+from support.rounds.deployed_rounds import SUM, DeployedRound
 
 from p2p_labeldp.protocol.peer.policy import Policy
 
@@ -18,7 +18,7 @@ def outcomes(request):
     """Returns a function that plays rounds one after the other, under the agreed pool or the rule of 0.2.0."""
 
     def play(state, *rounds, **limits):
-        return [Round(adversary=request.param, **parameters).play(state, **limits) for parameters in rounds]
+        return [DeployedRound(adversary=request.param, **parameters).play(state, **limits) for parameters in rounds]
 
     return play
 

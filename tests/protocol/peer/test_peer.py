@@ -37,7 +37,7 @@ def test_without_faults_all_peers_report_after_calls_to_the_members_that_the_rul
     assert scene.ends() == dict.fromkeys(range(25), REPORTED)
     assert len(scene.facts(Accepted)) == 25
     assert scene.facts(Flipped) == []  # kept by its peer
-    for i, selected in scene.mates().items():
+    for i, selected in scene.selections().items():
         called = {
             scene.ids.index(send.to.peer_id)
             for sender, send in scene.sends
@@ -63,7 +63,7 @@ def test_only_peers_that_selected_a_crashed_member_abstain(round_of, adversary):
     scene.lose(member, BEFORE_ROSTERS)
     ends = scene.play().ends()
     assert ends == {i: NOT_IN_POOL if i in askers else REPORTED for i in range(20) if i != member}
-    assert scene.mates().items() <= usual.mates().items()
+    assert scene.selections().items() <= usual.selections().items()
 
 
 @pytest.mark.parametrize("adversary", ADVERSARIES)
@@ -120,7 +120,7 @@ def test_a_cluster_below_the_minimum_abstains_and_the_others_report(round_of, ad
         small = clusters[i] == 0
         assert end == ((Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL) if small else REPORTED)
     assert len(scene.ends()) == 80
-    assert {clusters[i] for i in scene.mates()} == {1, 2, 3}
+    assert {clusters[i] for i in scene.selections()} == {1, 2, 3}
 
 
 # -- only the sealed label depends on the label -----------------------------------------------------------------------
@@ -129,7 +129,7 @@ def test_a_cluster_below_the_minimum_abstains_and_the_others_report(round_of, ad
 @pytest.fixture(scope="module")
 def victim_and_its_member(round_of):
     usual, victim, _ = popular(round_of(seed=5, sizes=(20,)))
-    return victim, usual.mates()[victim]
+    return victim, usual.selections()[victim]
 
 
 @pytest.mark.slow
@@ -254,5 +254,5 @@ def test_a_first_contact_that_has_no_round_yet_is_asked_again_and_one_that_refus
             machine.receive = not_yet
 
     run = dataclasses.replace(round_of(seed=1, sizes=(5,)), neighbours=[[], [0], [0], [0], [0]])
-    ends = Scene(run, made=made).play().ends()
+    ends = Scene(run, change_peer=made).play().ends()
     assert (set(ends.values()) == {REPORTED}) is retry

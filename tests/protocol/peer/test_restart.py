@@ -11,7 +11,7 @@ import functools
 import pytest
 from support.rounds.faulty_peers import RULES
 from support.rounds.hand_driven_round import DEADLINES, Hand, back, committed, example, keys, open_round, peer, roster
-from support.rounds.restarting_peers import LEARNER, Lives
+from support.rounds.restarting_peers import LEARNER, RestartingRound
 from support.suites.any_input import snapshot
 
 from p2p_labeldp.errors import ConfigurationError
@@ -66,7 +66,7 @@ def local_run(round_of, request):
 
 @pytest.fixture(scope="module")
 def undisturbed(local_run):
-    lives = Lives(local_run).play()
+    lives = RestartingRound(local_run).play()
     assert lives.violations() == []
     assert set(lives.ends().values()) == {REPORTED}
     return lives
@@ -88,7 +88,7 @@ def deaths(local_run, undisturbed):
     def play(before, away, kinds, **parameters):
         for kill, event in enumerate(stored):
             if isinstance(event, kinds) and event not in alike:
-                yield Lives(local_run, kill=kill, before=before, away=away, **parameters).play()
+                yield RestartingRound(local_run, kill=kill, before=before, away=away, **parameters).play()
 
     def rounds(before, away, kinds=object, **parameters):
         return play(before, away, kinds, **parameters) if parameters else of_all(before, away)

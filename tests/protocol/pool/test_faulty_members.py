@@ -2,7 +2,7 @@
 
 import msgspec
 import pytest
-from support.rounds.one_cluster import ENDS, IDS, KEYS, NEXT, ROUND, SELF, SIZE, Cluster, leaving
+from support.rounds.one_cluster import DEADLINES, IDS, KEYS, NEXT, ROUND_KEYS, SELF, SIZE, Cluster, crash_after_roster
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import MAX_ABOUT, Rejected
@@ -18,7 +18,7 @@ pack = msgspec.msgpack.encode
 
 
 def abouts(cluster, party):
-    return [event.about for event in cluster.of(party, Rejected)]
+    return [event.about for event in cluster.events_of(party, Rejected)]
 
 
 @pytest.mark.parametrize(
@@ -48,11 +48,11 @@ def test_text_of_the_sender_is_short_and_printable_in_an_error(text):
 
 
 def test_each_fault_of_a_report_has_its_own_detail_and_the_refusal_of_earlier_versions():
-    cluster = Cluster(None, crash=leaving(FAULTY)).play(until=ENDS.closing + 1)
+    cluster = Cluster(None, crash=crash_after_roster(FAULTY)).play(until=DEADLINES.closing + 1)
     where = cluster.opened.round_id, cluster.learner.rosters[0].digest
 
     def sealed(content, info):
-        return ROUND.seal(ROUND.sealing_public, content, info=info(*where, IDS[FAULTY]))
+        return ROUND_KEYS.seal(ROUND_KEYS.sealing_public, content, info=info(*where, IDS[FAULTY]))
 
     def holding(features, label=b"\0", info=report.answer_info):
         return sealed(pack([features, sealed(label, info)]), report.report_info)
@@ -81,7 +81,7 @@ def test_each_fault_of_a_report_has_its_own_detail_and_the_refusal_of_earlier_ve
 def test_a_push_with_an_invalid_record_is_refused_and_any_ordinal_is_valid(party, change, detail):
     cluster = Cluster().play(until=0.15)
     fields = {"round_id": cluster.opened.round_id, "cluster": 0, "host": "a", "port": 1, "sealing_key": bytes(32)}
-    record = directory.PeerRecord(**{**fields, "sequence": 0, "expires": ENDS.report, "ordinal": 0, **change})
+    record = directory.PeerRecord(**{**fields, "sequence": 0, "expires": DEADLINES.report, "ordinal": 0, **change})
     push = Push(cluster.opened.round_id, Topic.DIRECTORY, (directory.sign_record(record, KEYS[FAULTY]),))
     machine = cluster.learner if party is None else cluster.peers[party]
     assert machine.receive(push, IDS[FAULTY], 0.15) == (Done() if detail is None else Refusal("bad_record"))
@@ -91,7 +91,7 @@ def test_a_push_with_an_invalid_record_is_refused_and_any_ordinal_is_valid(party
 def without_certificate():
     """Returns a cluster whose learner has fixed the pool, but whose members have not got it."""
     cluster = Cluster().change_replies(None, lambda _, __, reply: PoolReply(0.0) if type(reply) is PoolReply else reply)
-    return cluster.play(until=ENDS.exchange)
+    return cluster.play(until=DEADLINES.exchange)
 
 
 def test_a_refused_poll_names_its_field():
@@ -104,7 +104,7 @@ def test_a_refused_poll_names_its_field():
         ),
     }
     for detail, poll in polls.items():
-        assert learner.receive(poll, IDS[FAULTY], ENDS.exchange) == Refusal("malformed")
+        assert learner.receive(poll, IDS[FAULTY], DEADLINES.exchange) == Refusal("malformed")
         assert learner.refusal_detail.startswith(detail)
 
 

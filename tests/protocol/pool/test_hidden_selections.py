@@ -4,7 +4,18 @@ import dataclasses
 
 import pytest
 from msgspec.structs import replace
-from support.rounds.one_cluster import ENDS, IDS, NEXT, ROUND, SELF, SIZE, Cluster, crash_once, leaving, published
+from support.rounds.one_cluster import (
+    DEADLINES,
+    IDS,
+    NEXT,
+    ROUND_KEYS,
+    SELF,
+    SIZE,
+    Cluster,
+    crash_after_roster,
+    crash_once,
+    public_form,
+)
 
 from p2p_labeldp.crypto import pair_masks
 from p2p_labeldp.errors import ProtocolError
@@ -20,15 +31,15 @@ from p2p_labeldp.randomness import Secret
 from p2p_labeldp.runtime.virtual.faults import Loss, Partition, Stop
 
 ALL_LAST = [SIZE - 1] * SIZE
-CUT = Partition(start=ENDS.join, seconds=100.0, sources=(0,), targets=(1, SIZE - 1), one_way=False)
+CUT = Partition(start=DEADLINES.join, seconds=100.0, sources=(0,), targets=(1, SIZE - 1), one_way=False)
 TROUBLES = {
     "none": dict,
     "early": lambda: {"quorum": SIZE},
     "loss": lambda: {"faults": [Loss(probability=0.2)]},
-    "a member leaves": lambda: {"crash": leaving(SIZE - 1)},
-    "too many leave": lambda: {"crash": leaving(1, 2, SIZE - 1)},
+    "a member leaves": lambda: {"crash": crash_after_roster(SIZE - 1)},
+    "too many leave": lambda: {"crash": crash_after_roster(1, 2, SIZE - 1)},
     "blocked calls": lambda: {"faults": [CUT]},
-    "a long wait": lambda: {"crash": leaving(1, 2, SIZE - 1), "away": 200.0, "patience": 600},
+    "a long wait": lambda: {"crash": crash_after_roster(1, 2, SIZE - 1), "away": 200.0, "patience": 600},
     "a restart": lambda: {"crash": crash_once(0, AskedFor), "away": 2.0},
 }
 
@@ -37,7 +48,7 @@ def views_differ(trouble):
     """Whether lengths, writes, logs, counts or times before the first report change with selections and labels."""
     worlds = [(NEXT, (0,) * SIZE), (SELF, (1,) * SIZE), (ALL_LAST, (0, 1) * (SIZE // 2))]
     views = [
-        Cluster(selections=chosen, labels=labels, **TROUBLES[trouble]()).play(300).seen for chosen, labels in worlds
+        Cluster(selections=chosen, labels=labels, **TROUBLES[trouble]()).play(300).view for chosen, labels in worlds
     ]
     assert sum(Call in one for one in views[0]) >= 20
     return any(view != views[0] for view in views)
@@ -113,7 +124,7 @@ def labels_in_recorded_calls(adversary):
             data, info = wire.encode(message), answer_info(cluster.opened.round_id, roster, IDS[to])
             for start in range(len(data) - 48):
                 try:
-                    opened.append(ROUND.open(data[start : start + 49], info=info))
+                    opened.append(ROUND_KEYS.open(data[start : start + 49], info=info))
                 except ProtocolError:
                     continue
     return opened, wanted
@@ -136,7 +147,7 @@ def test_without_the_channel_the_same_search_finds_labels_and_selections(monkeyp
 
 @pytest.mark.parametrize("adversary", ["curious", "malicious"])
 def test_a_request_of_the_earlier_rule_gets_no_box_because_its_reply_is_not_encrypted(adversary):
-    cluster = Cluster(adversary, crash=leaving(SIZE - 1)).play(until=ENDS.exchange - 1)
+    cluster = Cluster(adversary, crash=crash_after_roster(SIZE - 1)).play(until=DEADLINES.exchange - 1)
     where = cluster.opened.round_id, cluster.learner.rosters[0].digest
     for request in Ask(*where, bytes(16)), Probe(*where):
         assert cluster.network.reached(IDS[0], request, IDS[1]) == Refusal("roster_mismatch")
@@ -144,7 +155,9 @@ def test_a_request_of_the_earlier_rule_gets_no_box_because_its_reply_is_not_encr
 
 def own_labels_reported(selections):
     """Cuts peer 0 off from all members against a curious learner, and returns whether it reports."""
-    cut = Partition(start=ENDS.join + 5.5, seconds=100.0, sources=(0,), targets=tuple(range(1, SIZE)), one_way=False)
+    cut = Partition(
+        start=DEADLINES.join + 5.5, seconds=100.0, sources=(0,), targets=tuple(range(1, SIZE)), one_way=False
+    )
     cluster = Cluster("curious", selections=selections, faults=[cut]).play()
     assert cluster.peers[0].outcome.reason in (None, Reason.NOT_IN_POOL)
     return 0 in cluster.reports
@@ -197,7 +210,7 @@ def test_if_they_did_not_they_would_show_the_selections(monkeypatch):
 
 def test_a_suspended_peer_is_not_ready_and_so_not_in_the_pool():
     cluster = Cluster("curious")
-    stop = Stop(party=3, start=ENDS.join + 5.5, seconds=8.0)
+    stop = Stop(party=3, start=DEADLINES.join + 5.5, seconds=8.0)
     cluster.network.at(stop.start, cluster.network.stop, IDS[stop.party], stop.seconds)
     assert set(cluster.play().reports) == set(range(SIZE)) - {2, 3}
     assert cluster.reason(2) is cluster.reason(3) is Reason.NOT_IN_POOL
@@ -205,8 +218,8 @@ def test_a_suspended_peer_is_not_ready_and_so_not_in_the_pool():
 
 def published_under_the_earlier_rule(selections, leavers):
     """Returns the kinds and contents of each peer's events, without the gossip and the times."""
-    cluster = Cluster(None, selections=selections, crash=leaving(*leavers)).play()
-    events = [[one for one in map(published, cluster.events[peer]) if one is not None] for peer in range(SIZE)]
+    cluster = Cluster(None, selections=selections, crash=crash_after_roster(*leavers)).play()
+    events = [[one for one in map(public_form, cluster.events[peer]) if one is not None] for peer in range(SIZE)]
     gossip = {"Digest", "Push"}
     return [[replace(one, at=0.0) for one in own if getattr(one, "about", "") not in gossip] for own in events]
 
@@ -229,8 +242,8 @@ def selections_of_one_key(adversary):
             usual = super().setup(party)
             return dataclasses.replace(usual, coins=Secret(bytes(32))) if party == 0 else usual
 
-    rounds = (WithItsKey(adversary, quorum=SIZE).play(until=ENDS.exchange) for _ in range(20))
-    return {cluster.of(0, AskedFor)[0].mate_id for cluster in rounds}
+    rounds = (WithItsKey(adversary, quorum=SIZE).play(until=DEADLINES.exchange) for _ in range(20))
+    return {cluster.events_of(0, AskedFor)[0].mate_id for cluster in rounds}
 
 
 @pytest.mark.slow

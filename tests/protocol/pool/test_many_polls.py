@@ -6,7 +6,7 @@ from collections import Counter
 import msgspec
 import numpy as np
 import pytest
-from support.rounds.one_cluster import TERMS
+from support.rounds.one_cluster import PARAMETERS
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example
@@ -43,7 +43,7 @@ def play(peers, *, gone=0):
     clustering = Clustering(mean=[0.0], scale=[1.0], centroids=centres, cluster_of_centroid=np.arange(clusters))
     ends = Deadlines(join=1.0, exchange=31.0, closing=31.0 + 2 * pause, report=31.0 + 4 * pause)
     parameters = msgspec.structs.replace(
-        TERMS, clustering=clustering.to_payload(), deadlines=ends, flip_probability=0.4
+        PARAMETERS, clustering=clustering.to_payload(), deadlines=ends, flip_probability=0.4
     )
     manifest = parameters.manifest(round_key=ROUND.sealing_public, opened=0.0)
     envelope = manifests.sign(msgspec.structs.replace(manifest, nonce=bytes(16)), LEARNER)  # fixes all random choices

@@ -4,7 +4,7 @@ from itertools import pairwise
 
 import msgspec
 import pytest
-from support.rounds.one_cluster import ENDS, IDS, NEXT, SELF, SIZE, Cluster, crash_once, leaving
+from support.rounds.one_cluster import DEADLINES, IDS, NEXT, SELF, SIZE, Cluster, crash_after_roster, crash_once
 
 from p2p_labeldp.events import Accepted, Flipped, Outcome, Pooled, Reason, Rejected, Settled, Signed
 from p2p_labeldp.protocol import pool, roster, wire
@@ -22,7 +22,7 @@ LAST = SIZE - 1
 
 
 def pool_of(cluster):
-    [pooled] = cluster.of(None, Pooled)
+    [pooled] = cluster.events_of(None, Pooled)
     return {place for place in range(SIZE) if pooled.pool[0] >> place & 1}
 
 
@@ -31,7 +31,7 @@ def pool_of(cluster):
 @pytest.mark.parametrize("quorum", [0, SIZE])
 def test_each_peer_reports_the_label_of_its_selected_member(adversary, quorum):
     labels, selections = (1, 0, 0, 1, 1, 0, 1, 0), [3, 3, 2, 0, 7, 5, 1, 4]
-    cluster = Cluster(adversary, labels=labels, selections=selections, quorum=quorum).play(until=ENDS.exchange + 1)
+    cluster = Cluster(adversary, labels=labels, selections=selections, quorum=quorum).play(until=DEADLINES.exchange + 1)
     assert cluster.reports == {i: labels[selected] for i, selected in enumerate(selections)}
     assert cluster.learner.complete
 
@@ -39,25 +39,25 @@ def test_each_peer_reports_the_label_of_its_selected_member(adversary, quorum):
 @BOTH
 @pytest.mark.parametrize("quorum", [0, SIZE])
 def test_members_that_leave_cost_only_their_reports_and_those_of_their_labels(adversary, quorum):
-    cluster = Cluster(adversary, crash=leaving(2, LAST), quorum=quorum).play(until=ENDS.closing + 4)
+    cluster = Cluster(adversary, crash=crash_after_roster(2, LAST), quorum=quorum).play(until=DEADLINES.closing + 4)
     assert set(cluster.reports) == {0, 3, 4, 5}
     assert cluster.reason(1) is cluster.reason(6) is Reason.NOT_IN_POOL
     assert cluster.learner.complete  # it does not wait for the members that left
-    [settled] = cluster.play().of(None, Settled)
+    [settled] = cluster.play().events_of(None, Settled)
     assert (settled.present, settled.finished, settled.agreed, settled.best_pool) == (b"\x7b", b"\x7b", True, 6)
 
 
 @BOTH
 def test_below_the_minimum_nobody_reports_and_the_learner_knows_which_minimum_would_have_done(adversary):
-    cluster = Cluster(adversary, crash=leaving(5, 6, 7)).play()
+    cluster = Cluster(adversary, crash=crash_after_roster(5, 6, 7)).play()
     assert not cluster.reports
     assert {cluster.reason(i) for i in range(5)} == {Reason.NO_POOL}
-    [settled] = cluster.of(None, Settled)
+    [settled] = cluster.events_of(None, Settled)
     assert (settled.present, settled.agreed, settled.best_pool) == (b"\x1f", False, 5)
 
 
 def test_a_restarted_learner_knows_who_has_abstained_and_that_its_round_is_over():
-    cluster = Cluster(crash=leaving(2, LAST)).play(until=ENDS.closing)
+    cluster = Cluster(crash=crash_after_roster(2, LAST)).play(until=DEADLINES.closing)
     cluster.start(None)
     assert cluster.learner.complete
     cluster.learner.close(cluster.network.now)
@@ -65,26 +65,28 @@ def test_a_restarted_learner_knows_who_has_abstained_and_that_its_round_is_over(
 
 
 def test_the_learner_does_not_wait_to_the_end_for_a_member_of_the_pool_that_has_left():
-    cluster = Cluster(crash=crash_once(LAST, TookPool), quorum=SIZE).play(until=ENDS.report + 1)
+    cluster = Cluster(crash=crash_once(LAST, TookPool), quorum=SIZE).play(until=DEADLINES.report + 1)
     assert (len(cluster.reports), cluster.learner.complete) == (SIZE - 1, True)
 
 
 def test_a_member_that_restarts_after_it_was_ready_stays_in_the_pool():
-    cluster = Cluster("curious", crash=leaving(6, LAST))
-    cluster.network.at(ENDS.exchange + 2, cluster.start, 0)
+    cluster = Cluster("curious", crash=crash_after_roster(6, LAST))
+    cluster.network.at(DEADLINES.exchange + 2, cluster.start, 0)
     assert set(cluster.play().reports) == {1, 2, 3, 4}
 
 
 def test_a_member_that_is_back_just_in_time_gets_another_try_of_every_call():
-    cluster = Cluster("curious", selections=[LAST] * SIZE, crash=leaving(LAST)).play(until=ENDS.exchange)
-    tries = [at for at, *what in cluster.seen if what[:3] == [0, LAST, Call]]
+    cluster = Cluster("curious", selections=[LAST] * SIZE, crash=crash_after_roster(LAST)).play(
+        until=DEADLINES.exchange
+    )
+    tries = [at for at, *what in cluster.view if what[:3] == [0, LAST, Call]]
     assert len(tries) >= 4
-    assert max(b - a for a, b in pairwise([*tries, ENDS.exchange])) <= cluster.peers[0].between_tries
+    assert max(b - a for a, b in pairwise([*tries, DEADLINES.exchange])) <= cluster.peers[0].between_tries
 
 
 def test_a_late_poll_does_not_reopen_a_complete_round():
-    cluster = Cluster(crash=leaving(LAST)).play(until=ENDS.closing)
-    cluster.learner.receive(GetPool(cluster.learner.rosters[0].digest, b"\x80"), IDS[LAST], ENDS.closing)
+    cluster = Cluster(crash=crash_after_roster(LAST)).play(until=DEADLINES.closing)
+    cluster.learner.receive(GetPool(cluster.learner.rosters[0].digest, b"\x80"), IDS[LAST], DEADLINES.closing)
     assert cluster.learner.complete
 
 
@@ -95,7 +97,7 @@ def test_the_learner_does_not_wait_for_a_member_whose_box_it_could_not_open(monk
         return usual(self, IDS[1] if asker == IDS[0] else asker, wanted=wanted)
 
     monkeypatch.setattr(Exchange, "seal", spoilt)
-    cluster = Cluster().play(until=ENDS.exchange)
+    cluster = Cluster().play(until=DEADLINES.exchange)
     assert (cluster.reason(0), cluster.learner.complete) == (Reason.BAD_BOX, True)
 
 
@@ -108,7 +110,7 @@ def test_members_that_could_not_certify_a_pool_get_no_roster_that_needs_one():
 
 
 def test_no_minimum_helps_if_half_of_the_members_cannot_endorse():
-    [settled] = Cluster(crash=leaving(4, 5, 6, 7)).play().of(None, Settled)
+    [settled] = Cluster(crash=crash_after_roster(4, 5, 6, 7)).play().events_of(None, Settled)
     assert settled.best_pool == 0
 
 
@@ -153,11 +155,11 @@ def test_the_learner_waits_for_slow_members_as_long_as_their_reaches_grow():
     cluster = Cluster()
 
     def slowly(message, sender, reply):  # the last member answers one more caller every 2.5 seconds
-        is_early = isinstance(reply, CallReply) and cluster.network.now < ENDS.join + 2.5 * (sender + 1)
+        is_early = isinstance(reply, CallReply) and cluster.network.now < DEADLINES.join + 2.5 * (sender + 1)
         return Refusal("not_ready", retry=True) if is_early else reply
 
     assert len(cluster.change_replies(LAST, slowly).play().reports) == SIZE
-    assert cluster.of(None, Pooled)[0].at > ENDS.exchange + 3
+    assert cluster.events_of(None, Pooled)[0].at > DEADLINES.exchange + 3
 
 
 @pytest.mark.parametrize(
@@ -177,12 +179,12 @@ def test_the_pool_with_most_expected_reports_is_chosen(reaches, minimum, expecte
 
 
 def test_the_learner_accepts_no_report_before_the_agreement_or_from_outside_the_pool():
-    cluster = Cluster(crash=leaving(LAST)).play(until=ENDS.join + 6)
+    cluster = Cluster(crash=crash_after_roster(LAST)).play(until=DEADLINES.join + 6)
     report = Report(cluster.opened.round_id, cluster.learner.rosters[0].digest, b"x")
     assert cluster.learner.receive(report, IDS[LAST], cluster.network.now) == Refusal("not_yet", retry=True)
-    cluster.play(until=ENDS.closing)
+    cluster.play(until=DEADLINES.closing)
     assert cluster.learner.receive(report, IDS[LAST], cluster.network.now) == Refusal("not_in_pool")
-    assert len(cluster.of(None, Accepted)) == SIZE - 2
+    assert len(cluster.events_of(None, Accepted)) == SIZE - 2
 
 
 INSISTS, TRUSTS = Policy(epsilon=1.0), Policy(epsilon=1.0, trust_learner=True)  # the local epsilon is ln 3 = 1.1
@@ -193,7 +195,7 @@ def test_a_request_without_a_state_id_has_the_bytes_of_the_earlier_version():
 
 
 def test_a_roster_without_an_adversary_has_the_fields_of_the_earlier_version():
-    cluster = Cluster(old=[LAST]).play(until=ENDS.join)
+    cluster = Cluster(old=[LAST]).play(until=DEADLINES.join)
     content = cluster.learner._keys.verify(roster.KIND, cluster.learner.rosters[0].envelope).payload
     assert not {"adversary", "states"} & msgspec.msgpack.decode(content).keys()
 
@@ -201,23 +203,23 @@ def test_a_roster_without_an_adversary_has_the_fields_of_the_earlier_version():
 @BOTH
 def test_beside_an_older_member_all_report_under_the_earlier_rule_if_nobody_insists(adversary):
     cluster = Cluster(adversary, old=[LAST], policies={0: TRUSTS}).play()
-    assert cluster.of(None, Signed)[0].adversary is None
+    assert cluster.events_of(None, Signed)[0].adversary is None
     assert len(cluster.reports) == SIZE
 
 
 def test_one_older_member_does_not_cost_the_cluster_if_another_one_insists():
     cluster = Cluster(old=[LAST], policies={0: INSISTS}, selections=NEXT).play()
-    assert cluster.of(None, Signed)[0].adversary == "malicious"
+    assert cluster.events_of(None, Signed)[0].adversary == "malicious"
     assert pool_of(cluster) == set(range(LAST))
     assert set(cluster.reports) == set(range(LAST - 1))
-    assert not cluster.of(LAST, Flipped)
+    assert not cluster.events_of(LAST, Flipped)
 
 
 @pytest.mark.parametrize("options", [{"adversary": "curious"}, {"adversary": None}, {"old": [5, 6, 7]}])
 def test_a_peer_that_does_not_trust_the_learner_keeps_its_label_unless_the_roster_is_against_a_malicious_one(options):
     cluster = Cluster(policies={0: INSISTS, 1: TRUSTS, 2: Policy(epsilon=1.1)}, **options).play()
     assert (cluster.peers[0].outcome.outcome, cluster.reason(0)) == (Outcome.REFUSED, Reason.POLICY)
-    assert "--trust-learner" in cluster.of(0, Rejected)[0].about
-    assert not cluster.of(0, Flipped)
-    assert cluster.of(1, Flipped)
-    assert cluster.of(2, Flipped)
+    assert "--trust-learner" in cluster.events_of(0, Rejected)[0].about
+    assert not cluster.events_of(0, Flipped)
+    assert cluster.events_of(1, Flipped)
+    assert cluster.events_of(2, Flipped)

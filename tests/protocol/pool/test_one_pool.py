@@ -4,7 +4,18 @@ import itertools
 
 import msgspec
 import pytest
-from support.rounds.one_cluster import ADDRESSES, ENDS, IDS, KEYS, LEARNER, MINIMUM, SELF, SIZE, Cluster, crash_once
+from support.rounds.one_cluster import (
+    ADDRESSES,
+    DEADLINES,
+    IDS,
+    KEYS,
+    LEARNER,
+    MIN_POOL_SIZE,
+    SELF,
+    SIZE,
+    Cluster,
+    crash_once,
+)
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import MalformedMessage
@@ -49,7 +60,7 @@ def peers_cleared_by(certificate):
         return reply
 
     cluster = Cluster().change_replies(None, change).play()
-    assert all(cluster.of(i, TookPool) for i in range(SIZE))
+    assert all(cluster.events_of(i, TookPool) for i in range(SIZE))
     return sum(bool(cluster.sent_by(i, Report)) for i in range(SIZE))
 
 
@@ -83,7 +94,7 @@ def with_fixed_pool(bits, **options):
     def change(message, _sender, reply):
         if not isinstance(message, GetPool):
             return reply
-        late = cluster.network.now > ENDS.exchange
+        late = cluster.network.now > DEADLINES.exchange
         return PoolReply(0.0, bits, endorsements(message.roster, KEYS[:5], bits)) if late else PoolReply(0.0)
 
     return cluster.change_replies(None, change)
@@ -98,8 +109,8 @@ def test_a_peer_reports_only_if_it_and_its_selected_member_are_in_the_pool():
 
 
 def test_nobody_reports_from_a_pool_below_the_minimum():
-    assert len(reporting(with_fixed_pool(bytes([2**MINIMUM - 1]), selections=SELF).play())) == MINIMUM
-    small = with_fixed_pool(bytes([2 ** (MINIMUM - 1) - 1]), selections=SELF).play()
+    assert len(reporting(with_fixed_pool(bytes([2**MIN_POOL_SIZE - 1]), selections=SELF).play())) == MIN_POOL_SIZE
+    small = with_fixed_pool(bytes([2 ** (MIN_POOL_SIZE - 1) - 1]), selections=SELF).play()
     assert not reporting(small)
     assert small.reason(0) is Reason.NO_POOL
 
@@ -129,7 +140,7 @@ def answers_across_encodings():
         return msgspec.structs.replace(reply, roster=other)
 
     cluster = Cluster().change_replies(None, change).play()
-    assert cluster.of(0, Committed)
+    assert cluster.events_of(0, Committed)
     assert cluster.sent_by(0, Call)
     return sum(isinstance(one, CallReply) and 0 in (sender, to) for sender, to, one in cluster.messages)
 
@@ -155,7 +166,7 @@ class Tempter:
     def _change(self, message, sender, reply):
         return PoolReply(0.0, bytes([next(self._pools)])) if isinstance(message, GetPool) and sender == 0 else reply
 
-    def endorsed(self, until=ENDS.exchange):
+    def endorsed(self, until=DEADLINES.exchange):
         return {poll.endorsement for poll in self.cluster.play(until).sent_by(0, GetPool)} - {b""}
 
 
@@ -176,9 +187,9 @@ def test_after_a_crash_at_any_write_a_peer_endorses_one_pool(write, when):
     tempter = Tempter(crash=crash_at(0, write, when))
     endorsed, cluster = tempter.endorsed(), tempter.cluster
     if (write, when) == (1, "before"):  # too late to find its cluster again, so it keeps its label
-        assert (endorsed, cluster.of(0, Flipped)) == (set(), [])
+        assert (endorsed, cluster.events_of(0, Flipped)) == (set(), [])
         return
-    assert len(endorsed) == len(cluster.of(0, Flipped)) == 1
+    assert len(endorsed) == len(cluster.events_of(0, Flipped)) == 1
     assert isinstance(cluster.stores[0].facts()[-1], TookPool)  # the last of the writes
 
 
@@ -195,12 +206,12 @@ def restarted_after_its_endorsement(change_store):
     """Kills peer 0 when it has endorsed a pool, lets ``change_store`` replace its state, and restarts it."""
     tempter = Tempter()
     cluster = tempter.cluster
-    assert len(tempter.endorsed(until=ENDS.join + 6)) == 1
+    assert len(tempter.endorsed(until=DEADLINES.join + 6)) == 1
     cluster.stores[0] = change_store(cluster.stores[0])
     # The learner sets the peer's clock back, so that it joins again.
     cluster.peers[0] = peer = cluster.setup(0).peer(cluster.opened)
     cluster.network.begin(peer, ADDRESSES[0], store=cluster.stores[0], skew=-cluster.network.now)
-    return tempter.endorsed(until=ENDS.closing), cluster
+    return tempter.endorsed(until=DEADLINES.closing), cluster
 
 
 def test_a_restarted_peer_endorses_the_same_pool():
@@ -211,8 +222,8 @@ def test_a_restarted_peer_endorses_the_same_pool():
 def test_a_peer_that_has_lost_its_state_refuses_its_old_roster():
     endorsed, cluster = restarted_after_its_endorsement(lambda _store: MemoryStore("ff" * 16))
     assert len(endorsed) == 1
-    assert cluster.of(0, Ended)[-1].outcome is Outcome.REFUSED
-    assert "another state file" in cluster.of(0, Rejected)[-1].about
+    assert cluster.events_of(0, Ended)[-1].outcome is Outcome.REFUSED
+    assert "another state file" in cluster.events_of(0, Rejected)[-1].about
 
 
 def test_with_the_old_state_id_it_would_endorse_a_second_pool():

@@ -1,7 +1,17 @@
 """A patient round waits for parties that are frozen, down or cut off, and it waits cheaply."""
 
 import pytest
-from support.rounds.one_cluster import ENDS, IDS, LEARNER, NEXT, SELF, SIZE, Cluster, crash_once, leaving
+from support.rounds.one_cluster import (
+    DEADLINES,
+    IDS,
+    LEARNER,
+    NEXT,
+    SELF,
+    SIZE,
+    Cluster,
+    crash_after_roster,
+    crash_once,
+)
 
 from p2p_labeldp.events import Committed, Ended, Flipped, Outcome, Patient, Pooled, Reason
 from p2p_labeldp.protocol.messages import Call, Digest, GetPool, GetRoster, Push, Report
@@ -31,7 +41,7 @@ def frozen(parties, *, at_write=(None, Rostered), seconds=AWAY, patience=DAY, qu
 
 
 def last_end(cluster):
-    return max(cluster.of(peer, Ended)[-1].at for peer in range(SIZE))
+    return max(cluster.events_of(peer, Ended)[-1].at for peer in range(SIZE))
 
 
 def requests(cluster, peer, *, since, until):
@@ -63,7 +73,7 @@ def test_all_report_within_a_minute_of_the_last_return(parties, at_write, quorum
 def test_without_patience_their_labels_are_spent_for_nothing():
     cluster = frozen(MANY, patience=0).play(AWAY + 200)
     assert cluster.reports == {}
-    assert cluster.of(0, Flipped)
+    assert cluster.events_of(0, Flipped)
 
 
 @pytest.mark.parametrize("adversary", ["curious", "malicious"])
@@ -74,7 +84,7 @@ def test_a_learner_that_restarts_much_later_gets_all_reports(adversary, party, k
 
 
 def test_members_that_restart_much_later_report():
-    cluster = Cluster(patience=DAY, quorum=SIZE, crash=leaving(*MANY), away=AWAY).play(AWAY + 15)
+    cluster = Cluster(patience=DAY, quorum=SIZE, crash=crash_after_roster(*MANY), away=AWAY).play(AWAY + 15)
     assert len(cluster.reports) == SIZE
 
 
@@ -93,7 +103,7 @@ def test_a_member_that_missed_its_roster_asks_for_it_by_itself(watches, monkeypa
         )
     )
     cluster.play(cluster.play(60).back + 6)
-    assert bool(cluster.of(7, Committed)) is watches
+    assert bool(cluster.events_of(7, Committed)) is watches
 
 
 @pytest.mark.parametrize("announces", [True, False])
@@ -101,7 +111,7 @@ def test_a_member_that_had_all_answers_tells_the_others_that_it_is_back(announce
     if not announces:
         monkeypatch.setattr(calls.Calls, "announce_return", lambda *_: None)
     cluster = Cluster(patience=DAY)
-    away = ENDS.join + 6, ENDS.join + 6 + AWAY
+    away = DEADLINES.join + 6, DEADLINES.join + 6 + AWAY
 
     def blocked(sender, to, message):  # three members get no calls, and then freeze
         early = isinstance(message, Call) and sender not in IDS[5:] and to in IDS[5:]
@@ -114,7 +124,7 @@ def test_a_member_that_had_all_answers_tells_the_others_that_it_is_back(announce
 
 
 def test_a_cluster_that_can_report_does_not_wait_for_the_dead():
-    cluster = Cluster(patience=DAY, quorum=SIZE, selections=SELF, crash=leaving(7)).play(60)
+    cluster = Cluster(patience=DAY, quorum=SIZE, selections=SELF, crash=crash_after_roster(7)).play(60)
     assert sorted(cluster.reports) == list(range(7))
     assert cluster.learner.complete
 
@@ -122,7 +132,7 @@ def test_a_cluster_that_can_report_does_not_wait_for_the_dead():
 def test_no_small_pool_is_fixed_while_members_are_coming_back():
     """After the first of three has returned, a pool would be possible. The others follow at intervals of 40 s."""
     cuts = [
-        Partition(start=ENDS.join, seconds=AWAY + 40 * turn, sources=(member,), targets=others, one_way=False)
+        Partition(start=DEADLINES.join, seconds=AWAY + 40 * turn, sources=(member,), targets=others, one_way=False)
         for turn, member in enumerate(MANY)
         if (others := tuple(one for one in range(SIZE) if one != member))
     ]
@@ -150,16 +160,16 @@ def test_the_learner_knows_for_whom_it_waits():
 
 
 def test_the_limit_is_told_before_the_label_is_spent_and_ends_the_round():
-    cluster = Cluster(patience=300, crash=leaving(*MANY)).play(1000)
-    [told], [flipped], [ended] = (cluster.of(0, kind) for kind in (Patient, Flipped, Ended))
+    cluster = Cluster(patience=300, crash=crash_after_roster(*MANY)).play(1000)
+    [told], [flipped], [ended] = (cluster.events_of(0, kind) for kind in (Patient, Flipped, Ended))
     assert told.at < flipped.at
     assert (ended.at, ended.reason) == (told.at + told.seconds, Reason.NO_POOL)
-    assert ended.at == ENDS.report + 305
+    assert ended.at == DEADLINES.report + 305
     assert cluster.learner.over
 
 
 def test_an_operator_who_ends_the_round_releases_the_waiting_peers():
-    cluster = Cluster(patience=DAY, crash=leaving(*MANY)).play(300)
+    cluster = Cluster(patience=DAY, crash=crash_after_roster(*MANY)).play(300)
     cluster.learner.close(300.0)
     cluster.network.request(LEARNER.peer_id, GetPool(bytes(32), b""), IDS[0])  # lets the network see the effects
     cluster.play(301)
@@ -173,22 +183,22 @@ def test_nobody_waits_for_members_that_have_refused_the_roster(quorum):
     cluster = Cluster(patience=DAY, quorum=quorum, policies=strict).play(120)
     assert [cluster.reason(peer) for peer in MANY] == [Reason.POLICY] * 3
     for peer in range(5):  # a member that asks for its roster after those refusals keeps its label
-        ended = cluster.of(peer, Ended)[-1]
-        assert (ended.reason or ended.outcome) is (Reason.NO_POOL if cluster.of(peer, Flipped) else Outcome.LATE)
+        ended = cluster.events_of(peer, Ended)[-1]
+        assert (ended.reason or ended.outcome) is (Reason.NO_POOL if cluster.events_of(peer, Flipped) else Outcome.LATE)
     assert cluster.learner.complete
 
 
 def test_a_member_that_returns_after_its_cluster_has_gone_on_keeps_its_label():
-    cut = Partition(start=ENDS.join, seconds=AWAY, sources=(7,), targets=(-1, *range(7)), one_way=False)
+    cut = Partition(start=DEADLINES.join, seconds=AWAY, sources=(7,), targets=(-1, *range(7)), one_way=False)
     cluster = Cluster(patience=DAY, faults=[cut]).play(AWAY + 100)
-    assert cluster.of(7, Ended)[-1].outcome is Outcome.LATE
-    assert not cluster.of(7, Flipped)
+    assert cluster.events_of(7, Ended)[-1].outcome is Outcome.LATE
+    assert not cluster.events_of(7, Flipped)
 
 
 def test_against_a_curious_learner_the_polls_of_a_waiting_peer_do_not_show_whether_its_call_was_answered():
     def polls(selections):
-        cluster = Cluster("curious", patience=DAY, selections=selections, crash=leaving(*MANY)).play(600)
-        return [round(one[0]) for one in cluster.seen if one[1:4] == (0, None, GetPool)]
+        cluster = Cluster("curious", patience=DAY, selections=selections, crash=crash_after_roster(*MANY)).play(600)
+        return [round(one[0]) for one in cluster.view if one[1:4] == (0, None, GetPool)]
 
     answered, unanswered = polls(NEXT), polls([7] * SIZE)
     assert len(answered) > 20

@@ -75,5 +75,5 @@ def test_order_and_pace_of_queued_calls_depend_on_no_selection_and_no_label(monk
         monkeypatch.setattr(Calls, "_whom_to_call", selected_first)
     first, _ = play_with_queues(monkeypatch, selections=NEXT, labels=(0,) * SIZE)
     second, _ = play_with_queues(monkeypatch, selections=SELF, labels=(1,) * SIZE)
-    assert sum(Call in seen for seen in first.seen) >= SIZE * (SIZE - 1)
-    assert (first.seen != second.seen) is has_leak
+    assert sum(Call in seen for seen in first.view) >= SIZE * (SIZE - 1)
+    assert (first.view != second.view) is has_leak

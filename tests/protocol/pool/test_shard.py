@@ -8,7 +8,7 @@ import msgspec
 import pytest
 from support.network.free_ports import free_ports
 from support.network.own_clock import on_own_clock
-from support.rounds.one_cluster import IDS, KEYS, LEARNER, NEXT, SIZE, TERMS, Chosen
+from support.rounds.one_cluster import IDS, KEYS, LEARNER, NEXT, PARAMETERS, SIZE, FixedChoices
 
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Committed, Traffic
@@ -29,7 +29,7 @@ async def play(adversary, hear, selections=NEXT):
     listening, stopped = asyncio.get_running_loop().create_future(), asyncio.Event()
 
     async def terms():
-        return msgspec.structs.replace(TERMS, adversary=adversary, quorum=SIZE)
+        return msgspec.structs.replace(PARAMETERS, adversary=adversary, quorum=SIZE)
 
     serving = asyncio.create_task(
         serve(terms, keys=LEARNER, host="127.0.0.1", port=port, announce=listening.set_result, stopped=stopped)
@@ -38,9 +38,9 @@ async def play(adversary, hear, selections=NEXT):
     parties = [
         PeerSetup(
             keys=KEYS[i],
-            coins=Chosen(i, selections[i]),
+            coins=FixedChoices(i, selections[i]),
             example=Example(features=(float(i),), label=0),
-            label_space=LabelSpace(classes=TERMS.classes),
+            label_space=LabelSpace(classes=PARAMETERS.classes),
             host="127.0.0.1",
             port=ports[i],
             learner=learner,

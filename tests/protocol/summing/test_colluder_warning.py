@@ -6,7 +6,7 @@ import warnings
 
 import pytest
 from support.network import own_clock
-from support.rounds.deployed_rounds import KEYS, LEARNER, SUM, Round
+from support.rounds.deployed_rounds import KEYS, LEARNER, SUM, DeployedRound
 
 from p2p_labeldp import open_round, take_part
 from p2p_labeldp.cli import main
@@ -28,12 +28,12 @@ DEMANDING = Policy(colluders=1, colluder_epsilon=1.0)
     ],
 )
 def test_the_warning_says_why_the_number_means_nothing(enrolment_key, policy, reason):
-    assert reason in colluder_warning(Round(enrolment_key=enrolment_key, **SUM).opened, policy)
+    assert reason in colluder_warning(DeployedRound(enrolment_key=enrolment_key, **SUM).opened, policy)
 
 
 def test_there_is_no_warning_with_a_demanded_number_in_a_closed_round_or_for_resampling():
-    assert not colluder_warning(Round(enrolment_key=OFFICE, **SUM).opened, DEMANDING)
-    assert not colluder_warning(Round().opened, Policy())
+    assert not colluder_warning(DeployedRound(enrolment_key=OFFICE, **SUM).opened, DEMANDING)
+    assert not colluder_warning(DeployedRound().opened, Policy())
 
 
 @pytest.mark.slow
@@ -66,7 +66,7 @@ def test_a_real_peer_is_warned_before_it_joins(is_shard, tmp_path, monkeypatch, 
 @pytest.mark.parametrize(("options", "is_warned"), [([], True), (["--colluders=1", "--max-colluder-epsilon=1"], False)])
 def test_the_check_of_a_manifest_gives_the_same_warning(options, is_warned, tmp_path, monkeypatch, capsys):
     monkeypatch.setattr("time.time", lambda: 1.0)  # the round has opened at the time 0
-    (tmp_path / "manifest").write_bytes(Round(enrolment_key=OFFICE, **SUM).envelope)
+    (tmp_path / "manifest").write_bytes(DeployedRound(enrolment_key=OFFICE, **SUM).envelope)
     parties = [f"--learner={LEARNER.peer_id.hex()}", f"--enrolment-key={OFFICE.hex()}"]
     assert main(["manifest", "check", str(tmp_path / "manifest"), *parties, "--max-epsilon=1", *options]) == 0
     assert ("warning: this round is a masked sum, and you cannot rely" in capsys.readouterr().err) == is_warned

@@ -13,7 +13,7 @@ from typing import NamedTuple
 import msgspec
 import numpy as np
 import pytest
-from support.rounds.deployed_rounds import Round
+from support.rounds.deployed_rounds import DeployedRound
 
 from p2p_labeldp.crypto import pair_masks, secret_sharing
 from p2p_labeldp.crypto.keys import Keys
@@ -40,7 +40,7 @@ class Shown(NamedTuple):
 def terms_that_peers_accept(size, tolerated_loss):
     """Returns the terms of a sum with one malicious member, as a peer derives them from a manifest and a roster."""
     masking = Masking(colluding_share=0.0, one_group=True, colluders=1)
-    opened = Round(masking=masking, tolerated_loss=tolerated_loss).opened
+    opened = DeployedRound(masking=masking, tolerated_loss=tolerated_loss).opened
     members = tuple(Keys(bytes([place]) * 32).peer_id for place in range(size))
     terms = counts.terms_of(opened, roster=b"r" * 32, members=members)
     return SumTerms(
@@ -197,6 +197,6 @@ def test_a_group_whose_quorum_exceeds_its_minimum_is_refused_and_would_uncover_a
 
 
 def test_a_peer_refuses_such_a_group_and_keeps_its_label(tmp_path):
-    played = Round(masking=Masking(colluding_share=0.0, one_group=True, colluders=1), tolerated_loss=0.34)
+    played = DeployedRound(masking=Masking(colluding_share=0.0, one_group=True, colluders=1), tolerated_loss=0.34)
     assert played.play(tmp_path / "state") == "policy"  # s = 3, m = 2 and q = 3
-    assert Round().play(tmp_path / "state") == "reported"
+    assert DeployedRound().play(tmp_path / "state") == "reported"

@@ -1,7 +1,7 @@
 """The learner turns a peer away from a full group, so that the members of that group still get their sum."""
 
 import pytest
-from support.rounds.deployed_rounds import KEYS, SUM, Round
+from support.rounds.deployed_rounds import KEYS, SUM, DeployedRound
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended
@@ -32,7 +32,7 @@ def push_of(keys, opened):
 @pytest.mark.slow
 @pytest.mark.parametrize(("settings", "last_reply", "size"), [(SUM, Refusal("too_late"), 512), ({}, Done(), 513)])
 def test_the_513th_peer_is_turned_away_only_from_a_masked_sum(settings, last_reply, size):
-    played = Round(patience=DAY, target_epsilon=1.0, **settings)
+    played = DeployedRound(patience=DAY, target_epsilon=1.0, **settings)
     learner = played.learner
     learner.start(0.0)
     peers = [Keys(number.to_bytes(32)) for number in range(513)]
@@ -46,9 +46,9 @@ def test_the_513th_peer_is_turned_away_only_from_a_masked_sum(settings, last_rep
 def groups_of_two(monkeypatch):
     monkeypatch.setattr(masked_counts, "MAX_GROUP", 2)
     monkeypatch.setattr(peer_discovery, "MAX_GROUP", 2)
-    setup = Round.setup
+    setup = DeployedRound.setup
     limits = {"policy": Policy(minimum_size=2)}
-    monkeypatch.setattr(Round, "setup", lambda played, number, **more: setup(played, number, **(more | limits)))
+    monkeypatch.setattr(DeployedRound, "setup", lambda played, number, **more: setup(played, number, **(more | limits)))
 
 
 def outcomes(played):
@@ -58,7 +58,7 @@ def outcomes(played):
 @pytest.mark.usefixtures("groups_of_two")
 @pytest.mark.parametrize("quorum", [0, 2])
 def test_the_members_of_a_full_group_are_summed_although_all_peers_come_at_once(quorum):
-    played = Round(patience=DAY, minimum_size=2, quorum=quorum, **SUM)
+    played = DeployedRound(patience=DAY, minimum_size=2, quorum=quorum, **SUM)
     played.play()
     assert outcomes(played) == ["late", "reported", "reported"]
     has_ended_early = played.learner.ended[0].at < played.opened.manifest.deadlines.join
@@ -67,7 +67,7 @@ def test_the_members_of_a_full_group_are_summed_although_all_peers_come_at_once(
 
 @pytest.mark.usefixtures("groups_of_two")
 def test_without_patience_a_further_peer_hears_that_joining_is_over_before_it_meets_a_member():
-    played = Round(minimum_size=2, **SUM)
+    played = DeployedRound(minimum_size=2, **SUM)
     played.learner.start(0.0)
     for keys in KEYS[:2]:
         played.learner.receive(push_of(keys, played.opened), keys.peer_id, 0.5)

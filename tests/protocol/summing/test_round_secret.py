@@ -5,7 +5,7 @@ from contextlib import closing
 import msgspec
 import numpy as np
 import pytest
-from support.rounds.deployed_rounds import KEYS, LEARNER, ROUND_KEYS, SUM, Round
+from support.rounds.deployed_rounds import KEYS, LEARNER, ROUND_KEYS, SUM, DeployedRound
 
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.network.store import Store
@@ -43,7 +43,7 @@ def numbers(played, sealed, roster):
 
 
 def test_the_key_repeats_a_masked_vector_during_the_round_but_not_with_the_state_after_it(tmp_path):
-    played = Round(**SUM)
+    played = DeployedRound(**SUM)
     events = overheard(played, tmp_path / "state")
     sent = numbers(played, events[ReportedAs].sealed, played.learner.rosters[0].digest)
     with closing(Store(tmp_path / "state", peer_id=ME.hex())) as store:
@@ -54,8 +54,8 @@ def test_the_key_repeats_a_masked_vector_during_the_round_but_not_with_the_state
 
 def test_the_same_keys_draw_other_noise_in_the_same_round_and_roster():
     """The noise has a scale of 1,000. So four sums are equal with a probability below 1e-9."""
-    rounds = [Round(**SUM, target_epsilon=0.001)]
-    rounds += [Round(envelope=rounds[0].envelope) for _ in range(3)]
+    rounds = [DeployedRound(**SUM, target_epsilon=0.001)]
+    rounds += [DeployedRound(envelope=rounds[0].envelope) for _ in range(3)]
     assert [played.play() for played in rounds] == ["reported"] * 4
     assert len({played.learner.rosters[0].digest for played in rounds}) == 1
     assert len({collected(played.learner).counted[0].counts for played in rounds}) > 1
@@ -63,7 +63,7 @@ def test_the_same_keys_draw_other_noise_in_the_same_round_and_roster():
 
 @pytest.mark.parametrize("abandoned", [False, True])
 def test_no_file_has_the_secret_when_the_round_has_ended(tmp_path, abandoned):
-    joined = overheard(Round(**SUM), tmp_path / "first")[JoinedAs]
+    joined = overheard(DeployedRound(**SUM), tmp_path / "first")[JoinedAs]
     (place := tmp_path / "peer").mkdir()
 
     def on_disk():

@@ -41,7 +41,7 @@ def test_a_report_has_the_flipped_label_of_the_selected_member(round_of_peers):
     ordinals = {one: ordinal for ordinal, one in enumerate(ids(scene))}
     flipped = {one: scene.peers[ordinal].ledger.flipped(str(ordinal)) for one, ordinal in ordinals.items()}
     raw = {one: scene.peers[ordinal].example.label for one, ordinal in ordinals.items()}
-    members = scene.mates()
+    members = scene.selections()
     assert accepted == {one: flipped[members[one]] for one in ordinals}
     assert accepted != {one: raw[members[one]] for one in ordinals}
     assert accepted != raw

@@ -17,9 +17,8 @@ from pathlib import Path
 
 import pytest
 from support.features import needs
-from support.rounds.every_engine import on_arrays
-from support.rounds.injected_faults import write_faults
-from support.rounds.launched_round import processes_of, wait_for
+from support.rounds.every_engine import population_result
+from support.rounds.launched_round import processes_of, wait_for, write_faults
 
 from p2p_labeldp import events
 from p2p_labeldp.engines.processes import launcher
@@ -78,7 +77,7 @@ def test_a_round_of_days_takes_no_longer_and_equals_the_arrays(round_of, packed)
     days = Deadlines(join=16e4, exchange=24e4, closing=32e4, report=40e4)
     local = round_of(sizes=(PEERS,), deadlines=days, gossip_period=1e4)
     played = launcher.play(dataclasses.replace(local, simulated_clock=True, peers_per_process=packed))
-    assert events.transcript(played.facts) == on_arrays(local)[0]
+    assert events.transcript(played.facts) == population_result(local)[0]
     assert min(event.at for event in played.facts if isinstance(event, Ended)) >= days.exchange
     assert sum(played.seconds.values()) < days.join
 
@@ -147,7 +146,7 @@ def test_nobody_is_killed_while_the_children_are_stopped_or_after_the_launcher_w
     }
     played = launcher.play(local, on_fact=lambda event: faults.pop(type(event), lambda: None)())
     assert not faults
-    assert events.transcript(played.facts) == on_arrays(local)[0]
+    assert events.transcript(played.facts) == population_result(local)[0]
     assert outcomes(played) == {Outcome.REPORTED: PEERS}
 
 

@@ -8,9 +8,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.rounds.every_engine import on_arrays
-from support.rounds.injected_faults import write_faults
-from support.rounds.launched_round import simulated
+from support.rounds.every_engine import population_result
+from support.rounds.launched_round import with_simulated_clock, write_faults
 from support.rounds.own_nodes import Failing, Insisting
 
 from p2p_labeldp import events, run_nodes
@@ -34,7 +33,7 @@ def _two_processes(monkeypatch):
 def local(round_of):
     """A round in which the last peer has a process of its own, and the others can do without it."""
     local = round_of(sizes=(PEERS,), quorum=PEERS, tolerated_loss=0.5, minimum_size=PEERS - 1)
-    return simulated(local, peers_per_process=PEERS - 1)
+    return with_simulated_clock(local, peers_per_process=PEERS - 1)
 
 
 def test_a_round_says_that_peers_share_processes_and_gives_the_reports_of_the_arrays(tmp_path, capfd):
@@ -66,8 +65,8 @@ def test_the_other_protocols_give_the_accuracy_of_the_virtual_engine(line, capfd
 @pytest.mark.slow
 def test_one_peer_for_each_process_is_obeyed_and_short_memory_is_named(round_of, monkeypatch, caplog):
     monkeypatch.setattr(machine_limits, "free_memory", lambda: 10**8)
-    local = simulated(round_of(sizes=(3,), quorum=3, minimum_size=3), peers_per_process=1)
-    assert events.transcript(launcher.play(local).facts) == on_arrays(local)[0]
+    local = with_simulated_clock(round_of(sizes=(3,), quorum=3, minimum_size=3), peers_per_process=1)
+    assert events.transcript(launcher.play(local).facts) == population_result(local)[0]
     assert [message.partition(" need ")[0] for message in caplog.messages if "memory" in message] == ["3 processes"]
 
 

@@ -31,7 +31,7 @@ def play(round_of, *, engine=Engine.PROCESSES, nonce=bytes(16), lost=(), sizes=(
     def own(_ordinal, party):
         return dataclasses.replace(party, ordinal=0, study=False) if deployed else party
 
-    scene = Scene(local, ring=Keys, nonce=nonce, own=own)
+    scene = Scene(local, make_keys=Keys, nonce=nonce, change_setup=own)
     for ordinal in lost:
         scene.network.at(20.0, partial(scene.network.remove, scene.ids[ordinal]))
     scene.play()
@@ -48,7 +48,7 @@ def kept_of(scene, engine):
         outcomes = turnout.of_events(recorded).outcomes
     else:
         recorded = list(_shareable(recorded))
-        outcomes = count_outcomes(recorded, len(scene.study))
+        outcomes = count_outcomes(recorded, len(scene.local_round))
     noisy = NoisyReports(
         peers=[report.peer for report in found.reports],
         clusters=np.array([report.cluster for report in found.reports], dtype=np.int64),
@@ -57,7 +57,7 @@ def kept_of(scene, engine):
     )
     clusters = round_guarantees.of_clusters(found.rosters, CONFIG, 2)
     result = Result(
-        peers=members if engine is Engine.DEPLOYMENT else len(scene.study),
+        peers=members if engine is Engine.DEPLOYMENT else len(scene.local_round),
         outcomes=outcomes,
         clusters=clusters,
         views=round_guarantees.of_views(found.rosters, clusters, CONFIG, 2),

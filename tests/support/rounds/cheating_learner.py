@@ -38,7 +38,7 @@ from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 from p2p_labeldp.sites.protocol.rosters import SiteRosters
 from p2p_labeldp.sites.protocol.rows import RowSetup
 from p2p_labeldp.sites.protocol.site import SiteMachine
-from support.rounds.one_cluster import published
+from support.rounds.one_cluster import public_form
 
 PARTIES, CLASSES, END = 5, ("0", "1", "2"), 30.0
 LEARNER, ROUND = Keys(b"l" * 32), Keys(b"r" * 32)
@@ -241,7 +241,7 @@ class CheatedRound:
             return
         event, place = effect.fact, PLACE[party]
         self.cleared |= isinstance(event, stored_events.ReportedAs | stored_events.SentReports)
-        self._see(party, type(event), len(stored_events.encode(event)), published(event))
+        self._see(party, type(event), len(stored_events.encode(event)), public_form(event))
         if isinstance(event, Flipped):
             first = self._flips.setdefault(bytes.fromhex(event.peer), event.flipped_label)
             assert first == event.flipped_label, "a label is flipped twice"

@@ -46,7 +46,7 @@ TERMS = RoundParameters(
 )
 
 
-class Round:
+class DeployedRound:
     """A new round of three peers with the labels 0, 1 and 0, or the round of ``envelope`` with the learner's log.
 
     It follows the rule of 0.2.0, like the stored rounds of earlier releases, unless ``adversary`` is given.
@@ -110,10 +110,10 @@ class Round:
 
             self.network.at(since, start)
             self.network.run(until=45.0)
-        [ended] = self.of_first(Ended)
+        [ended] = self.first_peer_events(Ended)
         return ended.reason or ended.outcome
 
-    def of_first(self, kind):
+    def first_peer_events(self, kind):
         """Returns the events of peer 0 that have this type."""
         return [one for one in self.network.facts if isinstance(one, kind) and one.peer == KEYS[0].peer_id.hex()]
 

@@ -10,7 +10,7 @@ from p2p_labeldp.learning import erm
 from p2p_labeldp.protocol.roster import plan_for
 
 
-def on_arrays(run):
+def population_result(run):
     """Returns the transcript of the population engine, and its reports as (peer, cluster, label), sorted by peer."""
     parameters = run.terms
     clusters = Clustering.from_payload(parameters.clustering).assign(run.features)
@@ -21,7 +21,7 @@ def on_arrays(run):
     return events.transcript(played.facts()), reports
 
 
-def on_machines(run):
+def virtual_result(run):
     """Returns transcript and reports of the virtual engine, and the features that the learner received."""
     played = virtual.play(run)
     reports = [(report.peer, report.cluster, report.label) for report in played.collected.reports]

@@ -61,10 +61,10 @@ class Scene:
         joins: Ordinal -> seconds after the opening; within the first second if not given.
         tamper: Function of the replying state machine, message, sender and reply. Returns the reply that arrives.
         nonce: Distinguishes rounds with the same peers and parameters.
-        own: Function of ordinal and peer setup. Returns the setup that the peer uses.
-        made: Function of ordinal and state machine, called before the start to make a peer malicious.
+        change_setup: Function of ordinal and peer setup. Returns the setup that the peer uses.
+        change_peer: Function of ordinal and state machine, called before the start to make a peer malicious.
             It can return another state machine as a replacement.
-        ring: Makes the key rings; ``Keys`` makes real ones.
+        make_keys: Makes the key rings; ``Keys`` makes real ones.
         impostor: Keys that sign in place of the learner that the peers expect.
         forge: Function of the signed manifest. Returns the manifest that the learner sends.
         fan_out: As for ``Collector``. By default the learner does not wait for gossip.
@@ -78,22 +78,22 @@ class Scene:
         joins=None,
         tamper=None,
         nonce=bytes(16),
-        own=None,
-        made=None,
-        ring=transparent_keys,
+        change_setup=None,
+        change_peer=None,
+        make_keys=transparent_keys,
         impostor=None,
         forge=lambda envelope: envelope,
         fan_out=0,
     ):
-        self._own, self._made = own or (lambda _, party: party), made or (lambda *_: None)
+        self._own, self._made = change_setup or (lambda _, party: party), change_peer or (lambda *_: None)
         self.tamper = tamper
-        self.study = study
+        self.local_round = study
         self.traffic = []  # (when, sender, receiver, message, reply)
         self.sends = []  # (sender, effect), delivered or not
         self.unheard = 0
         self.deaf = deaf or {}
         self.network = VirtualNetwork(rng=random.Random(study.seed))
-        learner_keys, round_keys = ring(b"learner".ljust(32)), ring(b"round".ljust(32))
+        learner_keys, round_keys = make_keys(b"learner".ljust(32)), make_keys(b"round".ljust(32))
         signing_keys = impostor or learner_keys
         parameters = study.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
         signed = manifests.sign(msgspec.structs.replace(parameters, nonce=nonce), signing_keys)
@@ -114,8 +114,8 @@ class Scene:
         )
         where = Address(self.learner, "learner", 1)
         self._add(self.collector, where.address(), lambda _: False)
-        self.rings = [ring(randomness.replay(study.seed, i).identity()) for i in range(len(study))]
-        self.ids = [ring.peer_id for ring in self.rings]
+        self.keys = [make_keys(randomness.replay(study.seed, i).identity()) for i in range(len(study))]
+        self.ids = [ring.peer_id for ring in self.keys]
         specs = peer_specs(
             study,
             secrets=[None] * len(study),
@@ -134,7 +134,7 @@ class Scene:
         self.network.add(watched, address)
 
     def _join(self, ordinal, spec):
-        party = self._own(ordinal, of_study(spec, self.rings[ordinal]))
+        party = self._own(ordinal, of_study(spec, self.keys[ordinal]))
         reply = self.collector.receive(party.manifest_request(), self.ids[ordinal], self.network.now)
         try:
             opened = manifests.open_manifest(reply.manifest, keys=party.keys, learner=party.learner.peer_id)
@@ -156,7 +156,7 @@ class Scene:
         self.network.at(when, partial(self.network.remove, self.learner))
 
     def play(self):
-        self.network.run(self.study.terms.deadlines.report + GRACE_SECONDS + 1)
+        self.network.run(self.local_round.terms.deadlines.report + GRACE_SECONDS + 1)
         return self
 
     # -- what happened ----------------------------------------------------------------------------------------------
@@ -172,7 +172,7 @@ class Scene:
             found[event.peer] = (event.outcome, event.reason)
         return found
 
-    def mates(self):
+    def selections(self):
         """Returns the selected member of each peer, and checks that each selected once."""
         found = {}
         for event in self.facts(events.Asked):

@@ -18,7 +18,7 @@ EARLY = {
 }
 
 
-def simulated(local, **changes):
+def with_simulated_clock(local, **changes):
     return dataclasses.replace(local, simulated_clock=True, **changes)
 
 
@@ -66,7 +66,7 @@ def assert_that_a_signal_leaves_no_process(number, moment, logs):
 
 
 @contextlib.contextmanager
-def held_still(pids):
+def suspend_processes(pids):
     """Suspends the processes. Otherwise the round could end before a busy computer has read their memory."""
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
@@ -75,3 +75,21 @@ def held_still(pids):
     finally:
         for pid in pids:
             os.kill(pid, signal.SIGCONT)
+
+
+_SITECUSTOMIZE = """
+import os, signal, sys, time
+if "p2p_labeldp.engines.processes.zygote" in sys.orig_argv:
+    from p2p_labeldp.runtime.processes.event_pipe import EventPipe
+    write = EventPipe.__call__
+    def faulty(pipe, event):
+        if type(event).__name__ == {event!r}:
+            exec({faults!r}.get(event.peer, ""))
+        write(pipe, event)
+    EventPipe.__call__ = faulty
+"""
+
+
+def write_faults(directory, faults, *, event="Asked"):
+    """Takes the statement of each peer. They take effect if ``directory`` is on the launcher's ``sys.path``."""
+    (directory / "sitecustomize.py").write_text(_SITECUSTOMIZE.format(faults=faults, event=event))

@@ -20,11 +20,11 @@ from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import AskedFor, TookPool
 from p2p_labeldp.randomness import Replay
-from p2p_labeldp.runtime.address import NOWHERE, Address
+from p2p_labeldp.runtime.address import MERGEABLE, NOWHERE, Address
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
 HOUR = 3600
-LEARNER, ROUND, OFFICE = Keys(b"l" * 32), Keys(b"r" * 32), Keys(b"o" * 32)
+LEARNER, ROUND_KEYS, ENROLMENT_KEYS = Keys(b"l" * 32), Keys(b"r" * 32), Keys(b"o" * 32)
 LEARNER_ADDRESS = Address(LEARNER.peer_id, "learner", 1)
 
 
@@ -70,14 +70,14 @@ class MailRound:
             deadlines=manifest.Deadlines(join=join, exchange=join + 10, closing=join + 20, report=join + 30),
             gossip_period=1.0,
             study=False,
-            enrolment_key=OFFICE.peer_id if enrolled else None,
+            enrolment_key=ENROLMENT_KEYS.peer_id if enrolled else None,
             quorum=size,
             patience=24 * HOUR,
             mail=120,
         )
         self.terms = msgspec.structs.replace(usual, **terms)
         self.adversary = self.terms.adversary
-        made = self.terms.manifest(round_key=ROUND.sealing_public, opened=0.0)
+        made = self.terms.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
         made = msgspec.structs.replace(made, nonce=manifest.nonce_for(made.patience, bytes(16)))
         self.envelope = manifest.sign(made, LEARNER)
         self.opened = manifest.open_manifest(self.envelope, keys=LEARNER, learner=LEARNER.peer_id)
@@ -113,7 +113,7 @@ class MailRound:
             "store": self.stores[peer],
             "sequence": int(1000 * self.network.now),
             "policy": Policy(enrolment_key=self.terms.enrolment_key),
-            "enrolment": admission.enrol(self.ids[peer], OFFICE) if self.enrolled else b"",
+            "enrolment": admission.enrol(self.ids[peer], ENROLMENT_KEYS) if self.enrolled else b"",
         }
         return PeerSetup(**fields | changes)
 
@@ -125,7 +125,7 @@ class MailRound:
                 envelope=self.envelope,
                 opened=self.opened,
                 keys=LEARNER,
-                round_keys=ROUND,
+                round_keys=ROUND_KEYS,
                 rng=random.Random(0),
                 adversary=self.adversary,
                 fan_out=1,
@@ -133,7 +133,7 @@ class MailRound:
             )
             self.network.begin(self.learner, LEARNER_ADDRESS, store=self.stores[None])
             return
-        if self.of(party, Ended):
+        if self.events_of(party, Ended):
             return
         setup = self.setup(party, once=once)
         reply = self.network.reached(LEARNER.peer_id, setup.manifest_request(), self.ids[party])
@@ -169,18 +169,18 @@ class MailRound:
             self.network.at(self.network.now + self.rng.random(), self.start, peer)
         return self.wait(seconds)
 
-    def of(self, party, kind):
+    def events_of(self, party, kind):
         return [event for event in self.events[party] if isinstance(event, kind)]
 
     def sent_by(self, party, kind):
         return [message for _, sender, _, message in self.messages if sender == party and isinstance(message, kind)]
 
     def selected(self, peer):
-        [asked] = self.of(peer, AskedFor)
+        [asked] = self.events_of(peer, AskedFor)
         return self.numbers[asked.mate_id]
 
     def flipped(self, peer):
-        [release] = self.of(peer, Flipped)
+        [release] = self.events_of(peer, Flipped)
         return release.flipped_label
 
     @property
@@ -189,7 +189,7 @@ class MailRound:
         found, pools = {}, {}
         for peer_id, report in self.learner.reports.items():
             peer, members = self.numbers[peer_id], self.learner.rosters[report.cluster].members
-            [took] = self.of(peer, TookPool)
+            [took] = self.events_of(peer, TookPool)
             inside, reach = (pool.members_of(bits, len(members)) for bits in (took.pool, took.reach))
             assert pools.setdefault(report.cluster, inside) == inside
             assert not inside & ~reach
@@ -233,3 +233,33 @@ class MailRound:
 
     def happened(self, party, event):
         self.events[self.numbers[party]].append(event)
+
+
+class SparseRound(MailRound):
+    """Peer i is in the cluster ``homes[i]``, a digit. The ``old`` peers have the address that version 0.6.0 gives."""
+
+    def __init__(self, homes, *, old=(), **terms):
+        self.homes = homes
+        self.old = old
+        super().__init__(len(homes), **{"clusters": 5, "quorum": 100, "minimum_size": 4} | terms)
+
+    def address(self, peer):
+        if peer in self.old or peer >= self.without_port:
+            return super().address(peer)
+        return Address(self.ids[peer], *MERGEABLE)
+
+    def setup(self, peer, **changes):
+        example = Example(features=(float(self.homes[peer]),), label=self.labels[peer])
+        return super().setup(peer, example=example, **changes)
+
+    def restart_learner(self):
+        self.network.kill(self.ids[None])
+        self.start(None)
+        return self
+
+    @property
+    def roster_homes(self):
+        """The clusters of the members of each roster that is large enough, such as ``["0011", "2233"]``."""
+        rosters = (roster.members for roster in self.learner.rosters.values())
+        usable = (members for members in rosters if len(members) >= self.terms.minimum_size)
+        return sorted("".join(sorted(self.homes[self.numbers[member]] for member in members)) for members in usable)

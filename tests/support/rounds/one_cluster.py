@@ -24,28 +24,28 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.effects import Persist, Send
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 
-SIZE, MINIMUM = 8, 6
-LEARNER, ROUND = Keys(b"l" * 32), Keys(b"r" * 32)
+SIZE, MIN_POOL_SIZE = 8, 6
+LEARNER, ROUND_KEYS = Keys(b"l" * 32), Keys(b"r" * 32)
 KEYS = sorted((Keys(bytes([i]) * 32) for i in range(SIZE)), key=lambda keys: keys.peer_id)  # in the roster's order
 IDS = [keys.peer_id for keys in KEYS]
 ADDRESSES = tuple(Address(peer_id, f"peer-{i}", 1) for i, peer_id in enumerate(IDS))
 LEARNER_ADDRESS = Address(LEARNER.peer_id, "learner", 1)
-ENDS = Deadlines(join=8.0, exchange=20.0, closing=32.0, report=44.0)
+DEADLINES = Deadlines(join=8.0, exchange=20.0, closing=32.0, report=44.0)
 NEXT, SELF = [(i + 1) % SIZE for i in range(SIZE)], list(range(SIZE))
-TERMS = RoundParameters(
+PARAMETERS = RoundParameters(
     classes=("no", "yes"),
     clustering=Clustering(mean=[0.0], scale=[1.0], centroids=[[0.0]], cluster_of_centroid=[0]).to_payload(),
     target_epsilon=None,
     flip_probability=0.25,
     tolerated_loss=0.25,
     minimum_size=3,
-    deadlines=ENDS,
+    deadlines=DEADLINES,
     gossip_period=1.0,
     study=False,
 )
 
 
-class Chosen:
+class FixedChoices:
     """Random choices that are fixed, but not those of a seeded run. No label is flipped."""
 
     def __init__(self, number, selected):
@@ -65,7 +65,7 @@ class Chosen:
         return 0.5
 
 
-def published(event):
+def public_form(event):
     """Returns what a real peer's program gets of one of its events, or None."""
     public = stored_events.exported(event)
     return public and public_events.of_real_peer(public)
@@ -98,18 +98,18 @@ class Cluster:
         quorum=0,
         seed=0,
         patience=0,
-        terms=TERMS,
+        terms=PARAMETERS,
     ):
         self.terms = terms
         self.adversary, self.selections, self.labels, self.old = adversary, selections, labels, old
         self.policies, self.crash, self.away = policies or {}, crash, away
         parameters = msgspec.structs.replace(terms, quorum=quorum).patient(patience, keep_join=False)
-        manifest = parameters.manifest(round_key=ROUND.sealing_public, opened=0.0)
+        manifest = parameters.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
         manifest = msgspec.structs.replace(manifest, nonce=manifests.nonce_for(patience, bytes(16)))
         self.envelope = manifests.sign(manifest, LEARNER)
         self.opened = manifests.open_manifest(self.envelope, keys=LEARNER, learner=LEARNER.peer_id)
         self.stores = {party: MemoryStore(f"{party or 0:02}" * 16) for party in (None, *range(SIZE))}
-        self.peers, self.messages, self.seen = {}, [], []
+        self.peers, self.messages, self.view = {}, [], []
         self.events = defaultdict(list)
         self._numbers = {LEARNER.peer_id: None} | {peer_id: i for i, peer_id in enumerate(IDS)}
         self._cleared = False
@@ -126,7 +126,7 @@ class Cluster:
                 envelope=self.envelope,
                 opened=self.opened,
                 keys=LEARNER,
-                round_keys=ROUND,
+                round_keys=ROUND_KEYS,
                 rng=random.Random(0),
                 adversary=self.adversary,
             )
@@ -143,7 +143,7 @@ class Cluster:
     def setup(self, party):
         return PeerSetup(
             keys=KEYS[party],
-            coins=Chosen(party, self.selections[party]),
+            coins=FixedChoices(party, self.selections[party]),
             example=Example(features=(float(party),), label=self.labels[party]),
             label_space=LabelSpace(classes=self.terms.classes),
             host=ADDRESSES[party].host,
@@ -154,7 +154,7 @@ class Cluster:
             store=self.stores[party],
         )
 
-    def play(self, until=ENDS.report + 10):
+    def play(self, until=DEADLINES.report + 10):
         self.network.run(until)
         return self
 
@@ -169,20 +169,20 @@ class Cluster:
         """The accepted label of each peer."""
         return {self._numbers[peer_id]: report.label for peer_id, report in self.learner.reports.items()}
 
-    def of(self, party, kind):
+    def events_of(self, party, kind):
         return [event for event in self.events[party] if isinstance(event, kind)]
 
     def sent_by(self, party, kind):
         return [message for sender, _, message in self.messages if sender == party and isinstance(message, kind)]
 
     def reason(self, party):
-        return self.of(party, Ended)[-1].reason
+        return self.events_of(party, Ended)[-1].reason
 
     # -- called by the network -------------------------------------------------------------------------------------
 
     def _see(self, *what):
         if not self._cleared:
-            self.seen.append((self.network.now, *what))
+            self.view.append((self.network.now, *what))
 
     def dies(self, party, effect):
         number = self._numbers[party]
@@ -192,7 +192,7 @@ class Cluster:
         else:
             self._cleared |= isinstance(effect.fact, stored_events.ReportedAs)
             length = len(stored_events.encode(effect.fact))
-            self._see(number, type(effect.fact), isinstance(effect, Persist), length, published(effect.fact))
+            self._see(number, type(effect.fact), isinstance(effect, Persist), length, public_form(effect.fact))
         return self.crash(number, effect)
 
     def died(self, party):
@@ -221,7 +221,7 @@ def crash_once(party, kind, when="after"):
     return crash
 
 
-def leaving(*parties):
+def crash_after_roster(*parties):
     """Returns a ``crash`` for ``Cluster``: the parties leave when they have stored their rosters."""
 
     def crash(number, effect):

@@ -16,7 +16,7 @@ REPORTED, NOT_IN_POOL = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.NOT
 
 
 def askers_of(scene, member):
-    return {peer for peer, asked in scene.mates().items() if asked == member}
+    return {peer for peer, asked in scene.selections().items() if asked == member}
 
 
 def popular(run):

@@ -57,7 +57,7 @@ class Taped(VirtualNetwork):
         super()._send(process, send)
 
 
-class Lives:
+class RestartingRound:
     """One local round, in which a party can crash and restart.
 
     Args:

@@ -10,7 +10,7 @@ import pandas as pd
 from p2p_labeldp.cli import main
 from p2p_labeldp.events import Ended
 from p2p_labeldp.network import store
-from support.rounds.deployed_rounds import LEARNER, Round
+from support.rounds.deployed_rounds import LEARNER, DeployedRound
 
 
 def work_in_copy_of(directory, tmp_path, monkeypatch):
@@ -18,15 +18,15 @@ def work_in_copy_of(directory, tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(directory, tmp_path / "stored"))
 
 
-def said(capsys, line):
+def json_output(capsys, line):
     """Runs a command that must succeed, and returns its JSON."""
     assert main([*line.split(), "--json"]) == 0
     return json.loads(capsys.readouterr().out)
 
 
-def statuses(capsys, line):
+def verified_statuses(capsys, line):
     """Runs ``verify`` for a statement that must hold, and returns the status of each check."""
-    verdict = said(capsys, line)
+    verdict = json_output(capsys, line)
     assert verdict["holds"]
     return {check["check"]: check["status"] for check in verdict["checks"]}
 
@@ -45,11 +45,11 @@ def check_predictions(run, stored_file):
     assert abs(units_now - units_then).sum(axis=1).equals(abs(units_then.sum(axis=1) - 10_000))
 
 
-def continued(name, *, since, end="reported"):
+def resume_round(name, *, since, end="reported"):
     """Continues an interrupted round at the time ``since``, checks how its three peers end, and returns it."""
     with closing(store.Store(Path(name, "learner.state"), peer_id=LEARNER.peer_id.hex())) as learner:
         log = learner.facts()
-    played = Round(envelope=log[0].manifest, log=log)
+    played = DeployedRound(envelope=log[0].manifest, log=log)
     played.play(*(Path(name, f"{number}.state") for number in range(3)), since=since)
     assert [one.reason or one.outcome for one in played.network.facts if isinstance(one, Ended)] == [end] * 3
     return played

@@ -20,7 +20,7 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.virtual.faults import LEARNER
 from p2p_labeldp.runtime.virtual.network import VirtualNetwork
 from support.rounds import one_cluster
-from support.rounds.one_cluster import NEXT, SIZE, Chosen
+from support.rounds.one_cluster import NEXT, SIZE, FixedChoices
 
 __all__ = ["HOUR", "LEARNER", "WaitingRound"]
 
@@ -33,7 +33,7 @@ class WaitingRound:
 
     def __init__(self, *, quorum=SIZE, adversary="malicious", contacts=()):
         ends = Deadlines(join=300.0, exchange=330.0, closing=350.0, report=370.0)
-        terms = msgspec.structs.replace(one_cluster.TERMS, deadlines=ends, quorum=quorum, adversary=adversary)
+        terms = msgspec.structs.replace(one_cluster.PARAMETERS, deadlines=ends, quorum=quorum, adversary=adversary)
         self.terms, self._contacts = terms.patient(DAY, keep_join=False), contacts
         self.keys = dict(enumerate(one_cluster.KEYS)) | {LEARNER: one_cluster.LEARNER}
         manifest = self.terms.manifest(round_key=ROUND_KEYS.sealing_public, opened=0.0)
@@ -78,7 +78,7 @@ class WaitingRound:
     def _setup(self, peer):
         return PeerSetup(
             keys=self.keys[peer],
-            coins=Chosen(peer, NEXT[peer]),
+            coins=FixedChoices(peer, NEXT[peer]),
             example=Example(features=(float(peer),), label=0),
             label_space=LabelSpace(classes=self.terms.classes),
             host=self.addresses[peer].host,
