@@ -11,8 +11,8 @@ from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.mechanisms.log_odds import factor_of
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
-_LARGEST_ADDED_SHARE = 0.1  # of delta; below it the term is used, so that earlier versions get the same numbers
-_LARGEST_EXPONENT_SHARE = 0.01  # of epsilon; a factor that costs more is no improvement
+_MAX_ADDED_FRACTION = 0.1  # of delta; below it the term is used, so that earlier versions get the same numbers
+_MAX_EXPONENT_FRACTION = 0.01  # of epsilon; a factor that costs more is no improvement
 
 
 def added_delta(
@@ -59,4 +59,4 @@ def bias_exponent(size: int, flip_probability: float, num_classes: int = 2) -> f
 
 def needs_bias_factor(added: float, exponent: float, epsilon: float, delta: float) -> bool:
     """Returns whether the factor with this ``exponent`` should replace the ``added`` term, for a target delta."""
-    return added > _LARGEST_ADDED_SHARE * delta and exponent < _LARGEST_EXPONENT_SHARE * epsilon
+    return added > _MAX_ADDED_FRACTION * delta and exponent < _MAX_EXPONENT_FRACTION * epsilon

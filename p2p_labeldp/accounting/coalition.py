@@ -121,7 +121,7 @@ def delta(coalition: Coalition, epsilon: float) -> float:
     if coalition.hit == 1:
         return local
     if is_exact(coalition):
-        unseen = _unseen_exactly(coalition, point)
+        unseen = _exact_delta_if_unseen(coalition, point)
     else:  # this bound holds with or without query logs
         pool, reports, tail_mass = not_hit(coalition)
         unseen = _resampling_delta(coalition, pool, reports, point) + tail_mass
@@ -137,7 +137,7 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
     target = check_delta(delta_target, "delta")
     local = local_epsilon(coalition.flip_probability, coalition.num_classes)
     if coalition.colluders == 0:
-        return _inverse(coalition, coalition.cluster_size, coalition.reports)(target)
+        return _epsilon_by_delta(coalition, coalition.cluster_size, coalition.reports)(target)
     if coalition.members(1, 1).local_delta(0.0) <= target:
         return 0.0
     if not is_exact(coalition) and target > 0 and local < math.inf and coalition.hit < 1:
@@ -145,7 +145,7 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
     if local == 0 or delta(coalition, 0.0) <= target:
         return 0.0
     if local == math.inf:
-        return _without_flips(coalition, target)
+        return _epsilon_without_flips(coalition, target)
     if target == 0:
         return local
 
@@ -167,7 +167,7 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
     the interval shrinks slowly.
     """
     pool, reports, tail_mass = not_hit(coalition)
-    inverse = _inverse(coalition, pool, reports)
+    inverse = _epsilon_by_delta(coalition, pool, reports)
 
     def needed(point: float) -> float:
         first = coalition.hit * coalition.members(1, 1).local_delta(point)
@@ -202,7 +202,7 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
     return high
 
 
-def _without_flips(coalition: Coalition, target: float) -> float:
+def _epsilon_without_flips(coalition: Coalition, target: float) -> float:
     """Returns epsilon if no label is flipped, or infinity if no eps up to ``MAX_EXPONENT`` meets the target delta."""
     if target == 0 or delta(coalition, reported_ones.MAX_EXPONENT) > target:
         return math.inf
@@ -234,7 +234,7 @@ def occupancy(draws: int, cells: int, marked: int) -> Floats:
     return distribution
 
 
-def _unseen_exactly(coalition: Coalition, epsilon: float) -> float:
+def _exact_delta_if_unseen(coalition: Coalition, epsilon: float) -> float:
     """Returns the exact delta given that no colluder selected the victim, by the sum in the module docstring.
 
     Delta is maximised over all true labels, which by symmetry covers both directions.
@@ -313,14 +313,14 @@ def not_hit(coalition: Coalition) -> tuple[int, int, float]:
     The values are its minimum size, the maximum number of reports drawn from it, and the probability that either bound
     fails.
     """
-    u, exceeded = _most_hit(coalition)
+    u, exceeded = _max_members_hit(coalition)
     left = coalition.honest - u
-    share = left / coalition.cluster_size  # probability that a draw selects neither a colluder nor a member hit
-    _, reports = likely_range(coalition.reports, share, 1e-12)
+    probability = left / coalition.cluster_size  # probability that a draw selects neither a colluder nor a member hit
+    _, reports = likely_range(coalition.reports, probability, 1e-12)
     return left, max(1, reports), exceeded + 1e-12
 
 
-def _most_hit(coalition: Coalition) -> tuple[int, float]:
+def _max_members_hit(coalition: Coalition) -> tuple[int, float]:
     """Returns a bound on how many other honest members the colluders select, and the probability of exceeding it.
 
     For many draws it uses Bernstein's inequality. This is valid because the events "member i is selected" are
@@ -339,17 +339,17 @@ def _most_hit(coalition: Coalition) -> tuple[int, float]:
 def _resampling_delta(coalition: Coalition, pool: int, reports: int, epsilon: float) -> float:
     if coalition.num_classes > 2:
         return multiclass.delta(coalition.members(pool, reports), epsilon)
-    return exact_loss.loss_at_epsilon(_cluster(coalition, pool, reports), epsilon).delta
+    return exact_loss.loss_at_epsilon(_two_class_cluster(coalition, pool, reports), epsilon).delta
 
 
-def _inverse(coalition: Coalition, pool: int, reports: int) -> Callable[[float], float]:
+def _epsilon_by_delta(coalition: Coalition, pool: int, reports: int) -> Callable[[float], float]:
     """Returns the epsilon of resampling among ``pool`` members, as a function of delta."""
     if coalition.num_classes > 2:
         return multiclass.inverse(coalition.members(pool, reports))
-    return lambda delta: exact_loss.loss_at_delta(_cluster(coalition, pool, reports), delta).epsilon
+    return lambda delta: exact_loss.loss_at_delta(_two_class_cluster(coalition, pool, reports), delta).epsilon
 
 
-def _cluster(coalition: Coalition, pool: int, reports: int) -> Cluster:
+def _two_class_cluster(coalition: Coalition, pool: int, reports: int) -> Cluster:
     """Returns the two-class ``Cluster`` to evaluate for ``pool`` members and ``reports`` reports.
 
     With colluders, the search for epsilon evaluates the cluster several times. So a shuffle, which gives a cheaper

@@ -29,7 +29,7 @@ FIRST_SLOPE = -10.0  # initial guess for the slope of ln delta against ln flip
 STEEPEST = -60.0  # plausible slopes lie between this and FLATTEST
 FLATTEST = -4.0
 LONGEST = 0.7  # largest secant step, in ln flip
-_LATE_GUESS = 1.02  # factor by which late members usually raise a flip probability
+_LATE_MEMBER_FACTOR = 1.02  # factor by which late members usually raise a flip probability
 BISECT = 12  # secant steps for one pool, after which the search bisects
 
 
@@ -93,8 +93,8 @@ class _Search:
         """Sets the starting guesses of all roster sizes by interpolating the results at the indices ``solved``."""
         log_size = np.log(self._size)
         self._guess = np.interp(log_size, log_size[solved], np.log(numbers(self.holds[solved])))
-        pool_share = np.interp(log_size, log_size[solved], self._pool[solved] / self._size[solved])
-        self._pool = np.rint(pool_share * self._size).astype(int)
+        pool_fraction = np.interp(log_size, log_size[solved], self._pool[solved] / self._size[solved])
+        self._pool = np.rint(pool_fraction * self._size).astype(int)
         self._slope = np.interp(log_size, log_size[solved], self._slope[solved])
 
     def raise_from(self, least: Ints) -> None:
@@ -105,7 +105,7 @@ class _Search:
             chosen = chosen[self._find_failures(chosen)]
             self.fails[chosen] = least[chosen]
             self.holds[chosen] = self._most[chosen]
-            self._guess = np.log(numbers(least) * _LATE_GUESS)
+            self._guess = np.log(numbers(least) * _LATE_MEMBER_FACTOR)
             self.solve(chosen, wide=False)
 
     def solve(self, chosen: Ints, *, wide: bool) -> None:
@@ -154,7 +154,7 @@ class _Search:
                 step = (self.fails[chosen] + self.holds[chosen]) // 2
             step = np.clip(step, self.fails[chosen] + 1, self.holds[chosen] - 1)
             flip = numbers(step)
-            gap = self._gap(chosen, flip, reach[chosen], wide=wide and not iteration)
+            gap = self._log_delta_ratio(chosen, flip, reach[chosen], wide=wide and not iteration)
             self.fails[chosen] = np.where(gap > 0, step, self.fails[chosen])
             self.holds[chosen] = np.where(gap > 0, self.holds[chosen], step)
             log = np.log(flip)
@@ -169,7 +169,7 @@ class _Search:
             iteration += 1
             chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
 
-    def _gap(self, chosen: Ints, flip: Floats, reach: Ints, *, wide: bool) -> Floats:
+    def _log_delta_ratio(self, chosen: Ints, flip: Floats, reach: Ints, *, wide: bool) -> Floats:
         """Returns ln(delta/target) of each roster, for the worst of a few numbers of answering members.
 
         The worst number is stored for the next call. The candidates are within ``reach`` of the stored number, or

@@ -43,7 +43,7 @@ def epsilon(*, honest: int, shares: int, noise_scale: Fraction, num_classes: int
     changed = 1 if check_classes(num_classes) == 2 else 2
     if honest >= shares:
         return changed / float(noise_scale)
-    return changed * (math.log(_ratio(honest / shares, 1 / float(noise_scale))) + ROUNDING)
+    return changed * (math.log(_max_likelihood_ratio(honest / shares, 1 / float(noise_scale))) + ROUNDING)
 
 
 def local_epsilon(mechanism: MaskedCounts, group: Group) -> float:
@@ -51,7 +51,7 @@ def local_epsilon(mechanism: MaskedCounts, group: Group) -> float:
     return epsilon(honest=1, shares=group.honest, noise_scale=mechanism.noise_scale, num_classes=mechanism.num_classes)
 
 
-def _ratio(shape: float, rate: float) -> float:
+def _max_likelihood_ratio(shape: float, rate: float) -> float:
     """Returns P(noise = 0)/P(noise = 1), the largest likelihood ratio for a difference of two Polya variables."""
     k = np.arange(math.ceil(TAIL / rate) + 2)
     logs = np.concatenate(([0.0], np.cumsum(np.log((shape + k[:-1]) / (1 + k[:-1])) - rate)))

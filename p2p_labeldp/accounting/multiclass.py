@@ -134,7 +134,7 @@ def _tighten_epsilon(epsilon: float, classes: Classes, delta: float, *, shuffler
     known = min(epsilon, local_epsilon(classes.flip_probability, classes.num_classes))
     if classes.num_classes == 2 or classes.flip_probability == 0 or known == 0 or delta == 0:
         return known  # no third class hides the victim, or there is nothing to gain
-    return pool_search.least_epsilon_of(lambda point: pool_delta(classes, point, shuffler=shuffler), delta, most=known)
+    return pool_search.invert_profile(lambda point: pool_delta(classes, point, shuffler=shuffler), delta, most=known)
 
 
 def shuffled(classes: Classes) -> Pair:
@@ -207,23 +207,23 @@ def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]
     """
     first, last = likely_range(n, 0.5, TAIL)
     bits = pmf(n, 0.5, first, last)
-    share = np.arange(first, last + 2)[:, None] / (n + 1)
-    table = np.zeros((share.size, reports[-1] + 1))
+    fraction = np.arange(first, last + 2)[:, None] / (n + 1)
+    table = np.zeros((fraction.size, reports[-1] + 1))
     done = reports[0]
     table[:, : done + 1] = pmf_by_share(done, n + 1, (first, last + 1), (0, done))
     for top in reports:
         while done < top:
             done += 1
-            hit = table[:, :done] * share
-            table[:, :done] *= 1 - share
+            hit = table[:, :done] * fraction
+            table[:, :done] *= 1 - fraction
             table[:, 1 : done + 1] += hit
         yield bits @ table[:-1, : top + 1], bits @ table[1:, : top + 1]
 
 
-def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:
+def _report_cells(r: int, fraction: float, width: int) -> list[tuple[int, float]]:
     """Splits Bin(r, share) into intervals of ``width`` values. Returns their (upper end, probability), ascending."""
-    first, last = likely_range(r, min(1.0, share), TAIL)
-    distribution = pmf(r, min(1.0, share), first, last)
+    first, last = likely_range(r, min(1.0, fraction), TAIL)
+    distribution = pmf(r, min(1.0, fraction), first, last)
     return [
         (first + min(start + width, distribution.size) - 1, float(distribution[start : start + width].sum()))
         for start in range(0, distribution.size, width)

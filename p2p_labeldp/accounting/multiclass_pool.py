@@ -39,11 +39,13 @@ from p2p_labeldp.accounting.distributions.block_divergences import Ints
 from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING
 from p2p_labeldp.mechanisms.log_odds import MAX_EXPONENT, factor_of
 
-_RARE = 1e-11  # the largest n, which have this probability together, share a cell; they would take half of the time
-_MOST_DRAWS = 32  # with more selections for each member, N is beyond the tables, and counts as unlimited
-_LAST_DIGIT = 1e-15  # absolute error of a difference of two probabilities
+_LAST_CELL_PROBABILITY = (
+    1e-11  # the largest n, which have this probability together, share a cell; they would take half of the time
+)
+_MAX_DRAWS_PER_MEMBER = 32  # with more selections for each member, N is beyond the tables, and counts as unlimited
+_SUBTRACTION_ERROR = 1e-15  # absolute error of a difference of two probabilities
 _STEP_ERROR = 2e-13  # relative error that ``_binomials`` can add with each further count of a window
-_OMITTED = 9 * TAIL  # both tails of n, j and N, the improbable sums of bits under U and V, and the smallest terms
+_OMITTED_MASS = 9 * TAIL  # both tails of n, j and N, the improbable sums of bits under U and V, and the smallest terms
 
 
 class PoolBound:
@@ -67,12 +69,12 @@ class PoolBound:
         other = flip_probability / (num_classes - 1)
         factor = factor_of(epsilon)
         self.local = max(0.0, 1 - flip_probability - factor * other)
-        self._keep = self.local * (1 + ROUNDING) + _LAST_DIGIT
-        self._lose = max(0.0, (factor * (1 - flip_probability - _LAST_DIGIT) - other) * (1 - ROUNDING))
+        self._keep = self.local * (1 + ROUNDING) + _SUBTRACTION_ERROR
+        self._lose = max(0.0, (factor * (1 - flip_probability - _SUBTRACTION_ERROR) - other) * (1 - ROUNDING))
         self._doubt = math.expm1(min(epsilon, MAX_EXPONENT)) * other * (1 - ROUNDING)
         self._fair = 2 * other
         self._third = min(1.0, (num_classes - 2) * other / (1 - self._fair)) if num_classes > 2 else 0.0
-        self._low, self._high = _cells(pools, self._fair)
+        self._low, self._high = _group_into_cells(pools, self._fair)
         self._selectable = selectable
         self._by_pool: dict[int, Floats] = {}
         self._by_selections: dict[int | None, Floats] = {}
@@ -89,9 +91,9 @@ class PoolBound:
         if pool not in self._by_pool:
             self._by_pool[pool] = self._divergences(pool)
         if selections not in self._by_selections:
-            self._by_selections[selections] = self._draws(selections)
+            self._by_selections[selections] = self._draw_probabilities(selections)
         total = float(np.vdot(self._by_pool[pool], self._by_selections[selections]))
-        return min(self.local, total * (1 + ROUNDING) + _OMITTED)
+        return min(self.local, total * (1 + ROUNDING) + _OMITTED_MASS)
 
     @cached_property
     def _tables(self) -> list[BitSums]:
@@ -156,17 +158,17 @@ class PoolBound:
         probabilities[: reach - bottom + 1] = pmf(others, self._fair, bottom, reach)
         return np.add.reduceat(probabilities, self._low - bottom)
 
-    def _draws(self, selections: int | None) -> Floats:
+    def _draw_probabilities(self, selections: int | None) -> Floats:
         """Returns the table of the probability that N is rounded up to the number of draws of each column."""
         unlimited = self._unlimited_columns
         table = np.zeros((unlimited.size, unlimited.max() + 1))
         tabulated = np.count_nonzero(unlimited)
-        if selections is None or selections > _MOST_DRAWS * self._selectable or not tabulated:
+        if selections is None or selections > _MAX_DRAWS_PER_MEMBER * self._selectable or not tabulated:
             table[np.arange(unlimited.size), unlimited] = 1.0
             return table
         table[tabulated:, 0] = 1.0  # the cells with the most fair bits have only the column of unlimited draws
-        shares = (self._high[:tabulated] + 1) / self._selectable
-        start, probabilities = _binomials(np.full(tabulated, selections), shares)
+        fractions = (self._high[:tabulated] + 1) / self._selectable
+        start, probabilities = _binomials(np.full(tabulated, selections), fractions)
         places = self._places_of_draws
         draws = np.minimum(start[:, None] + np.arange(probabilities.shape[1]), places.shape[1] - 1)
         place = np.take_along_axis(places, draws, axis=1)
@@ -197,7 +199,7 @@ class _Terms:
     last: Ints
 
 
-def _cells(pools: tuple[int, int], fair: float) -> tuple[Ints, Ints]:
+def _group_into_cells(pools: tuple[int, int], fair: float) -> tuple[Ints, Ints]:
     """Groups the values of n that are likely in any of the pools. Returns the smallest and largest n of each cell."""
     bottom = likely_range(pools[0] - 1, fair, TAIL)[0]
     top = likely_range(pools[1] - 1, fair, TAIL)[1]
@@ -205,24 +207,24 @@ def _cells(pools: tuple[int, int], fair: float) -> tuple[Ints, Ints]:
     first, end = np.searchsorted(points, (bottom, top), side="right")
     low = points[first - 1 : end]
     from_here = np.cumsum(pmf(pools[1] - 1, fair, int(low[0]), top)[::-1])[::-1][low - low[0]]
-    low = low[: np.count_nonzero(from_here > _RARE) + 1]
+    low = low[: np.count_nonzero(from_here > _LAST_CELL_PROBABILITY) + 1]
     return low, np.append(low[1:] - 1, top)
 
 
-def _binomials(trials: Ints, shares: Floats) -> tuple[Ints, Floats]:
+def _binomials(trials: Ints, fractions: Floats) -> tuple[Ints, Floats]:
     """Returns the distributions Bin(trials, share) without their tails: the first count of each, and a row for each.
 
     The rows are built from the ratios of neighbouring probabilities, so the number of trials costs neither time nor
     digits. Each is scaled to a sum of 1, which can only raise its probabilities, and then by an allowance for rounding.
     """
-    mean = trials * shares
-    margin = half_width(float((mean * (1 - shares)).max()), TAIL)
-    start = np.where(shares < 1, np.maximum(0, np.floor(mean - margin)), trials).astype(np.int64)
+    mean = trials * fractions
+    margin = half_width(float((mean * (1 - fractions)).max()), TAIL)
+    start = np.where(fractions < 1, np.maximum(0, np.floor(mean - margin)), trials).astype(np.int64)
     steps = np.arange((np.minimum(trials, np.ceil(mean + margin)) - start).max())
     rows = np.ones((trials.size, steps.size + 1))  # first the ratios, then their logarithms, then the probabilities
     ratios = np.maximum((trials - start).astype(np.float64)[:, None] - steps, 0.0, out=rows[:, 1:])
     ratios /= (start + 1.0)[:, None] + steps
-    ratios *= (shares / np.where(shares < 1, 1 - shares, 1.0))[:, None]
+    ratios *= (fractions / np.where(fractions < 1, 1 - fractions, 1.0))[:, None]
     possible = rows > 0  # a count above the number of trials is not; the logarithm of 0 would be slow
     np.cumsum(np.log(rows, out=rows, where=possible), axis=1, out=rows)
     rows -= rows.max(axis=1, keepdims=True)

@@ -63,7 +63,7 @@ class ClassRoster:
         if bounds.local <= delta:
             return None
         allowed = (delta - bounds.added - self.hit * bounds.local) / (1 - self.hit)
-        bound, pool = self._worst(bounds, allowed)
+        bound, pool = self._find_worst_pool(bounds, allowed)
         return pool if bound > allowed else None
 
     def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float:
@@ -71,7 +71,7 @@ class ClassRoster:
         bounds = self._bounds_for(flip_probability, epsilon, delta)
         if bounds.local <= delta:
             return -math.inf
-        total = self._total(bounds, bounds.bound(pool, pool))
+        total = self._total_delta(bounds, bounds.bound(pool, pool))
         return math.log(total / delta) if delta > 0 else math.inf
 
     def delta(self, flip_probability: float, epsilon: float) -> float:
@@ -79,10 +79,10 @@ class ClassRoster:
         bounds = _pool_bounds(self, flip_probability, epsilon)
         if bounds.local == 0:
             return 0.0
-        delta = self._largest_total(bounds)
+        delta = self._max_total_delta(bounds)
         sharper_bounds = self._bounds_for(flip_probability, epsilon, delta)
         if sharper_bounds is not bounds:
-            delta = min(delta, self._largest_total(sharper_bounds))
+            delta = min(delta, self._max_total_delta(sharper_bounds))
         return delta
 
     def _bounds_for(self, flip_probability: float, epsilon: float, delta: float) -> _Bounds:
@@ -93,14 +93,14 @@ class ClassRoster:
             return _pool_bounds_with_factor(self, flip_probability, epsilon, exponent)
         return bounds
 
-    def _largest_total(self, bounds: _Bounds) -> float:
-        worst_bound, _ = self._worst(bounds, 0.0)
-        return min(bounds.local, self._total(bounds, worst_bound))
+    def _max_total_delta(self, bounds: _Bounds) -> float:
+        worst_bound, _ = self._find_worst_pool(bounds, 0.0)
+        return min(bounds.local, self._total_delta(bounds, worst_bound))
 
-    def _total(self, bounds: _Bounds, bound: float) -> float:
+    def _total_delta(self, bounds: _Bounds, bound: float) -> float:
         return self.hit * bounds.local + (1 - self.hit) * bound + bounds.added
 
-    def _worst(self, bounds: _Bounds, enough: float) -> tuple[float, int]:
+    def _find_worst_pool(self, bounds: _Bounds, enough: float) -> tuple[float, int]:
         """Returns the largest bound on delta over all numbers of answering members, and the number that has it.
 
         Stops early, with a looser bound, once it is certain that no bound exceeds ``enough``.
@@ -148,7 +148,7 @@ class _AgreedPools:
 
     def __init__(self, roster: ClassRoster, flip_probability: float, epsilon: float) -> None:
         self._known = roster.known
-        pools = self._unknown(roster.least), self._unknown(roster.members)
+        pools = self._count_unknown_labels(roster.least), self._count_unknown_labels(roster.members)
         self._pool = PoolBound(roster.num_classes, flip_probability, epsilon, pools=pools, selectable=roster.members)
         self.local = self._pool.local
         self.added = added_delta(
@@ -156,9 +156,9 @@ class _AgreedPools:
         )
 
     def bound(self, first: int, last: int) -> float:
-        return self._pool.delta(self._unknown(first), selections=last)
+        return self._pool.delta(self._count_unknown_labels(first), selections=last)
 
-    def _unknown(self, pool: int) -> int:
+    def _count_unknown_labels(self, pool: int) -> int:
         """Returns how many members of a pool have flipped labels that the learner does not know. The victim is one."""
         return max(1, pool - self._known)
 

@@ -19,23 +19,25 @@ from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.errors import ConfigurationError, check_number
 
 CONFIDENCE = 0.99  # with which a planned cluster reports
-_NEGLIGIBLE = 1e-12  # probability of the pool sizes that are left out on each side
+_NEGLIGIBLE_TAIL = 1e-12  # probability of the pool sizes that are left out on each side
 
 
-def least_remaining(size: int, tolerated_loss: float, *, majority: bool = False) -> int:
+def min_remaining(size: int, tolerated_loss: float, *, majority: bool = False) -> int:
     """Returns how many of the ``size`` members must remain, so that any of them reports."""
     return max(holding_minimum(size, tolerated_loss), size // 2 + 1 if majority else 1)
 
 
 def report_probability(size: int, tolerated_loss: float, leaving: float, *, majority: bool = False) -> float:
     """Returns the probability that enough members remain if each leaves with probability ``leaving``."""
-    _, probabilities = _pools(size, least_remaining(size, tolerated_loss, majority=majority), leaving)
+    _, probabilities = _pool_size_distribution(size, min_remaining(size, tolerated_loss, majority=majority), leaving)
     return min(1.0, float(probabilities.sum()))
 
 
 def reporting_share(size: int, tolerated_loss: float, leaving: float, *, majority: bool = False) -> float:
     """Returns the expected share of all members that report if each leaves with probability ``leaving``."""
-    pools, probabilities = _pools(size, least_remaining(size, tolerated_loss, majority=majority), leaving)
+    pools, probabilities = _pool_size_distribution(
+        size, min_remaining(size, tolerated_loss, majority=majority), leaving
+    )
     return min(1.0, float(probabilities @ (pools / size) ** 2))
 
 
@@ -66,9 +68,9 @@ def tolerated_loss_for(size: int, leaving: float, *, majority: bool = False) -> 
     return tolerated_loss
 
 
-def _pools(size: int, least: int, leaving: float) -> tuple[Floats, Floats]:
+def _pool_size_distribution(size: int, least: int, leaving: float) -> tuple[Floats, Floats]:
     """Returns the probable numbers of remaining members from ``least`` on, and their probabilities."""
     staying = 1 - check_number(leaving, "leaving", least=0, below=1)
-    first, last = likely_range(size, staying, _NEGLIGIBLE)
+    first, last = likely_range(size, staying, _NEGLIGIBLE_TAIL)
     pools = np.arange(first, last + 1, dtype=np.float64)
     return pools, pmf(size, staying, first, last) * (pools >= least)

@@ -81,14 +81,14 @@ def fresh_rounds_epsilon(
         if fine:
             return math.inf, 0  # there is no finer bound, so have the block split
         mixture, exceeded = cluster.block(low, high, TAIL)
-        losses = _losses(mixture_pair(mixture), interval)
+        losses = _loss_distribution(mixture_pair(mixture), interval)
         return float(losses.self_compose(count).get_epsilon_for_delta(target - count * exceeded)), 1
 
     worst = branch_and_bound.worst_count(cluster.pool, evaluate, lambda best: 1e-4 * best)
     return min(basic, worst.value)
 
 
-def _losses(pair: Pair, interval: float) -> Any:
+def _loss_distribution(pair: Pair, interval: float) -> Any:
     """Returns dp-accounting's distribution of ln(left/right) under ``left``, losses rounded up."""
     from dp_accounting.pld import pld_pmf
 

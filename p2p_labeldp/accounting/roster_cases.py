@@ -40,7 +40,7 @@ class Case(Enum):
     """The members agree on one pool that has at least the holding minimum. This is the only case of such a roster."""
 
 
-def as_roster(rule: Rule, num_classes: int) -> Rule:
+def equivalent_roster_rule(rule: Rule, num_classes: int) -> Rule:
     """Returns ``rule``, or for ``all_answer`` a rule whose roster is the same experiment if it tolerates no loss.
 
     For more than two classes, that is the agreed pool, which has the tighter bound. Two classes keep the numbers that

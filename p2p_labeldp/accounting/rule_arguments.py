@@ -34,7 +34,7 @@ def warn_of_default(function: str, default: Rule, instead: str = "rule='maliciou
 
 
 def warns_without_rule(function: Callable[P, T]) -> Callable[P, T]:
-    """Decorator for a function with the keywords of ``rule_and_loss``. It warns after a call that names no rule.
+    """Decorator for a function with the keywords of ``resolve_rule_and_loss``. It warns if a call names no rule.
 
     A trusted shuffler has no rule to choose, so a call with ``exchange="permute"`` gets no warning.
     """
@@ -43,34 +43,36 @@ def warns_without_rule(function: Callable[P, T]) -> Callable[P, T]:
     def warning(*args: P.args, **kwargs: P.kwargs) -> T:
         result = function(*args, **kwargs)
         if kwargs.get("rule") is None and kwargs.get("adversary") is None and kwargs.get("exchange") != "permute":
-            default = _default(kwargs.get("tolerated_loss"))
+            default = _default_rule(kwargs.get("tolerated_loss"))
             warn_of_default(function.__qualname__, default, "adversary='malicious' or adversary='curious'")
         return result
 
     return warning
 
 
-def _default(tolerated_loss: object) -> Rule:
+def _default_rule(tolerated_loss: object) -> Rule:
     return Rule.ALL_ANSWER if tolerated_loss is None else Rule.VERSION_0_2
 
 
-def rule_and_loss(rule: str | None, adversary: str | None, tolerated_loss: float | None) -> tuple[Rule, float | None]:
+def resolve_rule_and_loss(
+    rule: str | None, adversary: str | None, tolerated_loss: float | None
+) -> tuple[Rule, float | None]:
     """Returns the rule that these arguments name, and the tolerated loss, which is None if all members answer.
 
     Raises:
         ConfigurationError: No rule or adversary has this name, or the arguments contradict each other.
     """
     if rule is None and adversary is None:
-        return _default(tolerated_loss), tolerated_loss
+        return _default_rule(tolerated_loss), tolerated_loss
     named = Rule.of(adversary) if rule is None else Rule.named(rule)
     if adversary is not None and Rule.of(adversary) is not named:
         raise ConfigurationError(f"{named} given, but adversary is {adversary}; leave one of them out", field="rule")
     if named is Rule.VERSION_0_1:
         raise ConfigurationError("0.1.0 given, but only plan_roster and roster_epsilon have its numbers", field="rule")
-    return named, loss_under(named, tolerated_loss)
+    return named, resolve_tolerated_loss(named, tolerated_loss)
 
 
-def loss_under(rule: Rule, tolerated_loss: float | None) -> float | None:
+def resolve_tolerated_loss(rule: Rule, tolerated_loss: float | None) -> float | None:
     """Returns ``tolerated_loss`` if it is given, otherwise the default of a round of this rule; None if all answer."""
     if rule is Rule.ALL_ANSWER:
         if tolerated_loss:
@@ -104,7 +106,7 @@ def takes_flags(*flags: str, keyword: str = "rule") -> Callable[[Callable[P, T]]
                 raise ConfigurationError(
                     f"given together with {', '.join(flag_values)}; give only the rule", field=keyword
                 )
-            rule = rule_of_flags(**_FLAGS | flag_values) if rule_name is None else Rule.named(rule_name)
+            rule = rule_from_flags(**_FLAGS | flag_values) if rule_name is None else Rule.named(rule_name)
             kwargs[keyword] = rule
             result = function(*args, **kwargs)
             fell_back_to_default = rule_name is None and rule is Rule.VERSION_0_2 and "pool" not in flag_values
@@ -124,7 +126,7 @@ def takes_flags(*flags: str, keyword: str = "rule") -> Callable[[Callable[P, T]]
     return decorate
 
 
-def rule_of_flags(*, late_members: bool, pool: bool, calls_all: bool) -> Rule:
+def rule_from_flags(*, late_members: bool, pool: bool, calls_all: bool) -> Rule:
     """Returns the rule that the flags of earlier versions stand for."""
     if pool:
         return Rule.MALICIOUS if calls_all else Rule.CURIOUS

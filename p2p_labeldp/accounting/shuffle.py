@@ -16,13 +16,13 @@ from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
 
 def profile(*, cluster_size: int, flip_probability: float, epsilons: Sequence[float]) -> list[Loss]:
     """Returns the delta of a shuffle at each of ``epsilons``, for the worst true labels; see ``cluster.profile``."""
-    cluster = _cluster(cluster_size, flip_probability)
+    cluster = _shuffled_cluster(cluster_size, flip_probability)
     return [loss_at_epsilon(cluster, epsilon) for epsilon in [check_epsilon(epsilon) for epsilon in epsilons]]
 
 
 def loss(*, cluster_size: int, flip_probability: float, delta: float) -> Loss:
     """Returns the smallest epsilon of a shuffle at ``delta``, and the worst-case labels that attain it."""
-    return loss_at_delta(_cluster(cluster_size, flip_probability), check_delta(delta))
+    return loss_at_delta(_shuffled_cluster(cluster_size, flip_probability), check_delta(delta))
 
 
 def epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
@@ -30,5 +30,5 @@ def epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> floa
     return loss(cluster_size=cluster_size, flip_probability=flip_probability, delta=delta).epsilon
 
 
-def _cluster(cluster_size: int, flip_probability: float) -> Cluster:
+def _shuffled_cluster(cluster_size: int, flip_probability: float) -> Cluster:
     return replace(checked_cluster(cluster_size, flip_probability, None), reports=None)

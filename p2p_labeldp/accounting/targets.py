@@ -13,9 +13,9 @@ from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import fair_bits
 from p2p_labeldp.accounting.five_digits import number, step_of
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target, usual_delta
-from p2p_labeldp.accounting.roster_cases import as_roster
+from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
+from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
 
@@ -79,11 +79,11 @@ def plan(
     size = check_count(cluster_size, "cluster_size")
     target = check_target(target_epsilon)
     target_delta = planning.roster_delta(size) if delta is None else check_delta(delta)
-    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
+    rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
     classes = check_classes(num_classes)
     if holding is None and classes > 2:  # the bound for several classes is that of a roster which tolerates no loss
-        planner = _Planner(size, classes, size, target_delta, as_roster(rule, classes))
+        planner = _Planner(size, classes, size, target_delta, equivalent_roster_rule(rule, classes))
     else:
         planner = _Planner(size, classes, holding, target_delta, rule)
     if tolerated_loss is not None and target_delta == usual_delta(size):

@@ -35,7 +35,7 @@ from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
 TAIL = 1e-24  # mass that is truncated from each distribution and added to delta
 CLOSED = 1 + 1e-10  # bounds whose ratio is below this count as equal
-_HALVED = 1.5  # a range of pools is halved once the ratio of its bounds is below this
+_SPLIT_BELOW_RATIO = 1.5  # a range of pools is halved once the ratio of its bounds is below this
 PRECISE = 0.2  # share of the allowed delta up to which rounding in ``roster_blocks`` is accepted
 EXACT_SIZE = 1000  # members; in larger rosters, exact sums take too long
 LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` takes more than a fifth of 1/s^2
@@ -75,12 +75,12 @@ class TwoClassRoster:
         if self.size > LARGEST_BLOCKS:
             return self.bound(flip_probability, epsilon, RARE / self.size**2)
         if self.size > EXACT_SIZE:
-            return self._least_that_fits(flip_probability, epsilon, local)
+            return self._search_min_epsilon(flip_probability, epsilon, local)
         worst = self.worst_pool(flip_probability, epsilon)
         added = added_delta(self.size, self.holding, flip_probability, epsilon, case=self.case)
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
-    def _least_that_fits(self, flip_probability: float, epsilon: float, local: float) -> float:
+    def _search_min_epsilon(self, flip_probability: float, epsilon: float, local: float) -> float:
         usual = usual_delta(self.size)
         low, high = (0.0, usual) if self.fits(flip_probability, epsilon, usual) else (usual, local)
         low = max(low, LEAST_DELTA)
@@ -124,7 +124,7 @@ class TwoClassRoster:
         """Returns whether ``bound`` shows that delta at ``epsilon`` is at most ``delta``."""
         return delta > 0 and self.bound(flip_probability, epsilon, RARE * delta) <= delta
 
-    def is_tiny(self, delta: float, added: float, flip_probability: float, epsilon: float) -> bool:
+    def is_delta_tiny(self, delta: float, added: float, flip_probability: float, epsilon: float) -> bool:
         """Returns whether ``bound`` can be better than ``roster_blocks``, whose allowances take much of ``delta``."""
         if self.needs_bias_factor(added, flip_probability, epsilon, delta):
             return True
@@ -172,7 +172,7 @@ class TwoClassRoster:
         ranges = [entry(self.least, self.members, math.inf)]
         while True:
             bound, first, last, pool = heapq.heappop(ranges)
-            if -bound > (CLOSED if first == last else _HALVED) * pool.lower and pool.refine():
+            if -bound > (CLOSED if first == last else _SPLIT_BELOW_RATIO) * pool.lower and pool.refine():
                 heapq.heappush(ranges, (max(bound, -pool.upper), first, last, pool))
             elif first == last:
                 return -bound
@@ -197,7 +197,7 @@ def fit_together(
             fits[i] = True
         elif roster.size > LARGEST_BLOCKS:
             fits[i] = roster.bound_fits(flip, epsilon, delta)
-        elif roster.is_tiny(delta, added, flip, epsilon) and roster.bound_fits(flip, epsilon, delta):
+        elif roster.is_delta_tiny(delta, added, flip, epsilon) and roster.bound_fits(flip, epsilon, delta):
             fits[i] = True
         elif allowed[i] > 0:
             imprecise = roster_blocks.rounding(np.array([roster.size]))[0] > PRECISE * allowed[i]
@@ -255,7 +255,7 @@ class _PoolDelta:
         self.lower, self.upper = self._bounds()
         return True
 
-    def _runs(self) -> Iterable[tuple[int, int, Floats, Floats]]:
+    def _unevaluated_ranges(self) -> Iterable[tuple[int, int, Floats, Floats]]:
         """Yields each range of report counts not yet evaluated: (first, last, lower bounds on delta, upper bounds)."""
         last = self._first + self._weights.size - 1
         below = np.zeros(self._pool.size)
@@ -272,7 +272,7 @@ class _PoolDelta:
             return self._first + self._weights.size - 1  # the largest r bounds all others
         best = None
         widest = 0.0
-        for start, stop, below, above in self._runs():
+        for start, stop, below, above in self._unevaluated_ranges():
             weights = self._weights[start - self._first : stop + 1 - self._first]
             gap = float(weights.sum()) * float((above - below).max())
             if gap > widest:
@@ -288,7 +288,7 @@ class _PoolDelta:
             exact = float(self._weights[reports - self._first]) * deltas
             lower += exact
             upper += exact
-        for start, stop, below, above in self._runs():
+        for start, stop, below, above in self._unevaluated_ranges():
             mass = float(self._weights[start - self._first : stop + 1 - self._first].sum())
             lower += mass * below
             upper += mass * above

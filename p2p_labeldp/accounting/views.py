@@ -25,7 +25,7 @@ from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, roster_delta, roster_epsilon, roster_fits
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.rule_arguments import rule_and_loss, takes_flags, warns_without_rule
+from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, takes_flags, warns_without_rule
 from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.mechanisms.kinds import MethodCode
@@ -79,7 +79,7 @@ def views(
         raise ConfigurationError(f"{exchange} given; it must be {RESAMPLE} or {PERMUTE}", field="exchange")
     count = check_count(rounds, "rounds")
     learner_delta = roster_delta(size) if delta is None else check_delta(delta)
-    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
+    rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
     if tolerated_loss is not None:
         if exchange != RESAMPLE or reports not in (None, size) or count > 1:
             raise UnsupportedComposition(
@@ -98,7 +98,9 @@ def views(
     local = local_epsilon(f, num_classes) * (count if fresh else 1)
     release = _Release(size, f, exchange, num_classes, reports, count, fresh and count > 1)
     alone = release.learner(learner_delta)
-    coalitions = [release.coalition(t, None if delta is None else learner_delta) for t in _coalitions(colluders, size)]
+    coalitions = [
+        release.coalition(t, None if delta is None else learner_delta) for t in _coalition_sizes(colluders, size)
+    ]
     return all_views(alone, coalitions, local)
 
 
@@ -133,14 +135,14 @@ def roster_views(
     else:
         alone = least_epsilon(plan.delta)
     coalitions = []
-    for t in _coalitions(colluders, size):
+    for t in _coalition_sizes(colluders, size):
         hit = 1 - (1 - 1 / size) ** t
         delta = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
         if coalition_delta is not None:
             delta = coalition_delta
         method = "bound: coalition in the roster"
         coalitions.append(Guarantee(view=f"learner+{t}", epsilon=least_epsilon(delta, t), delta=delta, method=method))
-    return all_views(against_learner(plan, alone), coalitions, local_epsilon(f, classes))
+    return all_views(guarantee_against_learner(plan, alone), coalitions, local_epsilon(f, classes))
 
 
 def all_views(learner: Guarantee, coalitions: Sequence[Guarantee], local: float) -> list[Guarantee]:
@@ -150,11 +152,11 @@ def all_views(learner: Guarantee, coalitions: Sequence[Guarantee], local: float)
     return [learner, *coalitions, everyone, members]
 
 
-def _coalitions(colluders: Sequence[int], size: int) -> list[int]:
+def _coalition_sizes(colluders: Sequence[int], size: int) -> list[int]:
     return [t for t in sorted(set(colluders)) if 0 < check_count(t, "colluders", least=0) < size]
 
 
-def against_learner(plan: RosterPlan, epsilon: float) -> Guarantee:
+def guarantee_against_learner(plan: RosterPlan, epsilon: float) -> Guarantee:
     """Returns a roster's guarantee against the learner alone, given its ``epsilon``."""
     exact = plan.num_classes == 2 and not (plan.pool and plan.size > LARGEST_BLOCKS)
     code: MethodCode = "exact" if exact else "bound"

@@ -28,7 +28,7 @@ from p2p_labeldp.accounting.ledger.releases import (
 )
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
+from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.accounting.views import RESAMPLE
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.frames import frame_of
@@ -145,7 +145,7 @@ class Accountant:
         """
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
-        rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
+        rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
         if isinstance(cluster_size, str):
             raise ConfigurationError(f"{cluster_size[:80]!r} given; a number or a list is needed", field="cluster_size")
         clusters = []

@@ -16,7 +16,7 @@ import numpy.typing as npt
 from p2p_labeldp.accounting import planning, views
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
+from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism
 from p2p_labeldp.api.accountant import Accountant
@@ -96,7 +96,7 @@ def account(
         >>> round(found.epsilon, 2), found.delta
         (0.82, 0.0016)
     """
-    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
+    rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
     anew = fresh and rounds > 1
     if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
         colluders = ()

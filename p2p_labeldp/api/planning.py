@@ -7,7 +7,7 @@ from typing import Any
 
 from p2p_labeldp.accounting import targets
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warns_without_rule
+from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warns_without_rule
 from p2p_labeldp.api.arguments import own_errors, warn_of_unused
 from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.events import Adversary
@@ -86,7 +86,7 @@ def plan(
         >>> plan(cluster_size=100, epsilon=1.0, rule="all_answer").flip_probability
         0.023421
     """
-    rule, tolerated_loss = rule_and_loss(rule, adversary, tolerated_loss)
+    rule, tolerated_loss = resolve_rule_and_loss(rule, adversary, tolerated_loss)
     planned = targets.plan(
         cluster_size=cluster_size,
         target_epsilon=epsilon,

@@ -22,9 +22,9 @@ from p2p_labeldp.accounting.ledger.history import check_peers
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target, usual_delta
-from p2p_labeldp.accounting.roster_cases import as_roster
+from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.rule_arguments import rule_and_loss, warn_of_default
+from p2p_labeldp.accounting.rule_arguments import resolve_rule_and_loss, warn_of_default
 from p2p_labeldp.api import array_warnings, class_values, own_mechanism
 from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import Default, own_errors, warn_of_unused
@@ -217,7 +217,7 @@ def release_labels(
     delta = 0.0
     release: LabelRounds | PureRelease | MaskedSums | None
     if rule is not None:
-        planned = as_roster(rule, len(values))
+        planned = equivalent_roster_rule(rule, len(values))
         plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values), rule=planned)
         flips = [plan.flip_probability for plan in plans]
         members = (Members(size=size, flip_probability=flip) for size, flip in zip(sizes, flips, strict=True))
@@ -258,7 +258,7 @@ def _rule_of_flips(mechanism: str, rule: str | None, tolerated_loss: float) -> R
             raise ConfigurationError(f"{rule} given, but only resampling has a rule; leave it out", field="rule")
         return None
     if rule is not None:
-        return rule_and_loss(rule, None, tolerated_loss)[0]
+        return resolve_rule_and_loss(rule, None, tolerated_loss)[0]
     if check_number(tolerated_loss, "tolerated_loss", least=0, below=1) == 0:
         return Rule.ALL_ANSWER
     warn_of_default("release_labels", Rule.VERSION_0_2)

@@ -15,7 +15,7 @@ from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.ranges import check_flip
 from p2p_labeldp.accounting.rule import Rule
-from p2p_labeldp.accounting.views import PERMUTE, against_learner, all_views
+from p2p_labeldp.accounting.views import PERMUTE, all_views, guarantee_against_learner
 from p2p_labeldp.config import Config
 from p2p_labeldp.legacy import earlier_rosters
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -83,7 +83,7 @@ def _resampled(plan: RosterPlan, local: float, target: float | None) -> tuple[Gu
     """Returns the guarantees against the learner alone and with one member."""
     size, flip = plan.size, plan.flip_probability
     alone = target if target is not None and _fits(plan, target, plan.delta) else _epsilon(plan, plan.delta)
-    learner = against_learner(plan, alone)
+    learner = guarantee_against_learner(plan, alone)
     hit = 1 - (1 - 1 / size)  # with the rounding of those versions
     delta = min((hit * (1 - flip) if size <= SEARCHED_SIZE else (1 - flip) / size) + plan.delta, math.nextafter(1, 0))
     if size <= SEARCHED_SIZE:

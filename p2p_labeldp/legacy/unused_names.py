@@ -10,7 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.accounting.planning import RosterPlan
-from p2p_labeldp.accounting.views import against_learner
+from p2p_labeldp.accounting.views import guarantee_against_learner
 from p2p_labeldp.errors import check_integer, check_number
 from p2p_labeldp.mechanisms import kinds, staged_rr
 from p2p_labeldp.wording import counted
@@ -56,7 +56,7 @@ def real(field: str, value: float, possible: str, *, least: float, most: float) 
 
 def roster_method(plan: RosterPlan) -> str:
     """Returns the ``method`` text of a roster's guarantee against the learner alone."""
-    return against_learner(plan, 0.0).method
+    return guarantee_against_learner(plan, 0.0).method
 
 
 def without_options(text: str) -> str:

@@ -21,7 +21,14 @@ from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.rule_arguments import takes_flags
-from p2p_labeldp.accounting.views import PERMUTE, against_learner, all_views, roster_views, views, worst_of_clusters
+from p2p_labeldp.accounting.views import (
+    PERMUTE,
+    all_views,
+    guarantee_against_learner,
+    roster_views,
+    views,
+    worst_of_clusters,
+)
 from p2p_labeldp.config import Config
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -246,7 +253,7 @@ def _roster_views(plan: RosterPlan, epsilon: float, without_pool: Rule) -> list[
 
 def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Guarantee]:
     local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
-    return all_views(against_learner(plan, epsilon), [with_one], local)
+    return all_views(guarantee_against_learner(plan, epsilon), [with_one], local)
 
 
 def _tried_with_one_member(plan: RosterPlan, alone: float, without_pool: Rule) -> Guarantee:

@@ -221,13 +221,13 @@ def test_each_plan_is_checked_and_remembered_under_its_own_rule(classes):
 
 
 def test_a_roster_that_clearly_fails_is_refused_without_halving_all_blocks(monkeypatch):
-    evaluated, ratios = [], roster_blocks._ratios
+    evaluated, ratios = [], roster_blocks._delta_ratios
 
     def counted(rosters, blocks, **options):
         evaluated.append(blocks.shape[1])
         return ratios(rosters, blocks, **options)
 
-    monkeypatch.setattr(roster_blocks, "_ratios", counted)
+    monkeypatch.setattr(roster_blocks, "_delta_ratios", counted)
     assert not planning.roster_fits(1000, 750, 0.2, 0.07, 1e-6, pool=True)
     assert sum(evaluated) < 100
 

@@ -130,7 +130,7 @@ def test_many_colluders_are_bounded_without_their_distribution(monkeypatch):
     by_law = coalition.delta(group, 0.7)
     monkeypatch.setattr(coalition, "MANY_DRAWS", 0)
     assert by_law <= coalition.delta(group, 0.7) < by_law * 1.3
-    most, exceeded = coalition._most_hit(group)
+    most, exceeded = coalition._max_members_hit(group)
     law = coalition.occupancy(150, 399, 249)
     assert law[most + 1 :].sum() <= exceeded
 

@@ -207,6 +207,6 @@ def test_extreme_values_give_a_bound_between_zero_and_the_flip_alone(classes):
 
 
 def test_the_search_for_epsilon_returns_its_limit_if_nothing_smaller_holds():
-    assert pool_search.least_epsilon_of(lambda _: 1.0, 0.5, most=2.0) == 2.0
-    assert pool_search.least_epsilon_of(lambda _: 1.0, 0.5, most=1e-12) == 1e-12
-    assert pool_search.least_epsilon_of(lambda _: 0.1, 0.5, most=2.0) == 0.0
+    assert pool_search.invert_profile(lambda _: 1.0, 0.5, most=2.0) == 2.0
+    assert pool_search.invert_profile(lambda _: 1.0, 0.5, most=1e-12) == 1e-12
+    assert pool_search.invert_profile(lambda _: 0.1, 0.5, most=2.0) == 0.0

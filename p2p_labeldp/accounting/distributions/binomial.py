@@ -105,7 +105,7 @@ def _deviance(x: Floats, mean: Floats) -> Floats:
     return np.where(x > 0, inner, mean)
 
 
-_SMALL_ERRORS = np.array(
+_SMALL_STIRLING_ERRORS = np.array(
     [0.0] + [math.lgamma(i + 1) - (i + 0.5) * math.log(i) + i - 0.5 * math.log(2 * math.pi) for i in range(1, 16)]
 )
 
@@ -114,13 +114,13 @@ def _stirling_error(n: float | Floats) -> Floats:
     """Returns the error of Stirling's formula, ln n! - ((n + 1/2) ln n - n + ln(2 pi)/2), for integer n."""
     whole = np.asarray(n, dtype=np.float64)
     if whole.ndim == 0 and whole < 16:
-        return np.asarray(_SMALL_ERRORS[int(whole)])
+        return np.asarray(_SMALL_STIRLING_ERRORS[int(whole)])
     inverse = 1 / np.maximum(whole, 1.0)
     square = inverse * inverse
     series = inverse * (1 / 12 - square * (1 / 360 - square * (1 / 1260 - square * (1 / 1680 - square / 1188))))
     if whole.ndim == 0:
         return np.asarray(series)
-    small: Floats = np.where(whole < 16, _SMALL_ERRORS[np.minimum(whole, 15).astype(np.int64)], series)
+    small: Floats = np.where(whole < 16, _SMALL_STIRLING_ERRORS[np.minimum(whole, 15).astype(np.int64)], series)
     return small
 
 

@@ -60,17 +60,17 @@ def bit_sums(n: int) -> BitSums:
     return BitSums(sums, tops, (zero, one))
 
 
-def _mix_binomials(tops: Ints, shares: Floats, weights: Floats) -> Floats:
-    """Returns, for each N in ``tops``, the weighted mixture of T ~ Bin(N, share) over ``shares``, which are below 1.
+def _mix_binomials(tops: Ints, fractions: Floats, weights: Floats) -> Floats:
+    """Returns, for each N in ``tops``, the weighted mixture of T ~ Bin(N, share) over ``fractions``, which are below 1.
 
     P(T = t) = C(N, t) sum over shares of weight (share/(1-share))^t (1-share)^N: a product of two matrices, one for t
     and one for N. Each row is scaled by its largest factor at the smallest N, so that no number overflows.
     """
     smallest_top = int(tops[0])
     t = np.arange(int(tops[-1]) + 1)
-    log_miss = np.log1p(-shares)
-    log_hit = np.log(np.maximum(shares, 1e-300))
-    log_hit[shares == 0] = LOG_ZERO  # times t = 0 it must be 0
+    log_miss = np.log1p(-fractions)
+    log_hit = np.log(np.maximum(fractions, 1e-300))
+    log_hit[fractions == 0] = LOG_ZERO  # times t = 0 it must be 0
     exponent = np.multiply.outer(t.astype(np.float64), log_hit) + np.multiply.outer(
         (smallest_top - t).astype(float), log_miss
     )

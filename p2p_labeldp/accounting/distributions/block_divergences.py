@@ -22,7 +22,7 @@ def _half_widths(variance: Floats, cut: Floats) -> Ints:
     return widths
 
 
-def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Floats]:
+def _flipped_ones_distribution(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Floats]:
     """Distribution of how many of ``low`` - 1 members have flipped label 1, if ``unlike`` have true label 1.
 
     Returns:
@@ -34,7 +34,7 @@ def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Flo
         first = np.maximum(0, np.floor(members * flip).astype(np.int64) - width)
         last = np.minimum(members, np.ceil(members * flip).astype(np.int64) + width)
         count = first[:, None] + np.arange(int((last - first).max()) + 1)
-        distribution = probabilities(members[:, None], count, flip[:, None])
+        distribution = binomial_probabilities(members[:, None], count, flip[:, None])
         distribution[count > last[:, None]] = 0.0  # a row must not depend on the others
         return first, distribution
 
@@ -63,23 +63,23 @@ def divergences(
     e = factor_of(epsilon)
     keep = (1 - flip - e * flip)[:, None]
     lose = (e * (1 - flip) - flip)[:, None]
-    start, distribution = _ones(low, unlike, np.maximum(flip, 1e-300), cut)
+    start, distribution = _flipped_ones_distribution(low, unlike, np.maximum(flip, 1e-300), cut)
     # Ones among all flipped labels, the victim's included. A share of 1 has no odds: then all N reports are ones.
     ones = start[:, None] + np.arange(distribution.shape[1] + 1)
     usable = (ones >= 0) & (ones < low[:, None])
-    share = np.where(usable, ones, 0) / low[:, None]
+    fraction = np.where(usable, ones, 0) / low[:, None]
     middle = np.clip(((distribution * ones[:, :-1]).sum(axis=1) + 0.5) / low, 0.25 / low, 1 - 0.25 / low)
     # P(T = t | share) = P(T = t | middle) (miss/middle's)^N (odds/middle's)^t: no factor overflows
-    log_miss = np.where(usable, np.log1p(-share), -np.inf) - np.log1p(-middle)[:, None]
+    log_miss = np.where(usable, np.log1p(-fraction), -np.inf) - np.log1p(-middle)[:, None]
     with np.errstate(divide="ignore"):
-        log_odds = np.maximum(np.log(share) - np.log1p(-share), -1e290)
+        log_odds = np.maximum(np.log(fraction) - np.log1p(-fraction), -1e290)
     log_odds -= (np.log(middle) - np.log1p(-middle))[:, None]
     first, last = _window_of_reports(low, distribution, ones, middle, reports, cut)
     count = int((last - first).max()) + 1
     powers = _powers(log_odds, first, count)
     missed = np.exp(np.minimum(reports[:, :, None] * log_miss[:, None, :], 600.0))
     t = first[:, None, None] + np.arange(count)
-    at_middle = probabilities(reports[:, :, None], t, middle[:, None, None]) * (t <= last[:, None, None])
+    at_middle = binomial_probabilities(reports[:, :, None], t, middle[:, None, None]) * (t <= last[:, None, None])
     zero = (distribution[:, None] * missed[:, :, :-1]) @ powers[:, :-1] * at_middle
     one = (distribution[:, None] * missed[:, :, 1:]) @ powers[:, 1:] * at_middle
     all_ones = (distribution * (ones[:, 1:] == low[:, None])).sum(axis=1)
@@ -98,11 +98,11 @@ def _window_of_reports(
 ) -> tuple[Ints, Ints]:
     """Returns the range of the number of reports with label 1, without tails of probability about ``cut``."""
     fewest_reports = reports.min(axis=1)
-    most_reports = reports.max(axis=1)
+    max_reports = reports.max(axis=1)
     spread = (distribution * (ones[:, :-1] + 0.5 - (low * middle)[:, None]) ** 2).sum(axis=1) / low**2
-    width = _half_widths(most_reports**2 * spread + most_reports * middle * (1 - middle), cut)
+    width = _half_widths(max_reports**2 * spread + max_reports * middle * (1 - middle), cut)
     first = np.maximum(0, np.floor(fewest_reports * middle).astype(np.int64) - width)
-    last = np.minimum(most_reports, np.ceil(most_reports * middle).astype(np.int64) + width)
+    last = np.minimum(max_reports, np.ceil(max_reports * middle).astype(np.int64) + width)
     return first, last
 
 
@@ -119,7 +119,7 @@ def _powers(log_odds: Floats, first: Ints, count: int) -> Floats:
     return powers
 
 
-def probabilities(trials: Ints, count: Ints, probability: Floats) -> Floats:
+def binomial_probabilities(trials: Ints, count: Ints, probability: Floats) -> Floats:
     """Returns P(Bin(trials, probability) = count), 0 for a count above ``trials``; all arguments are broadcast."""
     logs = log_factorials(int(max(trials.max(), count.max())))
     rest = np.maximum(trials - count, 0)

@@ -93,7 +93,7 @@ class Cluster:
         """
         width = high - low
         truthful = 1 - 2 * self.flip_probability
-        parts = _cells(width, truthful, likely_range(width, truthful, tail)[1])
+        parts = _split_into_cells(width, truthful, likely_range(width, truthful, tail)[1])
         cells = tuple((probability, self._mixture(low, high, revealed, tail)) for revealed, probability in parts)
         return Block(cells=cells, exceeded=2 * tail if width else 0.0)
 
@@ -108,7 +108,7 @@ class Cluster:
         )
 
 
-def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
+def _split_into_cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
     """Splits the values 0 .. ``most`` of a Bin(width, truthful) variable into intervals, called cells.
 
     Returns (upper end, probability rounded up) for each interval, in ascending order. Each split is placed where it

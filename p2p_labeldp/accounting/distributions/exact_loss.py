@@ -87,7 +87,7 @@ def narrow(cluster: Cluster, most_counts: float = MOST_COUNTS) -> Cluster:
     resampling and flipping widen this tail. All rounds reuse the same flips, so the width due to flips grows in
     proportion to the number of rounds.
     """
-    if cluster.reports is None or _by_tables(cluster):
+    if cluster.reports is None or _fits_in_tables(cluster):
         return cluster
     flipped = half_width(cluster.pool * cluster.flip_probability * (1 - cluster.flip_probability), TAIL)
     counts = flipped * cluster.reports / cluster.pool + half_width(cluster.reports / 4, TAIL)
@@ -99,7 +99,7 @@ def is_exact(cluster: Cluster) -> bool:
     return accounted(cluster) == cluster
 
 
-def _budget(cluster: Cluster) -> int:
+def _evaluation_budget(cluster: Cluster) -> int:
     """Returns the number of distributions that branch and bound evaluates before it returns the best bound so far."""
     variance = (cluster.reports or cluster.pool) * cluster.flip_probability * (1 - cluster.flip_probability)
     return int(min(branch_and_bound.BUDGET, VARIANCES / max(variance, 1.0)))
@@ -111,14 +111,14 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
     tractable = accounted(cluster)
     if tractable is None:
         delta = fair_bits.deltas(cluster.pool, cluster.flip_probability, np.array([epsilon]))
-        return _loss(epsilon, float(delta[0]), cluster.pool, 0, cluster.pool - 1)
+        return _build_loss(epsilon, float(delta[0]), cluster.pool, 0, cluster.pool - 1)
     cluster = tractable
     f = cluster.flip_probability
     p = cluster.pool
     local = local_delta(f, epsilon)
     worst = Worst(value=0.0, first=0, last=p - 1)
     if local > 0:
-        if _by_tables(cluster):
+        if _fits_in_tables(cluster):
             by_count = np.concatenate([reported_ones.deltas(rows, f, epsilon) for rows in _rows(cluster)])
             worst = _worst_of_counts(by_count * math.exp(-2 * LOG_SCALE))
         elif (tail := _tail_for_epsilon(cluster, epsilon)) > LEAST_TAIL or epsilon < _largest_log_ratio(cluster):
@@ -129,9 +129,9 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
                     cluster, low, high, epsilon, tail if low == high else coarse, fine
                 ),
                 lambda best: 1e-8 * best,
-                _budget(cluster),
+                _evaluation_budget(cluster),
             )
-    return _loss(epsilon, min(worst.value * (1 + ROUNDING), local), p, worst.first, worst.last)
+    return _build_loss(epsilon, min(worst.value * (1 + ROUNDING), local), p, worst.first, worst.last)
 
 
 @lru_cache(maxsize=1024)
@@ -140,13 +140,13 @@ def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
     tractable = accounted(cluster)
     if tractable is None:
         bound = fair_bits.epsilon(cluster.pool, cluster.flip_probability, delta)
-        return _loss(bound, delta, cluster.pool, 0, cluster.pool - 1)
+        return _build_loss(bound, delta, cluster.pool, 0, cluster.pool - 1)
     cluster = tractable
     f = cluster.flip_probability
     p = cluster.pool
     worst = Worst(value=0.0, first=0, last=p - 1)
     tail = max(delta * 1e-12, LEAST_TAIL)
-    if delta > 0 and _by_tables(cluster):
+    if delta > 0 and _fits_in_tables(cluster):
         by_count = np.concatenate([reported_ones.exponentials(rows, f, delta) for rows in _rows(cluster)])
         worst = _worst_of_counts(np.log(np.maximum(by_count, 1.0)))
     elif delta == 0 or (f < 0.5 and delta < 1e10 * tail):
@@ -160,15 +160,15 @@ def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
                 cluster, low, high, delta, tail if low == high else coarse, fine, floor
             ),
             lambda best: EPSILON_SLACK,
-            _budget(cluster),
+            _evaluation_budget(cluster),
         )
     if worst.value == 0:
-        return _loss(0.0, delta, p, 0, p - 1)  # every count attains it
+        return _build_loss(0.0, delta, p, 0, p - 1)  # every count attains it
     epsilon = min(worst.value * (1 + ROUNDING) + ROUNDING / 10, local_epsilon(f))
-    return _loss(epsilon, delta, p, worst.first, worst.last)
+    return _build_loss(epsilon, delta, p, worst.first, worst.last)
 
 
-def _by_tables(cluster: Cluster) -> bool:
+def _fits_in_tables(cluster: Cluster) -> bool:
     entries = cluster.pool * (cluster.reports or cluster.pool)
     return cluster.pool * entries <= TABLE_WORK or (cluster.pool <= 200 and entries <= TABLE_ENTRIES)
 
@@ -184,7 +184,7 @@ def _worst_of_counts(by_count: Floats) -> Worst:
     return Worst(value=largest, first=int(attained[0]), last=int(attained[-1]))
 
 
-def _loss(epsilon: float, delta: float, pool: int, first: int, last: int) -> Loss:
+def _build_loss(epsilon: float, delta: float, pool: int, first: int, last: int) -> Loss:
     """Builds a ``Loss``, and names its worst case by the direction in which fewer other members have label 1.
 
     ``first`` and ``last`` are the smallest and largest worst-case number of such members in direction ``add``. By

@@ -70,7 +70,7 @@ class Pool:
         """Splits the possible numbers of true ones, 0 .. size - 1, into chunks, and yields them in order."""
         for first in range(0, self.size, CHUNK):
             last = min(first + CHUNK, self.size) - 1
-            lost, gained = self._flips(first, last)
+            lost, gained = self._likely_flip_ranges(first, last)
             yield Chunk(first=first, last=last, low=first - lost[1] + gained[0], high=last - lost[0] + gained[1])
 
     def laws(self, chunk: Chunk) -> Floats:
@@ -79,7 +79,7 @@ class Pool:
             self._distributions[chunk.first] = self._convolve(chunk)
         return self._distributions[chunk.first]
 
-    def _flips(self, first: int, last: int) -> tuple[tuple[int, int], tuple[int, int]]:
+    def _likely_flip_ranges(self, first: int, last: int) -> tuple[tuple[int, int], tuple[int, int]]:
         """Returns the likely range of the number of flips among members with label 1, and among those with label 0.
 
         It counts only the members whose true label stays the same while the number of true ones runs from ``first`` to
@@ -90,7 +90,7 @@ class Pool:
 
     def _convolve(self, chunk: Chunk) -> Floats:
         f = self.flip_probability
-        lost, gained = self._flips(chunk.first, chunk.last)
+        lost, gained = self._likely_flip_ranges(chunk.first, chunk.last)
         ones = pmf(chunk.first, f, *lost, self.log_scale)[::-1]
         zeros = pmf(self.size - 1 - chunk.last, f, *gained)
         common = np.convolve(ones, zeros)  # direct, not by FFT: no digit is lost

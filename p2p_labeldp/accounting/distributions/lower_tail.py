@@ -91,20 +91,20 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
         return
     r = mixture.reports
     pool = mixture.pool
-    share = np.arange(low, low + distribution.size + 1) / pool  # share of flipped ones, with the victim's 0 or 1
+    fraction = np.arange(low, low + distribution.size + 1) / pool  # share of flipped ones, with the victim's 0 or 1
     weights = np.zeros((2, distribution.size + 1))
     weights[0, :-1] = weights[1, 1:] = distribution
     # If the share of ones is 0 or 1, T is a point mass at 0 or r. These two cases are handled separately.
-    inner = (share > 0) & (share < 1)
-    odds = np.where(inner, share, 0.0) / np.where(inner, 1 - share, 1.0)
-    start, below = _start(r, weights, share, tail)
+    inner = (fraction > 0) & (fraction < 1)
+    odds = np.where(inner, fraction, 0.0) / np.where(inner, 1 - fraction, 1.0)
+    start, below = _first_count(r, weights, fraction, tail)
     omitted = 6 * tail + below
-    at_start = _given_share(r, share, inner, start)
+    at_start = _scaled_pmf_by_fraction(r, fraction, inner, start)
     while start <= r:
         stop = min(start + (BLOCK if 4 * BLOCK <= start <= r - 4 * BLOCK else END_BLOCK), r + 1)
-        at_stop = _given_share(r, share, inner, stop) if stop <= r else np.zeros(share.size)
-        relevant = _relevant_components(weights, share * r, (start, stop), (at_start, at_stop), tail)
-        if relevant.size < share.size:
+        at_stop = _scaled_pmf_by_fraction(r, fraction, inner, stop) if stop <= r else np.zeros(fraction.size)
+        relevant = _relevant_components(weights, fraction * r, (start, stop), (at_start, at_stop), tail)
+        if relevant.size < fraction.size:
             omitted += tail
         powers = np.empty((stop - start, relevant.size))
         powers[0] = at_start[relevant]
@@ -120,7 +120,7 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
         scalars = np.concatenate(([1.0], np.cumprod((r - counts) / ((counts + 1) * centre))))
         distributions = (weights[:, relevant] @ powers.T) * scalars
         if stop == r + 1:
-            distributions[:, -1] += weights @ np.where(share >= 1, math.exp(LOG_SCALE), 0.0)
+            distributions[:, -1] += weights @ np.where(fraction >= 1, math.exp(LOG_SCALE), 0.0)
         yield TailBlock(zero=distributions[0], one=distributions[1], omitted=omitted)
         start = stop
         at_start = at_stop
@@ -142,16 +142,16 @@ def _relevant_components(
     return np.flatnonzero(mode_within | (heaviest * np.maximum(*ends) > negligible * math.exp(LOG_SCALE)))
 
 
-def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], count: int) -> Floats:
+def _scaled_pmf_by_fraction(reports: int, fraction: Floats, inner: npt.NDArray[np.bool_], count: int) -> Floats:
     """Returns 2^450 P(Bin(reports, share) = count) for each share. Valid if count < reports or the share is below 1."""
-    distribution = np.zeros(share.size)
-    distribution[inner] = np.exp(log_pmf(reports, share[inner], count) + LOG_SCALE)
+    distribution = np.zeros(fraction.size)
+    distribution[inner] = np.exp(log_pmf(reports, fraction[inner], count) + LOG_SCALE)
     if count == 0:
-        distribution[share == 0] = math.exp(LOG_SCALE)
+        distribution[fraction == 0] = math.exp(LOG_SCALE)
     return distribution
 
 
-def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, float]:
+def _first_count(r: int, weights: Floats, fraction: Floats, tail: float) -> tuple[int, float]:
     """Returns the smallest number of reports with label 1 to evaluate, and a bound on the probability of fewer.
 
     The bound is conditional on the victim's flipped label being 0. For each share q of ones among the flipped labels,
@@ -161,7 +161,7 @@ def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, fl
         return 0, 0.0
     scale = math.exp(-LOG_SCALE)
     distribution = weights[0, :-1] * scale
-    q = share[:-1]
+    q = fraction[:-1]
     mass = float(distribution.sum())
     mean = float(distribution @ q) / mass
     variance = r * mean * (1 - mean) + r * r * max(0.0, float(distribution @ (q - mean) ** 2) / mass)
@@ -205,6 +205,6 @@ def _last_count(mixture: Mixture) -> int:
     if mixture.reports is None:
         return mixture.pool
     low, distribution = mixture.others(TAIL)
-    share = min(1.0, (low + distribution.size) / mixture.pool)  # largest share of ones, including the victim
-    mean = mixture.reports * share
-    return math.ceil(mean + half_width(mean * (1 - share), TAIL))
+    fraction = min(1.0, (low + distribution.size) / mixture.pool)  # largest share of ones, including the victim
+    mean = mixture.reports * fraction
+    return math.ceil(mean + half_width(mean * (1 - fraction), TAIL))

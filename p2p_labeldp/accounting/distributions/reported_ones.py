@@ -40,13 +40,13 @@ def resampled(pool: Pool, reports: int, *, known: int = 0, total: int | None = N
     ``pool`` must be scaled by 2^450 and not truncated. With ``total``, the draws are from this many members: those of
     ``pool``, and others of whom ``known`` have flipped label 1.
     """
-    by_share = pmf_by_share(reports, total or pool.size, (known, known + pool.size), (0, reports), LOG_SCALE)
+    by_fraction = pmf_by_share(reports, total or pool.size, (known, known + pool.size), (0, reports), LOG_SCALE)
     for chunk in pool.chunks():
         others = pool.laws(chunk)
         yield Rows(
             first=chunk.first,
-            zero=others @ by_share[chunk.low : chunk.high + 1],
-            one=others @ by_share[chunk.low + 1 : chunk.high + 2],
+            zero=others @ by_fraction[chunk.low : chunk.high + 1],
+            one=others @ by_fraction[chunk.low + 1 : chunk.high + 2],
         )
 
 
@@ -118,8 +118,8 @@ def deltas_by_count(pool: Pool, reports: int, epsilon: float) -> Floats:
         first, _ = likely_range(reports, chunk.low / p, tail)
         if min(last, reports) < first:
             continue
-        by_share = pmf_by_share(reports, p, (chunk.low, chunk.high + 1), (first, min(last, reports)))
-        terms = pool.laws(chunk) @ (keep * by_share[:-1] - lose * by_share[1:])
+        by_fraction = pmf_by_share(reports, p, (chunk.low, chunk.high + 1), (first, min(last, reports)))
+        terms = pool.laws(chunk) @ (keep * by_fraction[:-1] - lose * by_fraction[1:])
         by_count[chunk.first : chunk.last + 1] = np.maximum(terms, 0.0).sum(axis=1)
     bounds: Floats = np.minimum(by_count * (1 + ROUNDING) + keep * (pool.omitted + tail), keep)
     return bounds

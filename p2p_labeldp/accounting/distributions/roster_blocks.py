@@ -38,7 +38,7 @@ import numpy.typing as npt
 from p2p_labeldp.accounting.distributions import pool_reports
 from p2p_labeldp.accounting.distributions.binomial import Floats, log_factorials
 from p2p_labeldp.accounting.distributions.block_divergences import Ints as Ints
-from p2p_labeldp.accounting.distributions.block_divergences import divergences, probabilities
+from p2p_labeldp.accounting.distributions.block_divergences import binomial_probabilities, divergences
 
 BATCH = 192  # blocks whose arrays are computed together; they stay in the processor's cache
 STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # offsets of the nodes from the first one
@@ -89,14 +89,14 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
     else:
         blocks = _first_blocks(rosters, *pool_range(rosters.size, rosters.holding, rosters.room, late=rosters.late))
     while blocks.shape[1]:
-        holds = _ratios(rosters, blocks) <= 1  # false if an overflow gave NaN
+        holds = _delta_ratios(rosters, blocks) <= 1  # false if an overflow gave NaN
         roster, first, last, min_unlike, max_unlike = blocks[:, ~holds]
         max_unlike = np.minimum(max_unlike, (np.maximum(1, last - rosters.known) - 1) // 2)
         single = (first == last) & (min_unlike == max_unlike)
-        tried = single | _samples(roster) if rosters.agreed else single
+        tried = single | _sample_blocks(roster) if rosters.agreed else single
         if tried.any():
             cases = np.array([roster, first, first, min_unlike, min_unlike])
-            ratios = _ratios(rosters, cases[:, tried], every=True)
+            ratios = _delta_ratios(rosters, cases[:, tried], every=True)
             order = np.argsort(ratios)  # the worst case of a roster is written last, so a search continues with it
             fails = np.flatnonzero(tried)[order[~(ratios[order] <= 1)]]
             pools[roster[fails]] = first[fails]
@@ -116,7 +116,7 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
     return pools, unlike
 
 
-def _samples(roster: Ints) -> npt.NDArray[np.bool_]:
+def _sample_blocks(roster: Ints) -> npt.NDArray[np.bool_]:
     """Marks the failing blocks whose first case is evaluated at once, although they have more cases.
 
     If a roster misses its limit clearly, almost all blocks fail, and halving all of them down to single cases would
@@ -147,7 +147,7 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
             (np.zeros_like(unlike[part]), np.minimum(unlike[part], (low[: len(low) // 2] - 1) // 2))
         )
         nodes = _every_node(rosters, i, low, last)
-        by_node = np.reshape(_deltas(rosters, i, low, last, counts, nodes), (4, len(i) // 2, -1))
+        by_node = np.reshape(_delta_contributions(rosters, i, low, last, counts, nodes), (4, len(i) // 2, -1))
         by_total = rosters.late or rosters.agreed
         worst = by_node.sum(axis=2).max(axis=0) if by_total else by_node.max(axis=0).sum(axis=1)
         deltas[part] = worst + rounding(rosters.size[roster[part]])
@@ -167,12 +167,12 @@ def lowest_pools(size: Ints, holding: Ints, room: Floats) -> Ints:
     P(Bin(s, x) >= h) <= exp(-s KL(h/s || x)) for x below h/s, with s = ``size`` and h = ``holding``.
     """
     pools = []
-    for s, share, limit in zip(size.tolist(), (holding / size).tolist(), (-np.log(room)).tolist(), strict=True):
-        low, high = 0.0, share
+    for s, fraction, limit in zip(size.tolist(), (holding / size).tolist(), (-np.log(room)).tolist(), strict=True):
+        low, high = 0.0, fraction
         for _ in range(30):
             middle = (low + high) / 2
-            rest = (1 - share) * math.log((1 - share) / (1 - middle)) if share < 1 else 0.0
-            exponent = s * (share * math.log(share / middle) + rest)
+            rest = (1 - fraction) * math.log((1 - fraction) / (1 - middle)) if fraction < 1 else 0.0
+            exponent = s * (fraction * math.log(fraction / middle) + rest)
             if exponent >= limit:
                 low = middle
             else:
@@ -201,7 +201,7 @@ def _first_blocks(rosters: Rosters, lowest: Ints, highest: Ints) -> Ints:
     return np.concatenate(blocks, axis=1)
 
 
-def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
+def _delta_ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
     """Returns, for each block of cases, an upper bound on its delta divided by the delta allowed for its roster.
 
     A column of ``blocks`` has the roster's index, the smallest and largest number of members that answer, and the
@@ -221,7 +221,7 @@ def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
             nodes = pool_reports.few_nodes(last[part], low[part] / rosters.size[i])
         else:
             nodes = _nodes(rosters.size[i], rosters.holding[i], low[part], last[part], rosters.epsilon)
-        zeros, ones = _deltas(rosters, i, low[part], last[part], min_unlike[part], nodes)
+        zeros, ones = _delta_contributions(rosters, i, low[part], last[part], min_unlike[part], nodes)
         ratios[part] = (np.maximum(zeros.sum(axis=1), ones.sum(axis=1)) + rounding(rosters.size[i])) / rosters.room[i]
     return ratios
 
@@ -232,7 +232,9 @@ def rounding(size: Ints) -> Floats:
     return error
 
 
-def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints, nodes: Ints) -> tuple[Floats, Floats]:
+def _delta_contributions(
+    rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints, nodes: Ints
+) -> tuple[Floats, Floats]:
     """Returns what each number of reports in ``nodes`` adds to the bound on delta, for majority label 0 and 1."""
     if rosters.agreed:
         weights = pool_reports.weights(last, low / rosters.size[roster], nodes)
@@ -283,17 +285,17 @@ def _weights(size: Ints, holding: Ints, low: Ints, last: Ints, nodes: Ints) -> F
     For an entry n, it is P(previous entry < N <= n) P(at least ``holding`` reports | N = n). N counts the requests that
     reach the ``low`` members whose flipped labels the learner does not know.
     """
-    return pool_reports.weights(size, low / size, nodes) * _tails(
+    return pool_reports.weights(size, low / size, nodes) * _upper_tail_bounds(
         size[:, None] - nodes, (last - low) / np.maximum(size - low, 1), holding[:, None] - nodes
     )
 
 
-def _tails(trials: Ints, probability: Floats, least: Ints) -> Floats:
+def _upper_tail_bounds(trials: Ints, probability: Floats, least: Ints) -> Floats:
     """Returns a tight upper bound on P(Bin(trials, probability) >= least). ``probability`` has one entry per row."""
     q = np.clip(probability, 1e-300, 1 - 1e-12)[:, None]
     possible = (least <= trials) & (probability[:, None] > 0)
     k = np.clip(least, 0, trials)
-    first = probabilities(trials, k, q)
+    first = binomial_probabilities(trials, k, q)
     counts = k + np.arange(TERMS)[:, None, None]
     ratios = np.maximum(trials - counts, 0) / (counts + 1) * (q / (1 - q))
     series = ratios[-1] < 1

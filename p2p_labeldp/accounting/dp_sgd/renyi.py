@@ -26,15 +26,15 @@ from scipy import special
 
 MAX_ORDER = 10**6
 FRACTIONS_UP_TO = 16
-_FRACTIONS = tuple(n + x / 10 for n in range(1, FRACTIONS_UP_TO) for x in range(1, 11))
+_FRACTIONAL_ORDERS = tuple(n + x / 10 for n in range(1, FRACTIONS_UP_TO) for x in range(1, 11))
 _HIGH_ORDERS = tuple(int(o) for o in np.unique(np.geomspace(64, MAX_ORDER, 57).round())[1:])  # four per doubling
-ORDERS: tuple[float, ...] = (*_FRACTIONS, *range(FRACTIONS_UP_TO + 1, 65), *_HIGH_ORDERS)
+ORDERS: tuple[float, ...] = (*_FRACTIONAL_ORDERS, *range(FRACTIONS_UP_TO + 1, 65), *_HIGH_ORDERS)
 LEAST_INTEGRATED = 0.05
 """Noise multiplier below which the integral's step would be too small. Integer orders are then interpolated."""
-_QUADRATURE = 1e-12
-_ROUNDING = 1e-14
+_QUADRATURE_ERROR = 1e-12
+_ROUNDING_ERROR = 1e-14
 """Upper bound on the error that the rounding of gammaln, divided by the order, causes in a divergence."""
-_LAST_DIGITS = 1e-15
+_RELATIVE_ERROR = 1e-15
 """Relative allowance for rounding, for moments so large that adding the two absolute allowances has no effect."""
 LEAST_NOISE = 1e-100
 MOST_NOISE = 1e100
@@ -52,10 +52,10 @@ def log_moment(order: int, noise_multiplier: float, sampling_probability: float)
     terms = special.gammaln(order + 1.0) - special.gammaln(k + 1.0) - special.gammaln(order - k + 1.0)
     terms += k * math.log(sampling_probability) + (order - k) * math.log1p(-sampling_probability)
     terms += (k * k - k) / (2.0 * noise_multiplier**2)
-    return _at_least_0(float(special.logsumexp(terms))) * (1.0 + _LAST_DIGITS) + _ROUNDING * (order - 1)
+    return _clamp_log_moment(float(special.logsumexp(terms))) * (1.0 + _RELATIVE_ERROR) + _ROUNDING_ERROR * (order - 1)
 
 
-def _log_moment_between(order: float, noise_multiplier: float, sampling_probability: float) -> float:
+def _integrate_log_moment(order: float, noise_multiplier: float, sampling_probability: float) -> float:
     """Returns (order - 1) times the Renyi divergence of one step, rounded up, by integration; for any order > 1."""
     z = noise_multiplier
     q = sampling_probability
@@ -66,10 +66,10 @@ def _log_moment_between(order: float, noise_multiplier: float, sampling_probabil
     ratio = np.logaddexp(math.log1p(-q), math.log(q) + (2.0 * x - 1.0) / (2.0 * z * z))
     terms = order * ratio - 0.5 * (x / z) ** 2
     moment = float(special.logsumexp(terms)) + math.log(step / (z * math.sqrt(2.0 * math.pi)))
-    return _at_least_0(moment) * (1.0 + _LAST_DIGITS) + _QUADRATURE
+    return _clamp_log_moment(moment) * (1.0 + _RELATIVE_ERROR) + _QUADRATURE_ERROR
 
 
-def _at_least_0(moment: float) -> float:
+def _clamp_log_moment(moment: float) -> float:
     """Clamps a log moment to at least 0. NaN becomes infinity, where ``max`` alone would give an unsafe 0."""
     return math.inf if math.isnan(moment) else max(0.0, moment)
 
@@ -83,7 +83,7 @@ def divergence(order: float, *, noise_multiplier: float, sampling_probability: f
     if order == low:
         return log_moment(low, noise_multiplier, sampling_probability) / (order - 1.0)
     if noise_multiplier >= LEAST_INTEGRATED:
-        return _log_moment_between(order, noise_multiplier, sampling_probability) / (order - 1.0)
+        return _integrate_log_moment(order, noise_multiplier, sampling_probability) / (order - 1.0)
     ends = (log_moment(n, noise_multiplier, sampling_probability) for n in (low, low + 1))
     return float(np.dot((low + 1 - order, order - low), tuple(ends))) / (order - 1.0)  # an upper bound, by convexity
 

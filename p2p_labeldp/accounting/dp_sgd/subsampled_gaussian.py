@@ -46,9 +46,9 @@ PRECISION = 2e-3
 LEAST_NOISE = 0.25
 MOST_NOISE = 1000.0
 """Search range for the noise multiplier. Below 0.25, which is unusual in training, one step's losses fill the grid."""
-_NARROWEST = 1 + 1e-6
+_MIN_BRACKET_RATIO = 1 + 1e-6
 """Ratio of the two ends of the range at which the search stops."""
-_NEAR_THE_LEAST = math.sqrt(LEAST_NOISE * math.sqrt(LEAST_NOISE * math.sqrt(LEAST_NOISE)))
+_NEAR_MIN_NOISE = math.sqrt(LEAST_NOISE * math.sqrt(LEAST_NOISE * math.sqrt(LEAST_NOISE)))
 """The third multiplier of a bisection from 1 towards ``LEAST_NOISE``. Few targets need less noise, and each evaluation
 there takes about half a second."""
 
@@ -139,13 +139,13 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
                 field="epsilon",
             )
         at_high = spent(high)
-    while at_high < epsilon * (1 - PRECISION) and high > low * _NARROWEST:
-        if high == _NEAR_THE_LEAST and low == LEAST_NOISE and spent(_end_of_bisection()) < epsilon * (1 - PRECISION):
+    while at_high < epsilon * (1 - PRECISION) and high > low * _MIN_BRACKET_RATIO:
+        if high == _NEAR_MIN_NOISE and low == LEAST_NOISE and spent(_end_of_bisection()) < epsilon * (1 - PRECISION):
             return _end_of_bisection()  # even that is more than enough, so all further steps would lead there
         middle = math.sqrt(low * high)
         if math.isfinite(at_low) and at_high > 0:
-            share = math.log(at_low / aim) / math.log(at_low / at_high)
-            chord = low * (high / low) ** share
+            fraction = math.log(at_low / aim) / math.log(at_low / at_high)
+            chord = low * (high / low) ** fraction
             middle = chord if low < chord < high else middle
         at_middle = spent(middle)
         if at_middle <= epsilon:
@@ -160,7 +160,7 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
 def _end_of_bisection() -> float:
     """Returns the multiplier at which ``least_noise`` stops if every one that it tries is more than enough."""
     high = 1.0
-    while high > LEAST_NOISE * _NARROWEST:
+    while high > LEAST_NOISE * _MIN_BRACKET_RATIO:
         high = math.sqrt(LEAST_NOISE * high)
     return high
 

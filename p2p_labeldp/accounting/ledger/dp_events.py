@@ -57,10 +57,10 @@ def event_of(releases: Counts) -> Any:
     """
     import dp_accounting as dp
 
-    return dp.ComposedDpEvent([_event(release, times) for release, times in releases.items()])
+    return dp.ComposedDpEvent([_to_dp_event(release, times) for release, times in releases.items()])
 
 
-def _event(release: Release, times: int) -> Any:
+def _to_dp_event(release: Release, times: int) -> Any:
     import dp_accounting as dp
 
     if isinstance(release, NoisySteps):

@@ -20,7 +20,7 @@ from p2p_labeldp.accounting.ledger.privacy_profile import EPSILONS
 from p2p_labeldp.accounting.ledger.releases import Release, colluders_of
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.ranges import check_count, check_flip
-from p2p_labeldp.accounting.roster_cases import as_roster
+from p2p_labeldp.accounting.roster_cases import equivalent_roster_rule
 from p2p_labeldp.accounting.rule import Rule
 from p2p_labeldp.accounting.views import PERMUTE, RESAMPLE, views
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
@@ -149,11 +149,11 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             return False
         return delta == planning.roster_delta(self.smallest) and all(
             planning.roster_fits(
-                *_roster(members),
+                *_roster_arguments(members),
                 self.target_epsilon,
                 planning.roster_delta(members.size),
                 num_classes=self.num_classes,
-                rule=as_roster(members.rule, self.num_classes),
+                rule=equivalent_roster_rule(members.rule, self.num_classes),
             )
             for members in self.clusters
         )
@@ -163,7 +163,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             return local_epsilon(members.flip_probability, self.num_classes)
         if members.holding_minimum is not None:
             return planning.roster_epsilon(
-                *_roster(members), delta, colluders, num_classes=self.num_classes, rule=members.rule
+                *_roster_arguments(members), delta, colluders, num_classes=self.num_classes, rule=members.rule
             )
         guarantees = views(
             cluster_size=members.size,
@@ -183,19 +183,19 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             return self._classes(members, 1, 1).local_delta(epsilon)
         if members.holding_minimum is not None:
             return planning.roster_profile(
-                *_roster(members), epsilon, colluders, num_classes=self.num_classes, rule=members.rule
+                *_roster_arguments(members), epsilon, colluders, num_classes=self.num_classes, rule=members.rule
             )
         if self.exchange == PERMUTE:
             rest = self._classes(members, members.size - colluders, None)
             if self.num_classes > 2:
                 return multiclass.shuffled_delta(rest, epsilon)
-            return loss_at_epsilon(_binary(rest), epsilon).delta
+            return loss_at_epsilon(_two_class_cluster(rest), epsilon).delta
         if colluders:
             return coalition.delta(self._coalition(members, colluders), epsilon)
-        cluster = self._classes(members, members.size, self._reports(members))
+        cluster = self._classes(members, members.size, self._total_reports(members))
         if self.num_classes > 2:
             return multiclass.delta(cluster, epsilon)
-        return loss_at_epsilon(_binary(cluster), epsilon).delta
+        return loss_at_epsilon(_two_class_cluster(cluster), epsilon).delta
 
     def _profile(self, members: Members, colluders: int | None) -> Floats:
         """Returns one cluster's delta at each of ``EPSILONS``, against the learner and ``colluders`` members."""
@@ -218,17 +218,19 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             pool, reports, tail_mass = coalition.not_hit(group)
             amplified = self._amplified_profile(self._classes(members, pool, reports))
             return np.minimum(local, group.hit * local + (1 - group.hit) * amplified + tail_mass)
-        return self._amplified_profile(self._classes(members, members.size, self._reports(members)))
+        return self._amplified_profile(self._classes(members, members.size, self._total_reports(members)))
 
     def _amplified_profile(self, classes: Classes) -> Floats:
         """Returns the privacy profile of resampling among these members, or of a shuffle if ``reports`` is None."""
         if self.num_classes > 2:
             return privacy_profile.of_classes(classes, shuffled=classes.reports is None)
-        return privacy_profile.of_cluster(_binary(classes))
+        return privacy_profile.of_cluster(_two_class_cluster(classes))
 
     def _is_exact(self, members: Members) -> bool:
-        reports = None if self.exchange == PERMUTE else self._reports(members)
-        return members.holding_minimum is None and is_exact(_binary(self._classes(members, members.size, reports)))
+        reports = None if self.exchange == PERMUTE else self._total_reports(members)
+        return members.holding_minimum is None and is_exact(
+            _two_class_cluster(self._classes(members, members.size, reports))
+        )
 
     def _classes(self, members: Members, size: int, reports: int | None) -> Classes:
         return Classes(
@@ -249,15 +251,15 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             num_classes=self.num_classes,
         )
 
-    def _reports(self, members: Members) -> int:
+    def _total_reports(self, members: Members) -> int:
         """Returns the number of reports of all rounds together."""
         return self.rounds * (members.size if self.reports is None else self.reports)
 
 
-def _binary(classes: Classes) -> Cluster:
+def _two_class_cluster(classes: Classes) -> Cluster:
     return Cluster(pool=classes.cluster_size, reports=classes.reports, flip_probability=classes.flip_probability)
 
 
-def _roster(members: Members) -> tuple[int, int, float]:
+def _roster_arguments(members: Members) -> tuple[int, int, float]:
     holding = members.size if members.holding_minimum is None else members.holding_minimum
     return members.size, holding, members.flip_probability

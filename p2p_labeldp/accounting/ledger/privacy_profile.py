@@ -38,27 +38,27 @@ CONVOLUTION_ERROR = 1e-15
 """Error of each convolution, added to delta."""
 LARGEST_LOSS = 60.0
 """Largest epsilon of a profile. Larger losses count as infinite."""
-_GROWTH = 1.005
+_EPSILON_RATIO = 1.005
 """Ratio of consecutive epsilons of a profile, at least one grid step apart. It overstates epsilon by at most 0.5%."""
 _PRECISION = 1e-4
 """Relative tolerance on epsilon in the search for the worst label count."""
 MOST_VARIANCE = 2e4
 """Largest variance of the reported ones at which the whole profile of a cluster is evaluated."""
-_NEGLIGIBLE = 1e-16
+_NEGLIGIBLE_DELTA = 1e-16
 """Delta below which the points of a profile are left out."""
 _STRIDE = 8
-_DENSE = 0.005
+_MIN_EPSILON_FRACTION = 0.005
 """With more than two classes, the best bound is evaluated at every eighth epsilon, down to this share of the last."""
 
 
-def _points() -> npt.NDArray[np.int64]:
+def _grid_steps() -> npt.NDArray[np.int64]:
     steps = [0]
     while steps[-1] * INTERVAL < LARGEST_LOSS:
-        steps.append(max(steps[-1] + 1, math.ceil(steps[-1] * _GROWTH)))
+        steps.append(max(steps[-1] + 1, math.ceil(steps[-1] * _EPSILON_RATIO)))
     return np.array(steps, dtype=np.int64)
 
 
-_STEPS = _points()
+_STEPS = _grid_steps()
 EPSILONS: Floats = (_STEPS * INTERVAL).astype(np.float64)
 """Epsilons at which a profile is evaluated, from 0 to 60."""
 
@@ -113,13 +113,13 @@ def of_cluster(cluster: Cluster) -> Floats:
 
     worst_count(cluster.pool, evaluate, lambda best: _PRECISION * best)
     profile = np.zeros(EPSILONS.size)
-    for block in _cover(list(pairs), cluster.pool):
+    for block in _select_covering_ranges(list(pairs), cluster.pool):
         profile = np.maximum(profile, of_pair(pairs[block]))
     profile.flags.writeable = False
     return profile
 
 
-def _cover(blocks: list[tuple[int, int]], pool: int) -> list[tuple[int, int]]:
+def _select_covering_ranges(blocks: list[tuple[int, int]], pool: int) -> list[tuple[int, int]]:
     """Selects ranges (low, high) from ``blocks`` that cover 0 .. pool - 1 without a gap, preferring short ones."""
     last: dict[int, int] = {pool: pool}
     for low, high in sorted(blocks, key=lambda block: (-block[0], block[1])):
@@ -143,13 +143,13 @@ def of_classes(classes: Classes, *, shuffled: bool = False) -> Floats:
         bounds.append(of_pair(multiclass.resampled_bound(classes)))
     profile = np.minimum.reduce(bounds)
     # The best bound takes milliseconds for each epsilon, so it gets only some points, and the chords between them.
-    end = min(int(np.count_nonzero(profile > _NEGLIGIBLE)), EPSILONS.size - 1)
+    end = min(int(np.count_nonzero(profile > _NEGLIGIBLE_DELTA)), EPSILONS.size - 1)
     for index in range(end, -1, -_STRIDE):
         profile[index] = min(profile[index], multiclass.pool_delta(classes, float(EPSILONS[index]), shuffler=shuffled))
-        if EPSILONS[index] < _DENSE * EPSILONS[end]:
+        if EPSILONS[index] < _MIN_EPSILON_FRACTION * EPSILONS[end]:
             break
     profile[0] = min(profile[0], multiclass.pool_delta(classes, 0.0, shuffler=shuffled))
-    return _convex(profile)
+    return _lower_convex_envelope(profile)
 
 
 def local(classes: Classes) -> Floats:
@@ -157,7 +157,7 @@ def local(classes: Classes) -> Floats:
     return np.maximum(0.0, 1 - classes.flip_probability - np.exp(EPSILONS) * classes.other)
 
 
-def _convex(profile: Floats) -> Floats:
+def _lower_convex_envelope(profile: Floats) -> Floats:
     """Returns the largest profile below ``profile`` that is convex in e^epsilon and equals 1 at e^epsilon = 0.
 
     Every exact profile has both properties. So if ``profile`` is an upper bound, the result is an upper bound too.
@@ -185,8 +185,8 @@ def losses(profile: Floats) -> PrivacyLossDistribution:
     from dp_accounting.pld import pld_pmf
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
-    profile = _convex(profile)  # the bounds for rosters have small jumps, so they are not quite convex
-    size = min(profile.size, int(np.searchsorted(-profile, -_NEGLIGIBLE)) + 1)
+    profile = _lower_convex_envelope(profile)  # the bounds for rosters have small jumps, so they are not quite convex
+    size = min(profile.size, int(np.searchsorted(-profile, -_NEGLIGIBLE_DELTA)) + 1)
     steps = _STEPS[:size]
     deltas = np.minimum(profile[:size], 1.0)
     mirrored = 1 - np.exp(-steps[1:] * INTERVAL) * (1 - deltas[1:])

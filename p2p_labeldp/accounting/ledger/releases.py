@@ -121,26 +121,26 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         if self.with_members is not None:
             check_target(self.with_members, "with_members")
 
-    def _epsilon_each(self, view: str) -> float:
+    def _epsilon_per_release(self, view: str) -> float:
         return self.level if self.with_members is None or view == LEARNER else self.with_members
 
     def epsilon(self, view: str, delta: float) -> float:
         """Returns epsilon of ``times`` releases, composed as randomized responses. One release ignores ``delta``."""
-        total = self.times * self._epsilon_each(view)
+        total = self.times * self._epsilon_per_release(view)
         if self.times == 1:
             return total
-        composed = self._responses(view).epsilon(delta)
+        composed = self._dominating_pair(view).epsilon(delta)
         return min(total, composed) if composed < LARGEST_COMPOSED else total
 
     def delta(self, view: str, epsilon: float) -> float:
         """Returns the delta of ``times`` composed randomized responses."""
-        if epsilon >= self.times * self._epsilon_each(view):
+        if epsilon >= self.times * self._epsilon_per_release(view):
             return 0.0
-        return self._responses(view).delta(min(epsilon, LARGEST_COMPOSED))
+        return self._dominating_pair(view).delta(min(epsilon, LARGEST_COMPOSED))
 
-    def _responses(self, view: str) -> Pair:
+    def _dominating_pair(self, view: str) -> Pair:
         """Returns a dominating pair: the distributions of the number of flips in ``times`` randomized responses."""
-        level = self._epsilon_each(view)
+        level = self._epsilon_per_release(view)
         flip = 1 / (1 + factor_of(level))
         first, last = likely_range(self.times, flip, TAIL)
         left = pmf(self.times, flip, first, last)
@@ -150,9 +150,9 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
 
     def losses(self, view: str) -> PrivacyLossDistribution:
         """Returns the privacy loss distribution of ``times`` composed randomized responses."""
-        if self.times * self._epsilon_each(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
-            return privacy_profile.losses(privacy_profile.of_pair(self._responses(view)))
-        profile = privacy_profile.pure(self._epsilon_each(view))
+        if self.times * self._epsilon_per_release(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
+            return privacy_profile.losses(privacy_profile.of_pair(self._dominating_pair(view)))
+        profile = privacy_profile.pure(self._epsilon_per_release(view))
         if profile[-1] == 1:  # all losses lie beyond the grid, and dp-accounting cannot compose only infinite ones
             return privacy_profile.no_privacy()
         return privacy_profile.losses(profile).self_compose(self.times)

@@ -66,7 +66,7 @@ def losses(releases: Counts, view: str) -> PrivacyLossDistribution:
 def _compose_losses(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLossDistribution:
     distributions = []
     for release, times in releases:
-        once = _losses_of_one(release, view)
+        once = _cached_loss_distribution(release, view)
         if once.get_delta_for_epsilon(math.inf) >= 1 - LEAST_DELTA:  # dp-accounting cannot compose only infinite losses
             return privacy_profile.no_privacy()
         distributions.append(once.self_compose(times))
@@ -74,7 +74,7 @@ def _compose_losses(releases: frozenset[tuple[Release, int]], view: str) -> Priv
 
 
 @lru_cache(maxsize=16)
-def _losses_of_one(release: Release, view: str) -> PrivacyLossDistribution:
+def _cached_loss_distribution(release: Release, view: str) -> PrivacyLossDistribution:
     """Keeps a release's distribution, because a roster's takes seconds, and each further release needs it again."""
     return release.losses(view)
 

@@ -33,9 +33,9 @@ def completed(adversary: str | None, tolerated_loss: float | None) -> tuple[Rule
     If neither is given, the command describes a cluster in which all members take part, and the loss is None.
     """
     from p2p_labeldp.accounting.rule import Rule
-    from p2p_labeldp.accounting.rule_arguments import loss_under
+    from p2p_labeldp.accounting.rule_arguments import resolve_tolerated_loss
 
     if adversary is None and tolerated_loss is None:
         return Rule.ALL_ANSWER, None
     rule = Rule.CURIOUS if adversary is None else Rule.of(adversary)
-    return rule, loss_under(rule, tolerated_loss)
+    return rule, resolve_tolerated_loss(rule, tolerated_loss)

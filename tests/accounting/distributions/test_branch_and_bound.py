@@ -164,7 +164,7 @@ def test_the_bound_by_cells_covers_each_count_and_is_no_worse_than_the_simple_on
 
 def test_cells_hold_all_of_the_probability():
     for width, truthful, most in ((100, 0.02, 37), (100, 0.02, 100), (5000, 0.1, 800), (3, 1.0, 3)):
-        cells = branch_and_bound._cells(width, truthful, most)
+        cells = branch_and_bound._split_into_cells(width, truthful, most)
         ends = [end for end, _ in cells]
         assert ends == sorted(set(ends))
         assert ends[-1] == most

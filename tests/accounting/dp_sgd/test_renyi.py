@@ -23,7 +23,7 @@ def test_epsilon_equals_that_of_dp_accounting_where_its_orders_suffice(noise, ra
 @pytest.mark.parametrize("order", [2, 3, 7, 16])
 def test_the_integral_and_the_sum_agree_at_integers(order):
     for noise, rate in ((0.06, 0.1), (1.0, 0.01), (30.0, 0.5)):
-        integral = renyi._log_moment_between(float(order), noise, rate)
+        integral = renyi._integrate_log_moment(float(order), noise, rate)
         assert integral == pytest.approx(renyi.log_moment(order, noise, rate), rel=1e-9, abs=2e-12)
 
 
