@@ -35,7 +35,7 @@ from p2p_labeldp.experiment.organiser import Organiser
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.network import key_state, options
-from p2p_labeldp.network.learner import Farewell, LearnerSetup, begun_envelope, stored_round
+from p2p_labeldp.network.learner import Farewell, LearnerSetup, pending_manifest_envelope, stored_round
 from p2p_labeldp.plain_values import plain_arguments
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.remedies import for_python
@@ -238,7 +238,7 @@ async def open_round(
             public = await asyncio.to_thread(public_side, table, clusters)
             prepared = await asyncio.to_thread(public.prepared) if isinstance(public, PublicRound) else None
             keys = Keys((secure() if key is None else Secret(secret_in(Path(key)))).identity())
-            with key_state.without_new_state():
+            with key_state.override_lost_state_remedy():
                 kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
             store = None if kept is None else files.enter_context(closing(kept))
             resumed = None if store is None else stored_round(store)
@@ -255,7 +255,7 @@ async def open_round(
                 on_missing=missing.put_nowait,
                 sink=None if on_event is None else tell,
             )
-            envelope = begun_envelope(setup)
+            envelope = pending_manifest_envelope(setup)
             if envelope is not None and (earlier := await asyncio.to_thread(earlier_table, public, envelope, keys)):
                 table = earlier
                 array_warnings.warn(table.privacy_warnings)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from p2p_labeldp.api import array_warnings
 from p2p_labeldp.events import Adversary, Away, Ended, Event, Explained, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import deployed_peers
-from p2p_labeldp.network.peer_causes import cause_of, objection_in
+from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.remedies import for_python, with_options
 from p2p_labeldp.reports import epsilon_scale
@@ -111,7 +111,7 @@ class Course:
         ended = self.ended
         assert ended is not None
         explained = self.explained or Explained(peer=ended.peer)
-        cause = "" if ended.outcome is Outcome.REPORTED else cause_of(ended, self.objection, explained)
+        cause = "" if ended.outcome is Outcome.REPORTED else explain_outcome(ended, self.objection, explained)
         return PeerOutcome(
             outcome=ended.outcome,
             reason=ended.reason,

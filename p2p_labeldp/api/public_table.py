@@ -93,7 +93,7 @@ def _of_numbers(features: Any, rows: Floats, label_space: LabelSpace) -> PublicT
         _number_column(name, rows[:, place], has_truth_values=place in truth_columns)
         for place, name in enumerate(plain.features)
     )
-    fits_a_message = bool(own_features.description_of(columns))  # otherwise the names alone may still fit
+    fits_a_message = bool(own_features.encode_description(columns))  # otherwise the names alone may still fit
     reading = replace(plain, columns=columns) if fits_a_message else plain
     return PublicTable(
         rows=np.where(np.isnan(rows), [column.median for column in columns], rows),

@@ -177,14 +177,14 @@ async def take_part(
             check_number(label_budget, "label_budget", above=0)
         if isinstance(max_epsilon, _Default):
             max_epsilon = _USUAL_REPORT_EPSILON if updates else float(max_epsilon)
-        its_learner, is_secure = options.learner_of(learner, "learner")
+        its_learner, is_secure = options.parse_learner_address(learner, "learner")
         has_port = listen is not None
         call = _Call(
             example=example,
             row=row,
             label_space=label_space,
             learner=its_learner,
-            tls=options.peer_tls_of(tls_certificate, tls_key, tls_authority, has_port=has_port, is_secure=is_secure),
+            tls=options.load_peer_tls(tls_certificate, tls_key, tls_authority, has_port=has_port, is_secure=is_secure),
             operator=None if operator is None else parse_place(operator, field="operator"),
             key=Path(key),
             enrolment=enrolment,

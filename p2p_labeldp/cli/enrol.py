@@ -59,7 +59,7 @@ def command(
         _enrol_folder(folder, key, out, as_json=as_json)
         return
     enrolled = peer_id(peer, field="PEER_ID")
-    secret_or_id.check_apart(keys_of(key)[0], [enrolled])
+    secret_or_id.check_secret_is_not_an_id(keys_of(key)[0], [enrolled])
     keys = keys_in(key)
     enrolment = admission.enrol(enrolled, keys)
     fields = {"peer": enrolled.hex(), "enrolment_key": keys.peer_id.hex()}
@@ -79,7 +79,7 @@ def _enrol_folder(folder: str, key: str, out: str, *, as_json: bool) -> None:
 
     keys = keys_in(key)
     ids, skipped = id_files.read(Path(folder), signer=keys.peer_id)
-    secret_or_id.check_apart(keys_of(key)[0], ids.values())
+    secret_or_id.check_secret_is_not_an_id(keys_of(key)[0], ids.values())
     files = {name: Path(out, name + new_file.ENROLMENT.ending) for name in ids}
     signed = {files[name]: admission.enrol(one, keys) for name, one in ids.items()}
     with refusing_path(out, "written to", field="--out"):

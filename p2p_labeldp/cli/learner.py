@@ -132,7 +132,13 @@ def command(
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import lead, prepared_for
     from p2p_labeldp.experiment.organiser import Organiser
-    from p2p_labeldp.network.learner import Farewell, LearnerSetup, begun_envelope, signed_manifest, stored_round
+    from p2p_labeldp.network.learner import (
+        Farewell,
+        LearnerSetup,
+        pending_manifest_envelope,
+        signed_manifest,
+        stored_round,
+    )
     from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports import summary
     from p2p_labeldp.reports.terminal import result_table
@@ -178,7 +184,7 @@ def command(
                 finished_learner.end_if_over(
                     out, saved, setup, stopping, say=say, exit_status=exit_status, with_signed_count=with_signed_count
                 )
-        chosen = stack.enter_context(with_signed_columns(begun_envelope(setup)))
+        chosen = stack.enter_context(with_signed_columns(pending_manifest_envelope(setup)))
         resumed = None if store is None else stored_round(store)
         directory = None if out is None else stack.enter_context(run_directory.claimed(out, resumed_round=resumed))
         page = shown.enter_context(

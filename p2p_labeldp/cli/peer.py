@@ -24,7 +24,7 @@ from p2p_labeldp.deployment import example_file
 from p2p_labeldp.deployment.example_file import class_named
 from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
-from p2p_labeldp.network.options import address_of, bind_of, keys_of, learner_of
+from p2p_labeldp.network.options import address_of, bind_of, keys_of, parse_learner_address
 from p2p_labeldp.network.peer_causes import objection_in
 from p2p_labeldp.wording import clock_time
 
@@ -206,7 +206,7 @@ def command(
     given_row = GivenRow(row, lambda text: serving.say(f"warning: {text}"))
     policy = limits.policy(enrolment_key)
     place = serving.operator_place()
-    its_learner, is_secure = learner_of(learner, "--learner")
+    its_learner, is_secure = parse_learner_address(learner, "--learner")
     tls = serving.peer_tls(has_port=listen is not None, is_secure=is_secure)
     secret, peer_id = keys_of(key)
     if updates:

@@ -17,7 +17,7 @@ from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.deployment.shard import Member, Shard, ShardLimits, read
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.network.options import address_of, bind_of, bytes_of, learner_of, policy_of
+from p2p_labeldp.network.options import address_of, bind_of, bytes_of, parse_learner_address, policy_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -80,7 +80,7 @@ def command(
     policy = policy_of(**limits)
     place = serving.operator_place()
     has_port = any(one.port for one in shard.peers)
-    tls = serving.peer_tls(has_port=has_port, is_secure=learner_of(shard.learner, "FILE")[1])
+    tls = serving.peer_tls(has_port=has_port, is_secure=parse_learner_address(shard.learner, "FILE")[1])
     if once and has_port:
         raise ConfigurationError("it needs peers without a port; give each the port 0 in FILE", field="--once")
     bind = bind_of(serving.bind)
@@ -102,7 +102,7 @@ def command(
             _for_updates(shard, policy, serving, once) if shard.updates else _for_labels(shard, policy, bind, once)
         )
         setups = [_party(shard, member, Path(state), open_peer) for member in shard.peers]
-        with key_state.without_new_state():
+        with key_state.override_lost_state_remedy():
             waiting = {party.name: party for party in map(stack.enter_context, setups)}
         if log is None:
             serving.say(
@@ -215,5 +215,5 @@ def _party(
         secret=secret,
         enrolment=enrolment,
         key=state / Keys(Secret(secret).identity()).peer_id.hex(),
-        learner=learner_of(shard.learner, "FILE")[0],
+        learner=parse_learner_address(shard.learner, "FILE")[0],
     )

@@ -61,13 +61,15 @@ def opened(
             an option does not fit whether the peer has a port.
     """
     _check_port(place, contacts=contacts, bind=bind, once=once)
-    secret_or_id.check_apart(secret, [policy.enrolment_key, *(party.peer_id for party in (learner, *contacts))])
+    secret_or_id.check_secret_is_not_an_id(
+        secret, [policy.enrolment_key, *(party.peer_id for party in (learner, *contacts))]
+    )
     # A merged roster is larger, and so flips less. A peer that might refuse it would endanger the other members' pool.
     needs_its_flips = policy.local_epsilon is not None or bool(policy.colluders) or label_budget is not None
     host, port = place or (NOWHERE if needs_its_flips else MERGEABLE)
     randomness = Secret(secret)
     keys = Keys(randomness.identity())
-    signed, signer = options.enrolment_of(enrolment, expected_peer=keys.peer_id)
+    signed, signer = options.resolve_enrolment(enrolment, expected_peer=keys.peer_id)
     policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
     kept = key_state.open_beside(
         key,

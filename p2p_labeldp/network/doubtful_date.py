@@ -28,16 +28,16 @@ from p2p_labeldp.wording import clock_time, duration
 
 _log = logging.getLogger(__name__)
 
-_LOOK_SECONDS = 1.0  # between two readings of the clock
+_CLOCK_POLL_SECONDS = 1.0  # between two readings of the clock
 
 
-def is_doubtful(manifest: Manifest, stored_at: float) -> bool:
+def needs_clock_confirmation(manifest: Manifest, stored_at: float) -> bool:
     """Whether a peer should confirm the clock. ``stored_at`` is the round's time at its last stored event."""
     believable_seconds = min(manifest.limit, stored_at + GONE_SECONDS) if manifest.mail else manifest.limit
     return bool(manifest.patience) and time.time() - manifest.opened >= believable_seconds
 
 
-async def confirmed_time(host: Host, copy: Collector, stored_at: float, stopped: asyncio.Event) -> float:
+async def wait_for_clock_confirmation(host: Host, copy: Collector, stored_at: float, stopped: asyncio.Event) -> float:
     """Waits as described above, and returns the seconds since the round opened.
 
     ``copy`` is a restored learner that only shows who is still expected. None of its effects is carried out.
@@ -57,8 +57,8 @@ async def confirmed_time(host: Host, copy: Collector, stored_at: float, stopped:
             confirmed.set()
 
     async def wait_for_correct_clock() -> None:
-        while is_doubtful(manifest, stored_at):  # noqa: ASYNC110  no event says that the clock was set
-            await asyncio.sleep(_LOOK_SECONDS)
+        while needs_clock_confirmation(manifest, stored_at):  # noqa: ASYNC110  no event says that the clock was set
+            await asyncio.sleep(_CLOCK_POLL_SECONDS)
 
     if copy.over or copy.complete or not members:
         return elapsed()

@@ -22,18 +22,18 @@ from p2p_labeldp.remedies import with_options
 STATE_SUFFIX = ".state"
 USED_SUFFIX = ".used"
 _SECOND_RELEASE = ", and the label can then be released a second time"
-_IF_LOST = with_options("if it is lost, {} creates a new one", "--new-state") + _SECOND_RELEASE
+_LOST_STATE_REMEDY = with_options("if it is lost, {} creates a new one", "--new-state") + _SECOND_RELEASE
 
 
 @contextmanager
-def without_new_state() -> Iterator[None]:
+def override_lost_state_remedy() -> Iterator[None]:
     """Replaces the remedy for a lost state file inside the block, for a caller whose user cannot give ``new_state``."""
     try:
         yield
     except ConfigurationError as exc:
-        if not exc.message.endswith(_IF_LOST):
+        if not exc.message.endswith(_LOST_STATE_REMEDY):
             raise
-        problem = exc.message.removesuffix(_IF_LOST)
+        problem = exc.message.removesuffix(_LOST_STATE_REMEDY)
         raise ConfigurationError(f"{problem}if it is lost, use a new key{_SECOND_RELEASE}", field=exc.field) from exc
 
 
@@ -57,27 +57,30 @@ def open_beside(
     Raises:
         ConfigurationError: The key was used with another state file.
     """
-    key = _owner_of_state(key)
+    key = _resolve_key_path(key)
     path = Path(f"{key}{STATE_SUFFIX}" if state is None else state)
     mark = Path(f"{key}{USED_SUFFIX}" if used is None else used)
-    known = _state_of(mark, peer_id)
+    known = _read_state_id(mark, peer_id)
     if known is not None and not path.exists() and not new_state:
-        raise ConfigurationError(f"{str(path)!r} is missing, but the key was used before; " + _IF_LOST, field="--state")
+        raise ConfigurationError(
+            f"{str(path)!r} is missing, but the key was used before; " + _LOST_STATE_REMEDY, field="--state"
+        )
     store = Store(path, peer_id=peer_id, another_roster=another_roster, label_budget=label_budget)
     try:
         if known != store.state_id:
             if known is not None and not new_state:
                 raise ConfigurationError(
-                    f"{str(path)!r} is not the state file that this key was used with; " + _IF_LOST, field="--state"
+                    f"{str(path)!r} is not the state file that this key was used with; " + _LOST_STATE_REMEDY,
+                    field="--state",
                 )
-            _mark(mark, peer_id, store.state_id)
+            _write_mark(mark, peer_id, store.state_id)
     except BaseException:
         store.close()
         raise
     return store
 
 
-def _owner_of_state(key: Path) -> Path:
+def _resolve_key_path(key: Path) -> Path:
     """Follows a symbolic link to a key, so that all names of one key have one state file.
 
     The state stays next to the link if it is there already, or if the key is on a read-only volume and was never used.
@@ -88,7 +91,7 @@ def _owner_of_state(key: Path) -> Path:
     return target if os.path.exists(f"{target}{USED_SUFFIX}") or os.access(target.parent, os.W_OK) else key
 
 
-def _state_of(mark: Path, peer_id: str) -> str | None:
+def _read_state_id(mark: Path, peer_id: str) -> str | None:
     try:
         content = json.loads(mark.read_text(encoding="ascii"))
         owner = content["peer"]
@@ -104,7 +107,7 @@ def _state_of(mark: Path, peer_id: str) -> str | None:
     return str(state_id)
 
 
-def _mark(mark: Path, peer_id: str, state_id: str) -> None:
+def _write_mark(mark: Path, peer_id: str, state_id: str) -> None:
     try:
         durable_files.replace(mark, json.dumps({"peer": peer_id, "state": state_id}).encode() + b"\n")
     except OSError as exc:

@@ -13,7 +13,7 @@ from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import ConfigurationError, ProtocolError, TransportError
 from p2p_labeldp.events import Explained, Outcome, Reason
 from p2p_labeldp.network import visits
-from p2p_labeldp.network.manifest_request import RETRY_SECONDS, first_reply
+from p2p_labeldp.network.manifest_request import RETRY_SECONDS, retry_until_reply
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Done, Refusal
@@ -21,8 +21,8 @@ from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.host import Sink
 from p2p_labeldp.runtime.sockets.http import HttpClient
 
-_LEFT = "this peer has left its round for good, and has erased the round's secrets"
-_TOLD = {
+_LEFT_ROUND_TEXT = "this peer has left its round for good, and has erased the round's secrets"
+_NOTIFICATION_TEXTS = {
     True: "the learner was told",
     False: "the learner could not be told, so others may wait for this peer; leave again to repeat the notice",
 }
@@ -37,7 +37,7 @@ async def leave(setup: PeerSetup, client: HttpClient, key: SigningKey, sink: Sin
     assert setup.store is not None
     if setup.has_changed_learner:
         raise ConfigurationError("this peer's last round had another learner; give that one", field="--learner")
-    for event in setup.leaves():
+    for event in setup.leave_events():
         setup.store(event)
     if (ended := setup.last_outcome()) is None:
         raise ConfigurationError("given, but this key has joined no round; check the key", field="--leave")
@@ -47,20 +47,23 @@ async def leave(setup: PeerSetup, client: HttpClient, key: SigningKey, sink: Sin
         report = "; a report that it had sent may still count" if ended.reason is Reason.NO_RECEIPT else ""
         is_told = False
         try:
-            is_told = await _tell(client, key, setup.learner)
+            is_told = await _notify_learner(client, key, setup.learner)
         finally:  # also after a signal, because the round cannot be continued
-            sink(Explained(peer=setup.name, cause=f"{_LEFT}{report}; {_TOLD[is_told]}"))
+            sink(Explained(peer=setup.name, cause=f"{_LEFT_ROUND_TEXT}{report}; {_NOTIFICATION_TEXTS[is_told]}"))
     sink(ended)
 
 
-async def _tell(client: HttpClient, key: SigningKey, learner: Address) -> bool:
+async def _notify_learner(client: HttpClient, key: SigningKey, learner: Address) -> bool:
     """Returns whether the learner has taken the notice, or has said that the round is over."""
     loop = asyncio.get_running_loop()
     notice = wire.encode(Refusal("left"))
     end = loop.time() + visits.FIRST_ANSWER_SECONDS
     while loop.time() < end:
         with suppress(TransportError, ProtocolError):
-            if wire.decode(await first_reply(client, key, learner, notice, end=end)) in (Done(), Refusal("too_late")):
+            if wire.decode(await retry_until_reply(client, key, learner, notice, end=end)) in (
+                Done(),
+                Refusal("too_late"),
+            ):
                 return True
         await asyncio.sleep(RETRY_SECONDS[0])
     return False

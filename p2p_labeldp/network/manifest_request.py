@@ -43,7 +43,7 @@ SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the
 _NO_ROUND = "it has no round open"
 
 
-async def first_reply(
+async def retry_until_reply(
     client: HttpClient,
     key: SigningKey,
     to: Address,
@@ -138,7 +138,7 @@ async def fetch_manifest(
     while loop.time() < end:
         try:
             last_try = min(end, max(loop.time(), slow_from))  # from then on, the pause below follows every try
-            reply = wire.decode(await first_reply(client, key, learner, request, end=last_try, silent=silent))
+            reply = wire.decode(await retry_until_reply(client, key, learner, request, end=last_try, silent=silent))
         except (ClockSkew, LocalProtocolError):
             raise
         except (TransportError, ProtocolError) as exc:
@@ -164,7 +164,7 @@ async def fetch_columns(client: HttpClient, key: SigningKey, learner: Address) -
         ClockSkew: The clocks of peer and learner differ too much.
         PeerUnreachable: The learner did not answer.
     """
-    reply = await _final_reply(client, key, learner, GetColumns())
+    reply = await _retry_until_final_reply(client, key, learner, GetColumns())
     return reply.names if isinstance(reply, Columns) else ()
 
 
@@ -173,7 +173,7 @@ async def fetch_reading(client: HttpClient, key: SigningKey, learner: Address) -
 
     It raises what ``fetch_columns`` does, and ``MalformedMessage`` for a description that is too long.
     """
-    reply = await _final_reply(client, key, learner, GetReading())
+    reply = await _retry_until_final_reply(client, key, learner, GetReading())
     if isinstance(reply, Reading):
         return reply.columns
     if reply == Refusal("too_late"):
@@ -181,7 +181,9 @@ async def fetch_reading(client: HttpClient, key: SigningKey, learner: Address) -
     return b""
 
 
-async def _final_reply(client: HttpClient, key: SigningKey, learner: Address, request: Message) -> Message | None:
+async def _retry_until_final_reply(
+    client: HttpClient, key: SigningKey, learner: Address, request: Message
+) -> Message | None:
     """Repeats a request until the learner has answered it. Returns None if its version does not know the request."""
     loop = asyncio.get_running_loop()
     body = wire.encode(request)
@@ -189,7 +191,7 @@ async def _final_reply(client: HttpClient, key: SigningKey, learner: Address, re
     end = began + GONE_SECONDS  # the learner has just sent its manifest
     while loop.time() < end:
         try:
-            reply: Message = wire.decode(await first_reply(client, key, learner, body, end=end))
+            reply: Message = wire.decode(await retry_until_reply(client, key, learner, body, end=end))
             if not (isinstance(reply, Refusal) and reply.retry):
                 return reply
         except ClockSkew:

@@ -82,7 +82,7 @@ class Operator:
 
     async def start(self, host: str, port: int) -> int:
         """Starts the server and returns its port. Raises ``ConfigurationError`` if the address can't be used."""
-        self._web = web.Server(self._answer, access_log=None, keepalive_timeout=KEEPALIVE_SECONDS)
+        self._web = web.Server(self._handle_request, access_log=None, keepalive_timeout=KEEPALIVE_SECONDS)
         try:
             self._listener = await listening.create_server(self._web, host, port)
         except OSError as error:
@@ -99,21 +99,21 @@ class Operator:
             await self._listener.wait_closed()
             self._listener = self._web = None
 
-    async def _answer(self, request: web.BaseRequest) -> web.Response:
+    async def _handle_request(self, request: web.BaseRequest) -> web.Response:
         if request.method not in ("GET", "HEAD"):
-            return _text(405, "GET only")
+            return _text_response(405, "GET only")
         match request.path:
             case "/healthz":
-                return _verdict(next((host.broken for host in self._hosts if host.broken), None))
+                return _health_response(next((host.broken for host in self._hosts if host.broken), None))
             case "/readyz":
                 unready = next((host.unready for host in self._hosts if host.unready), None)
-                return _verdict(unready if self._hosts else "it does not listen yet")
+                return _health_response(unready if self._hosts else "it does not listen yet")
             case "/metrics" if self._hosts:
                 records = sum(host.records for host in self._hosts)
                 page = self.metrics.page(records=records, sent=self._hosts[0].sent)
                 return web.Response(body=page, headers={"content-type": CONTENT_TYPE})
             case _:
-                return _text(404, "/healthz, /readyz and /metrics are here")
+                return _text_response(404, "/healthz, /readyz and /metrics are here")
 
 
 @asynccontextmanager
@@ -139,9 +139,9 @@ async def operating(place: tuple[str, int] | None, sink: Sink) -> AsyncIterator[
         await operator.close()
 
 
-def _verdict(why_not: str | None) -> web.Response:
-    return _text(200, "ok") if why_not is None else _text(503, why_not)
+def _health_response(why_not: str | None) -> web.Response:
+    return _text_response(200, "ok") if why_not is None else _text_response(503, why_not)
 
 
-def _text(status: int, text: str) -> web.Response:
+def _text_response(status: int, text: str) -> web.Response:
     return web.Response(status=status, text=text + "\n")

@@ -48,10 +48,10 @@ def keys_of(file: str) -> tuple[bytes, str]:
     if secret is None:
         raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
     secret_or_id.check_secret(secret, Path(file), field="--key")
-    return secret, secret_or_id.id_of(secret).hex()
+    return secret, secret_or_id.derive_id(secret).hex()
 
 
-def enrolment_of(given: str | bytes | None, *, expected_peer: bytes) -> tuple[bytes, bytes | None]:
+def resolve_enrolment(given: str | bytes | None, *, expected_peer: bytes) -> tuple[bytes, bytes | None]:
     """Returns the enrolment of ``expected_peer`` and the id of its signer; an empty one and None if it has none.
 
     ``given`` is the name of a file, or the enrolment itself, as the file of a shard has it.
@@ -60,7 +60,7 @@ def enrolment_of(given: str | bytes | None, *, expected_peer: bytes) -> tuple[by
         return b"", None
     if isinstance(given, str):
         return read_enrolment(given, expected_peer=expected_peer)
-    return given, enrolling_key(given, expected_peer=expected_peer, name="the enrolment of a peer", field="FILE")
+    return given, enrolment_signer(given, expected_peer=expected_peer, name="the enrolment of a peer", field="FILE")
 
 
 def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
@@ -69,10 +69,10 @@ def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
 
     with refusing_path(file, "read", field="--enrolment"), Path(file).open("rb") as opened:
         enrolment = opened.read(admission.MAX_ENROLMENT_BYTES + 1)
-    return enrolment, enrolling_key(enrolment, expected_peer=expected_peer, name=repr(file), field="--enrolment")
+    return enrolment, enrolment_signer(enrolment, expected_peer=expected_peer, name=repr(file), field="--enrolment")
 
 
-def enrolling_key(enrolment: bytes, *, expected_peer: bytes, name: str, field: str) -> bytes:
+def enrolment_signer(enrolment: bytes, *, expected_peer: bytes, name: str, field: str) -> bytes:
     """Returns the id of the key that signed the enrolment of ``expected_peer``. Errors call the enrolment ``name``."""
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.protocol import admission
@@ -133,7 +133,7 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
     return tls.load(certificate=certificate, key=key, authority=authority)
 
 
-def learner_of(text: str, field: str) -> tuple[Address, bool]:
+def parse_learner_address(text: str, field: str) -> tuple[Address, bool]:
     """Parses ``id@host:port`` or ``id@https://host[:port]``. Returns the address, and whether it asks for TLS."""
     name, is_secure, place = as_typed(text).partition("@https://")
     if is_secure:
@@ -142,7 +142,7 @@ def learner_of(text: str, field: str) -> tuple[Address, bool]:
     return address_of(text, field), bool(is_secure)
 
 
-def peer_tls_of(
+def load_peer_tls(
     certificate: str | None, key: str | None, authority: str | None, *, has_port: bool, is_secure: bool
 ) -> Tls | None:
     """Like ``tls_of``, for a peer. ``is_secure`` says that the learner's address begins with ``https://``.

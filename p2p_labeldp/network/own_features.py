@@ -40,20 +40,24 @@ from p2p_labeldp.runtime.sockets.http import HttpClient
 # The time that a secret conversion is given. It grows with the description, because a learner could otherwise make the
 # conversion outlast it. It is about ten times what the slowest descriptions that we know need on one core.
 _BASE_SECONDS = 0.25
-_SECONDS_A_COLUMN = 0.01
-_SECONDS_A_TEXT = 0.001
-_SECONDS_A_CHARACTER = 0.0002
-_MOST_NAMED = 3  # mistakes in one line
-_NEEDS_THE_LIST = (
+_SECONDS_PER_COLUMN = 0.01
+_SECONDS_PER_TEXT = 0.001
+_SECONDS_PER_CHARACTER = 0.0002
+_MAX_LISTED_MISTAKES = 3  # mistakes in one line
+_LIST_REQUIRED_ERROR = (
     "the learner does not describe its columns, because its version is 0.5.0 or older or its table is too wide; give"
     " the features as a list of numbers, in the order that the learner has printed"
 )
-_GOES_ON = (
+_CONTINUES_NOTE = (
     ". The peer goes on and treats the value as unknown, because stopping, also by hand, could tell the learner"
     " something about it. For the same reason, keep this warning to yourself"
 )
-_IS_PRIVATE = ". Keep this warning to yourself, and do not stop the peer, because either could show a private value"
-_KEEPS = "this peer keeps the features with which it joined the round, although its example now has other values"
+_PRIVACY_CAUTION = (
+    ". Keep this warning to yourself, and do not stop the peer, because either could show a private value"
+)
+_FEATURES_KEPT_WARNING = (
+    "this peer keeps the features with which it joined the round, although its example now has other values"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,11 +97,11 @@ def replies(columns: Columns | None) -> dict[type[messages.Message], bytes]:
         encoded_names = wire.encode(names)
         wire.decode(encoded_names)  # as a peer would
         encoded_replies[messages.GetColumns] = encoded_names
-    encoded_replies[messages.GetReading] = wire.encode(messages.Reading(description_of(columns)))
+    encoded_replies[messages.GetReading] = wire.encode(messages.Reading(encode_description(columns)))
     return encoded_replies
 
 
-def description_of(columns: Columns) -> bytes:
+def encode_description(columns: Columns) -> bytes:
     """Returns the description that a learner sends; empty if it exceeds the limits of a peer."""
     with suppress(MalformedMessage, UnicodeError):
         description = column_description.encoded(columns)
@@ -107,7 +111,7 @@ def description_of(columns: Columns) -> bytes:
     return b""
 
 
-async def settled(
+async def resolve_features(
     given: GivenRow, peer: RowOwner, manifest: bytes, *, client: HttpClient, key: SigningKey, is_secret: bool
 ) -> tuple[float, ...]:
     """Returns the features with which a peer takes part in the round of ``manifest``.
@@ -130,7 +134,7 @@ async def settled(
         if not row.names:
             return row.numbers
 
-    columns = await _columns_for(given, peer.learner, client, key, is_secret=is_secret)
+    columns = await _request_columns(given, peer.learner, client, key, is_secret=is_secret)
     features = await _convert_with_fixed_delay(given, columns) if is_secret else _convert_or_refuse(given, columns)
     if peer.store is not None and (row.names or past is not None):  # a list replaces what an earlier start has stored
         description = column_description.encoded(columns)
@@ -139,7 +143,7 @@ async def settled(
     return features
 
 
-async def _columns_for(
+async def _request_columns(
     given: GivenRow, learner: Address, client: HttpClient, key: SigningKey, *, is_secret: bool
 ) -> Columns:
     """Asks for the columns. Of an older learner they are plain numbers with the names of its features, or none."""
@@ -149,7 +153,7 @@ async def _columns_for(
             async with asyncio.timeout(SILENT_SECONDS):
                 return column_description.decoded(await fetch_reading(client, key, learner) or b"")
         return ()
-    problem = _NEEDS_THE_LIST
+    problem = _LIST_REQUIRED_ERROR
     try:
         description = await fetch_reading(client, key, learner)
         if description:
@@ -166,9 +170,9 @@ async def _columns_for(
 def _convert_or_refuse(given: GivenRow, columns: Columns) -> tuple[float, ...]:
     converted = own_row.converted(given.row, columns)
     if converted.mistakes:
-        sentences = [mistake.sentence(with_value=True) for mistake in converted.mistakes[:_MOST_NAMED]]
-        if len(converted.mistakes) > _MOST_NAMED:
-            sentences.append(f"{len(converted.mistakes) - _MOST_NAMED} more do not fit")
+        sentences = [mistake.sentence(with_value=True) for mistake in converted.mistakes[:_MAX_LISTED_MISTAKES]]
+        if len(converted.mistakes) > _MAX_LISTED_MISTAKES:
+            sentences.append(f"{len(converted.mistakes) - _MAX_LISTED_MISTAKES} more do not fit")
         sentences.append("The peer has not joined, and has released nothing")
         raise ConfigurationError(joined(". ", sentences), field="features")
     _warn_of_doubts(given, converted, with_values=True)
@@ -178,13 +182,13 @@ def _convert_or_refuse(given: GivenRow, columns: Columns) -> tuple[float, ...]:
 async def _convert_with_fixed_delay(given: GivenRow, columns: Columns) -> tuple[float, ...]:
     """Converts a secret row. Whether it returns, and when, depends only on the columns and on the row's names."""
     texts = [text for column in columns for text in column_description.texts_of(column)]
-    seconds = _BASE_SECONDS + _SECONDS_A_COLUMN * len(columns)
-    seconds += _SECONDS_A_TEXT * len(texts) + _SECONDS_A_CHARACTER * sum(map(len, texts))
+    seconds = _BASE_SECONDS + _SECONDS_PER_COLUMN * len(columns)
+    seconds += _SECONDS_PER_TEXT * len(texts) + _SECONDS_PER_CHARACTER * sum(map(len, texts))
     loop = asyncio.get_running_loop()
     began = loop.time()
     converted = own_row.converted(given.row, columns)
     for mistake in converted.mistakes:
-        given.warn(mistake.sentence(with_value=False) + _GOES_ON)
+        given.warn(mistake.sentence(with_value=False) + _CONTINUES_NOTE)
     _warn_of_doubts(given, converted, with_values=False)
     if columns or given.row.names:  # otherwise nothing was examined
         await asyncio.sleep(seconds - (loop.time() - began) % seconds)
@@ -192,13 +196,13 @@ async def _convert_with_fixed_delay(given: GivenRow, columns: Columns) -> tuple[
 
 
 def _warn_of_doubts(given: GivenRow, converted: Converted, *, with_values: bool) -> None:
-    caution = "" if with_values else _IS_PRIVATE
+    caution = "" if with_values else _PRIVACY_CAUTION
     for note in converted.notes:
         given.warn(note)
     if converted.doubts:
-        sentences = [doubt.sentence(with_value=with_values) for doubt in converted.doubts[:_MOST_NAMED]]
-        if len(converted.doubts) > _MOST_NAMED:
-            sentences.append(f"{len(converted.doubts) - _MOST_NAMED} more are unlikely")
+        sentences = [doubt.sentence(with_value=with_values) for doubt in converted.doubts[:_MAX_LISTED_MISTAKES]]
+        if len(converted.doubts) > _MAX_LISTED_MISTAKES:
+            sentences.append(f"{len(converted.doubts) - _MAX_LISTED_MISTAKES} more are unlikely")
         given.warn(joined("; ", sentences) + ". The peer uses its numbers as they are" + caution)
     for guess in converted.guesses:
         advice = ". Next time, write it without a separator of thousands, or with a fourth decimal"
@@ -213,5 +217,5 @@ def _features_as_joined(given: GivenRow, past: Described) -> tuple[float, ...]:
         converted = own_row.converted(row, columns)
         if converted.features == past.features and not converted.mistakes:
             return past.features
-    given.warn(_KEEPS)
+    given.warn(_FEATURES_KEPT_WARNING)
     return past.features

@@ -3,7 +3,7 @@
 from p2p_labeldp.events import Ended, Event, Explained, Outcome, Reason, Rejected
 from p2p_labeldp.remedies import with_options
 
-_POLICY = "policy: "  # begins the text of a refusal for which the round does not fit the peer
+_POLICY_PREFIX = "policy: "  # begins the text of a refusal for which the round does not fit the peer
 _CAUSES: dict[Outcome | Reason, str] = {
     Outcome.LATE: "joining had ended, or the cluster was full, had gone on without this peer or could no longer report",
     Outcome.UNREACHABLE: with_options("the learner did not answer; check {}", "--learner"),
@@ -32,10 +32,10 @@ _CAUSES: dict[Outcome | Reason, str] = {
 def objection_in(event: Event) -> str:
     """Returns why the round does not fit the peer, if the event says so; otherwise an empty text."""
     about = event.about if isinstance(event, Rejected) else ""
-    return about.removeprefix(_POLICY) if about.startswith(_POLICY) else ""
+    return about.removeprefix(_POLICY_PREFIX) if about.startswith(_POLICY_PREFIX) else ""
 
 
-def cause_of(ended: Ended, objection: str = "", explained: Explained | None = None) -> str:
+def explain_outcome(ended: Ended, objection: str = "", explained: Explained | None = None) -> str:
     """Returns in words why a peer did not report. ``objection`` is the last text of ``objection_in``."""
     if explained is not None and explained.cause:
         return explained.cause

@@ -213,7 +213,7 @@ class PeerSetup:
             return [SteppedOut(peer=self.name, at=at, outcome=outcome, reason=reason)]
         return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
 
-    def leaves(self) -> list[Event]:
+    def leave_events(self) -> list[Event]:
         """Returns the events to persist for a peer that leaves its round for good; none if that has ended."""
         past = self._unfinished_round() or restart.read(() if self.store is None else self.store.facts())
         if past is None or past.ended is not None:

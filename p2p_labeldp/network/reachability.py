@@ -28,7 +28,9 @@ from p2p_labeldp.runtime.sockets.http.limited_log import LimitedLog
 PAUSE_SECONDS = 1.0, 4.0  # first and longest pause between two requests for a call
 REPLY_SECONDS = 5.0
 SILENT_SECONDS = 5.0  # time without a call after which the user is told
-_BUSY_TIMES = 20.0  # multiple of the time of the learner's reply, if that is longer: a busy learner also calls late
+_REPLY_TIME_FACTOR = (
+    20.0  # multiple of the time of the learner's reply, if that is longer: a busy learner also calls late
+)
 
 _log = logging.getLogger(__name__)
 _last_call_at: WeakKeyDictionary[asyncio.AbstractEventLoop, float] = WeakKeyDictionary()  # to any peer of the loop
@@ -67,7 +69,7 @@ async def is_reached(
                 reply = wire.decode(await post(key, learner, request, timeout=REPLY_SECONDS))
                 if not isinstance(reply, Done):
                     break
-                silent_seconds = max(silent_seconds, _BUSY_TIMES * (loop.time() - asked_at))
+                silent_seconds = max(silent_seconds, _REPLY_TIME_FACTOR * (loop.time() - asked_at))
                 if promised_at is None:
                     promised_at = loop.time()
         except Refused:

@@ -21,40 +21,42 @@ from p2p_labeldp.errors import ConfigurationError, PrivacyWarning, warn_caller
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.wording import as_typed
 
-_MOST_ENTRIES = 200  # of each folder, so that a program with thousands of keys still starts quickly
-_MOST_SUBFOLDERS = 20
-_LONGEST_FILE_BYTES = 140  # 64 digits in UTF-16, with a byte order mark and a line end
+_MAX_ENTRIES = 200  # of each folder, so that a program with thousands of keys still starts quickly
+_MAX_SUBFOLDERS = 20
+_MAX_FILE_BYTES = 140  # 64 digits in UTF-16, with a byte order mark and a line end
 _DIGITS = re.compile("[0-9a-fA-F]{64}")
 _NAME_OF_AN_ID = re.compile(r"(?:^|[._-])(?:id|pub|public)(?:\.txt)?$", re.IGNORECASE)
-_PUBLIC = "an id is public, so anyone could act as this party and undo its privacy"
+_ID_IS_PUBLIC = "an id is public, so anyone could act as this party and undo its privacy"
 _GIVE_THE_ID = "keep the secret to yourself, and give the id that `p2p-labeldp keygen` printed"
 
 
 @lru_cache(maxsize=4096)
-def id_of(secret: bytes) -> bytes:
+def derive_id(secret: bytes) -> bytes:
     """Returns the id that derives from a secret."""
     return Keys(Secret(secret).identity()).peer_id
 
 
 def check_secret(secret: bytes, file: Path, *, field: str) -> None:
     """Refuses a key file that holds the id of another key file, and warns of one that is named like an id."""
-    for other, content in _nearby(file):
-        if id_of(content) == secret:
-            problem = f"{str(file)!r} holds the id of the key {str(other)!r}; {_PUBLIC}; give that key file instead"
+    for other, content in _find_nearby_key_files(file):
+        if derive_id(content) == secret:
+            problem = (
+                f"{str(file)!r} holds the id of the key {str(other)!r}; {_ID_IS_PUBLIC}; give that key file instead"
+            )
             raise ConfigurationError(problem, field=field)
     if _NAME_OF_AN_ID.search(file.name):
-        problem = f"{str(file)!r} is used as a secret key, but is named like an id; {_PUBLIC}"
+        problem = f"{str(file)!r} is used as a secret key, but is named like an id; {_ID_IS_PUBLIC}"
         warn_caller([f"{problem}; give the file that keygen created, or end its name with .key"], PrivacyWarning)
 
 
 def check_id(given: bytes, *, field: str, beside: Path | None = None) -> None:
     """Refuses an id that is the secret of a key file nearby, or next to the file ``beside``. No message repeats it."""
-    files = dict(_nearby(beside))
-    if given in map(id_of, files.values()):
+    files = dict(_find_nearby_key_files(beside))
+    if given in map(derive_id, files.values()):
         return
     holders = [file for file, content in files.items() if content == given]
     keys = [file for file in holders if file.suffix == ".key"]
-    if id_of(given) in files.values():
+    if derive_id(given) in files.values():
         where = f"in {str(holders[0])!r}" if holders else "of a key"
         raise ConfigurationError(f"the secret {where} is given, but an id is needed; {_GIVE_THE_ID}", field=field)
     if keys:
@@ -62,7 +64,7 @@ def check_id(given: bytes, *, field: str, beside: Path | None = None) -> None:
         warn_caller([f"{problem}; if it is one, {_GIVE_THE_ID}"], PrivacyWarning)
 
 
-def check_apart(secret: bytes, ids: Iterable[bytes | None]) -> None:
+def check_secret_is_not_an_id(secret: bytes, ids: Iterable[bytes | None]) -> None:
     """Refuses a party's own secret if it is also given as an id. One of the two arguments is then a mistake."""
     if secret in ids:
         problem = "its content is also given as an id, so either it is no secret key, or the secret would become public"
@@ -73,29 +75,29 @@ def check_name(name: str, *, field: str) -> None:
     """Refuses a known secret or id in place of the name of a key file, as after ``--key $(cat alice.key)``."""
     if _DIGITS.fullmatch(digits := as_typed(name)) and not os.path.lexists(name):
         given = bytes.fromhex(digits)
-        if any(given in (content, id_of(content)) for _, content in _nearby()):
+        if any(given in (content, derive_id(content)) for _, content in _find_nearby_key_files()):
             raise ConfigurationError("a secret or an id is given; the name of the key file is needed", field=field)
 
 
-def _nearby(file: Path | None = None) -> Iterator[tuple[Path, bytes]]:
+def _find_nearby_key_files(file: Path | None = None) -> Iterator[tuple[Path, bytes]]:
     """Yields the files of 64 digits next to ``file``, in the working directory and in its subfolders."""
-    here = _entries(Path())
-    folders = islice((path for path in here if not path.name.startswith(".") and os.path.isdir(path)), _MOST_SUBFOLDERS)
+    here = _list_folder(Path())
+    folders = islice((path for path in here if not path.name.startswith(".") and os.path.isdir(path)), _MAX_SUBFOLDERS)
     paths = []
     if file is not None:
         for name in dict.fromkeys([file, file.resolve()] if file.is_symlink() else [file]):
-            paths += [name.parent / f"{name.stem}.key", name.parent / name.stem, *_entries(name.parent)]
-    for path in dict.fromkeys([*paths, *here, *(path for folder in folders for path in _entries(folder))]):
+            paths += [name.parent / f"{name.stem}.key", name.parent / name.stem, *_list_folder(name.parent)]
+    for path in dict.fromkeys([*paths, *here, *(path for folder in folders for path in _list_folder(folder))]):
         with suppress(OSError, UnicodeError):
-            if 64 <= path.stat().st_size <= _LONGEST_FILE_BYTES and path.is_file():
+            if 64 <= path.stat().st_size <= _MAX_FILE_BYTES and path.is_file():
                 text = as_typed(path.read_bytes().decode("latin-1"))
                 if _DIGITS.fullmatch(text):
                     yield path, bytes.fromhex(text)
 
 
-def _entries(folder: Path) -> list[Path]:
+def _list_folder(folder: Path) -> list[Path]:
     try:
         with os.scandir(folder) as entries:
-            return [folder / entry.name for entry in islice(entries, _MOST_ENTRIES)]
+            return [folder / entry.name for entry in islice(entries, _MAX_ENTRIES)]
     except OSError:
         return []

@@ -20,14 +20,16 @@ def publish_until_leaving(sink: Sink, event: events.Event) -> None:
     raise SimulatedCrash
 
 
-async def fetch_manifest(sender: LossySender, key: SigningKey, setup: PeerSetup, *, patience: float) -> ManifestReply:
+async def fetch_manifest(
+    sender: LossySender, key: SigningKey, setup: PeerSetup, *, timeout_seconds: float
+) -> ManifestReply:
     """Requests the manifest of an open round. Unlike ``manifest_request``, this can wait on the simulated clock.
 
     Raises:
         TransportError: The peer got no manifest within ``patience`` seconds.
     """
     request = wire.encode(setup.manifest_request())
-    body = await sender.first_reply(key, setup.learner, request, patience=patience)
+    body = await sender.first_reply(key, setup.learner, request, patience=timeout_seconds)
     reply = wire.decode(body)
     if not isinstance(reply, ManifestReply):
         raise PeerUnreachable("the learner has no round open")

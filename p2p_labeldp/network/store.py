@@ -142,11 +142,11 @@ class Store:
                 os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o600))
             self._db = sqlite3.connect(path, isolation_level=None, timeout=0.0)
         except (OSError, sqlite3.Error) as exc:
-            raise _unusable_file_error(path, _why_not_opened(exc)) from exc
+            raise _unusable_file_error(path, _explain_open_failure(exc)) from exc
         try:
             self.state_id = self._open(peer_id)
         except sqlite3.Error as exc:
-            why = _why_not_opened(exc)  # before files are closed
+            why = _explain_open_failure(exc)  # before files are closed
             self._db.close()
             if "locked" in str(exc):
                 raise InUse(f"{str(path)!r} is in use by another instance of this peer", field="--state") from exc
@@ -206,11 +206,11 @@ class Store:
 
     def ledger(self) -> Ledger:
         """All releases of labels so far."""
-        return Ledger(_releases(self._db), another_roster=self._another_roster, budget=self._label_budget)
+        return Ledger(_read_all_releases(self._db), another_roster=self._another_roster, budget=self._label_budget)
 
     def contributions(self) -> list[ContributedAs]:
         """All contributions to private updates so far: the entries of an ``UpdateLedger``."""
-        return _entries(self._db, ContributedAs)
+        return _read_ledger_entries(self._db, ContributedAs)
 
     def _insert(self, entry: Event) -> None:
         row = msgspec.structs.asdict(entry) | {"peer": str(entry.peer)}
@@ -239,29 +239,29 @@ class Store:
         event = fact
         if not isinstance(event, stored_events.KINDS):
             return
-        with self._writing():
+        with self._translate_write_errors():
             with self._transaction():
                 if isinstance(event, Flipped | Summed):
-                    self._release(event)
+                    self._record_release(event)
                 elif isinstance(event, ContributedAs):
-                    self._contribute(event)
+                    self._record_contribution(event)
                 else:
                     self._append(event)
             if not isinstance(event, _NOT_CHECKPOINTED):
                 self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
 
     @contextmanager
-    def _writing(self) -> Iterator[None]:
+    def _translate_write_errors(self) -> Iterator[None]:
         try:
             yield
         except sqlite3.Error as exc:  # for example a full disk; a label that can't be recorded is not released
             raise OSError(f"{str(self.path)!r} can't be written: {exc}") from exc
 
-    def _release(self, event: Flipped | Summed) -> None:
+    def _record_release(self, event: Flipped | Summed) -> None:
         if self.ledger().enter(event):
             self._insert(event)
 
-    def _contribute(self, event: ContributedAs) -> None:
+    def _record_contribution(self, event: ContributedAs) -> None:
         """Records a contribution to private updates. Erases the run's earlier ciphertexts, which are never resent."""
         if UpdateLedger(self.contributions()).enter(event):
             self._db.execute("UPDATE contributions SET box = x'' WHERE run_id = ?", (event.run_id,))
@@ -312,7 +312,7 @@ class Store:
 
     def _last_joined_round(self) -> bytes | None:
         """Returns the id of the last round that the peer joined, or None."""
-        joined = _latest(self._db, JoinedAs)
+        joined = _read_last_event(self._db, JoinedAs)
         return None if joined is None else joined.round_id
 
     def forget(self, *, keeping: bytes | None = None) -> None:
@@ -320,7 +320,7 @@ class Store:
 
         So does the ``Described`` event of the run with the id ``keeping``.
         """
-        with self._writing():
+        with self._translate_write_errors():
             with self._transaction():
                 self._erase("", keeping=keeping)
             self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
@@ -333,7 +333,7 @@ class Store:
         draft = file.with_name(f"{file.name}.draft")
         draft.unlink(missing_ok=True)
         draft.touch(0o600)
-        with self._writing(), closing(sqlite3.connect(":memory:", isolation_level=None)) as copy:
+        with self._translate_write_errors(), closing(sqlite3.connect(":memory:", isolation_level=None)) as copy:
             self._db.backup(copy)
             copy.execute("UPDATE releases SET flipped_label = 0")
             copy.execute("DELETE FROM log WHERE kind != 'EndedIn'")
@@ -351,7 +351,7 @@ def _unusable_file_error(path: Path, why: str, option: str = "--state") -> Confi
     return ConfigurationError(f"{str(path)!r} {why}", field=option)
 
 
-def _why_not_opened(error: OSError | sqlite3.Error) -> str:
+def _explain_open_failure(error: OSError | sqlite3.Error) -> str:
     """Returns the cause of a failure and its remedy. SQLite has one text for every file that it cannot open."""
     if open_files.are_used_up():
         return f"can't be opened: too many open files; {open_files.REMEDY}"
@@ -361,22 +361,22 @@ def _why_not_opened(error: OSError | sqlite3.Error) -> str:
     return f"is not a state file: {error}"
 
 
-def _latest(db: sqlite3.Connection, kind: type[Entry]) -> Entry | None:
+def _read_last_event(db: sqlite3.Connection, kind: type[Entry]) -> Entry | None:
     """Returns the last event of a kind in the log, or None."""
     row = db.execute("SELECT fact FROM log WHERE kind = ? ORDER BY n DESC LIMIT 1", (kind.__name__,)).fetchone()
     event = None if row is None else stored_events.decode(row[0])
     return event if isinstance(event, kind) else None
 
 
-def _entries(db: sqlite3.Connection, kind: type[Entry]) -> list[Entry]:
+def _read_ledger_entries(db: sqlite3.Connection, kind: type[Entry]) -> list[Entry]:
     """Reads a ledger. An older file that is not upgraded can lack the table, or columns that have a default."""
     names = [name for [name] in db.execute("SELECT name FROM pragma_table_info(?)", (_LEDGERS[kind],))]
     rows = db.execute(f"SELECT * FROM {_LEDGERS[kind]} ORDER BY at") if names else ()  # noqa: S608  constants
     return [kind(**dict(zip(names, row, strict=True))) for row in rows]
 
 
-def _releases(db: sqlite3.Connection) -> list[Flipped | Summed]:
-    return [*_entries(db, Flipped), *_entries(db, Summed)]
+def _read_all_releases(db: sqlite3.Connection) -> list[Flipped | Summed]:
+    return [*_read_ledger_entries(db, Flipped), *_read_ledger_entries(db, Summed)]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -411,15 +411,15 @@ def read_receipt(path: Path) -> KeptReceipt:
             if db.execute("PRAGMA application_id").fetchone()[0] != APPLICATION_ID:
                 raise _unusable_file_error(path, "is not a state file", "--receipt")
             [peer_id] = db.execute("SELECT peer_id FROM owner").fetchone()
-            ended = _latest(db, EndedIn)
+            ended = _read_last_event(db, EndedIn)
             if ended is None:
                 raise _unusable_file_error(path, "contains no receipt: the peer has not finished a round", "--receipt")
             if not ended.receipt:
                 why = f"the peer's last round ended as {ended.outcome.value!r}"
                 raise _unusable_file_error(path, f"contains no receipt: {why}", "--receipt")
-            joined = _latest(db, JoinedAs)
+            joined = _read_last_event(db, JoinedAs)
             void = {round_id.hex() for round_id in (() if joined is None else joined.void)}
-            releases = [release for release in _releases(db) if release.round_id not in void]
+            releases = [release for release in _read_all_releases(db) if release.round_id not in void]
     except (sqlite3.Error, ValueError, TypeError) as exc:  # a null character in the path; an unknown event or column
         raise _unusable_file_error(path, f"is not a state file: {exc}", "--receipt") from exc
     last = [release for release in releases if release.round_id == ended.round_id.hex()]

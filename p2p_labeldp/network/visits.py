@@ -14,7 +14,7 @@ import re
 from collections.abc import Awaitable
 
 from p2p_labeldp.events import Away, Ended, Event, Explained, Name, Outcome, Reason, printable
-from p2p_labeldp.network.peer_causes import cause_of
+from p2p_labeldp.network.peer_causes import explain_outcome
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.runtime import waiting
@@ -22,8 +22,8 @@ from p2p_labeldp.runtime.sockets.host import Host, Sink
 from p2p_labeldp.runtime.sockets.stop_signals import first_of
 
 FIRST_ANSWER_SECONDS = 5.0  # for which a visit asks for the manifest
-LONGEST_SECONDS = 30.0  # of a visit whose later requests get no reply; a visit usually takes less than a second
-SECONDS_A_PEER = 1.0  # added for each further peer of the process, because they take turns
+MAX_VISIT_SECONDS = 30.0  # of a visit whose later requests get no reply; a visit usually takes less than a second
+SECONDS_PER_PEER = 1.0  # added for each further peer of the process, because they take turns
 TIMED_OUT = "the learner stopped answering during the visit"
 
 
@@ -42,7 +42,7 @@ class Visit:
         if isinstance(event, Away):
             self._away.set()
 
-    async def during(self, work: Awaitable[None], *, stopped: asyncio.Event | None, seconds: float | None) -> bool:
+    async def run(self, work: Awaitable[None], *, stopped: asyncio.Event | None, seconds: float | None) -> bool:
         """Runs ``work`` until it is done, the peer is away, or ``stopped`` is set. Returns False after ``seconds``."""
         try:
             async with asyncio.timeout(seconds):
@@ -55,9 +55,9 @@ class Visit:
         """Publishes how a peer has stopped that has no outcome of its round. ``failure`` has kept it from the round."""
         cause = ""
         if failure:
-            cause = _with_failure(cause_of(failure), host)
+            cause = _append_last_failure(explain_outcome(failure), host)
         elif not in_time:
-            cause = _with_failure(TIMED_OUT, host)
+            cause = _append_last_failure(TIMED_OUT, host)
 
         if setup.is_in_a_round:
             self.pause(host, cause=cause, over_by=setup.over_by if cause else None)
@@ -92,7 +92,7 @@ class Visit:
         self(Ended(peer=self._name, outcome=Outcome.WAITING))
 
 
-def _with_failure(cause: str, host: Host) -> str:
+def _append_last_failure(cause: str, host: Host) -> str:
     """Adds the error of the last request, without the id with which the learner's address begins."""
     failure = printable(re.sub(r"[0-9a-f]{64}@", "", host.last_failure))
     return f"{cause} ({failure})" if failure else str(cause)

@@ -14,7 +14,7 @@ from scipy.special import bdtr
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Averaged, Event
-from p2p_labeldp.network.learner import LearnerSetup, hosting
+from p2p_labeldp.network.learner import LearnerSetup, open_host
 from p2p_labeldp.protocol.stored_events import Checkpoint
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import Engine
@@ -94,7 +94,7 @@ async def lead(
         if setup.sink is not None:
             setup.sink(event)
 
-    async with hosting(replace(setup, announce=announce, sink=on_event, columns=run.public.reading.columns)) as host:
+    async with open_host(replace(setup, announce=announce, sink=on_event, columns=run.public.reading.columns)) as host:
         following = asyncio.create_task(status.follow(host))
         try:
             aggregator = await learner.served(

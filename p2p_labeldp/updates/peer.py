@@ -185,10 +185,10 @@ def opened(
         ConfigurationError: The enrolment or the state file does not belong to the key, or the state file is in use or
             has served for labels.
     """
-    secret_or_id.check_apart(secret, [policy.enrolment_key, learner.peer_id])
+    secret_or_id.check_secret_is_not_an_id(secret, [policy.enrolment_key, learner.peer_id])
     randomness = Secret(secret)
     keys = Keys(randomness.identity())
-    signed, signer = options.enrolment_of(enrolment, expected_peer=keys.peer_id)
+    signed, signer = options.resolve_enrolment(enrolment, expected_peer=keys.peer_id)
     policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
     with closing(key_state.open_beside(key, peer_id=keys.peer_id.hex(), state=state, new_state=new_state)) as store:
         if not all(isinstance(event, RunClosed | Described) for event in store.facts()):

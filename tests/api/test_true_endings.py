@@ -222,7 +222,7 @@ async def test_a_peer_leaves_with_the_same_notice_at_every_step(turns, reason, m
         return posting.Answer(502, {}, b"") if isinstance(sent[-1], Report) else await usual(*request, **more)
 
     monkeypatch.setattr(posting, "post", post)
-    monkeypatch.setattr("p2p_labeldp.network.visits.LONGEST_SECONDS", 2.0)
+    monkeypatch.setattr("p2p_labeldp.network.visits.MAX_VISIT_SECONDS", 2.0)
     async with learner() as opened:
         await visits(opened, turns)
         assert has_secrets()

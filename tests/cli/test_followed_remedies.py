@@ -67,7 +67,10 @@ def test_a_command_without_options_for_tables_advises_to_change_the_table(capsys
 def test_a_caller_without_new_state_is_told_to_use_a_new_key():
     key_state.open_beside(Path("a.key"), peer_id="ab" * 32).close()
     Path("a.key.state").unlink()
-    with pytest.raises(ConfigurationError, match="if it is lost, use a new key, and"), key_state.without_new_state():
+    with (
+        pytest.raises(ConfigurationError, match="if it is lost, use a new key, and"),
+        key_state.override_lost_state_remedy(),
+    ):
         key_state.open_beside(Path("a.key"), peer_id="ab" * 32)
 
 

@@ -33,7 +33,7 @@ AGAIN = r"The round goes on: run this command again by \d{4}-\d\d-\d\d \d\d:\d\d
 def _own_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(visits, "FIRST_ANSWER_SECONDS", 300.0)  # the computer can be busy
-    monkeypatch.setattr(visits, "LONGEST_SECONDS", 300.0)
+    monkeypatch.setattr(visits, "MAX_VISIT_SECONDS", 300.0)
     for name in ("http_proxy", "HTTP_PROXY"):
         monkeypatch.delenv(name, raising=False)
 
@@ -222,13 +222,13 @@ def test_a_learner_saves_its_result_and_then_stays_for_its_visitors(visit, tmp_p
     ],
 )
 def test_the_address_of_a_learner_can_ask_for_tls(place, expected):
-    address, is_secure = options.learner_of(f"{'0' * 64}@{place}", "--learner")
+    address, is_secure = options.parse_learner_address(f"{'0' * 64}@{place}", "--learner")
     assert (address.host, address.port, is_secure) == expected
 
 
 def test_only_a_peer_without_a_port_can_use_tls_without_a_certificate():
-    client = options.peer_tls_of(None, None, None, has_port=False, is_secure=True).client
+    client = options.load_peer_tls(None, None, None, has_port=False, is_secure=True).client
     assert (client.verify_mode, client.check_hostname) == (ssl.CERT_REQUIRED, True)
-    assert options.peer_tls_of(None, None, None, has_port=False, is_secure=False) is None
+    assert options.load_peer_tls(None, None, None, has_port=False, is_secure=False) is None
     with pytest.raises(ConfigurationError, match=r"^--tls-certificate: missing"):
-        options.peer_tls_of(None, None, None, has_port=True, is_secure=True)
+        options.load_peer_tls(None, None, None, has_port=True, is_secure=True)

@@ -32,7 +32,7 @@ COMMAND = """
 import sys
 from p2p_labeldp.cli import main
 from p2p_labeldp.network import visits
-visits.FIRST_ANSWER_SECONDS = visits.LONGEST_SECONDS = 900.0
+visits.FIRST_ANSWER_SECONDS = visits.MAX_VISIT_SECONDS = 900.0
 sys.exit(main(sys.argv[1:]))
 """
 CONNECTS = "import socket, sys; sys.exit(socket.socket().connect_ex((sys.argv[1], int(sys.argv[2]))) != 0)"

@@ -36,7 +36,7 @@ TABLE = "age,sex,pain,pressure\n" + "".join(
 def _folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(visits, "FIRST_ANSWER_SECONDS", 300.0)  # the computer can be busy
-    monkeypatch.setattr(visits, "LONGEST_SECONDS", 300.0)
+    monkeypatch.setattr(visits, "MAX_VISIT_SECONDS", 300.0)
     for name in ("http_proxy", "HTTP_PROXY"):
         monkeypatch.delenv(name, raising=False)
     Path("features.csv").write_text(TABLE)

@@ -47,7 +47,9 @@ async def settle(row, learner, *, secret=False, store=None, has_joined=False):
     warnings = []
     peer = SimpleNamespace(name=ME, learner=None, store=store, has_joined=lambda _round: has_joined)
     given = own_features.GivenRow(row, warnings.append)
-    return await own_features.settled(given, peer, b"manifest", client=learner, key=None, is_secret=secret), warnings
+    return await own_features.resolve_features(
+        given, peer, b"manifest", client=learner, key=None, is_secret=secret
+    ), warnings
 
 
 @pytest.fixture
@@ -141,8 +143,8 @@ async def test_a_finished_learner_is_not_taken_for_an_older_one():
 
 
 def test_a_learner_does_not_send_what_peers_would_refuse():
-    assert own_features.description_of(tuple(NumberColumn(name=str(i)) for i in range(10_000))) == b""
-    assert column_description.decoded(own_features.description_of((AGE, WARD))) == (AGE, WARD)
+    assert own_features.encode_description(tuple(NumberColumn(name=str(i)) for i in range(10_000))) == b""
+    assert column_description.decoded(own_features.encode_description((AGE, WARD))) == (AGE, WARD)
 
 
 @pytest.mark.usefixtures("clock")

@@ -12,7 +12,7 @@ from p2p_labeldp.errors import ConfigurationError, PrivacyWarning
 from p2p_labeldp.network import options, secret_or_id
 
 SECRET, OTHER = bytes(range(32)), "ab" * 32
-ID = secret_or_id.id_of(SECRET).hex()
+ID = secret_or_id.derive_id(SECRET).hex()
 
 
 @pytest.fixture(autouse=True)
@@ -104,6 +104,6 @@ def test_an_id_from_a_file_of_windows_is_read(encoding, read_as):
     for text in (content.decode(read_as, "surrogateescape"), os.fsdecode(ID.upper().encode() + b"\r")):
         assert options.peer_id(text, field="id").hex() == ID
         assert str(options.address_of(f"{text}@host\r:1\r\n", "address")) == f"{ID}@host:1"
-        assert str(options.learner_of(f"{text}@https://host\r", "address")[0]) == f"{ID}@host:443"
+        assert str(options.parse_learner_address(f"{text}@https://host\r", "address")[0]) == f"{ID}@host:443"
     shell = content.replace(b"\0", b"").decode(read_as, "surrogateescape")
     assert load("by-hand", [f"policy.enrolment_key={shell}"]).policy.enrolment_key == ID

@@ -188,7 +188,7 @@ class _Interview:
             round_id=unfinished.joined.round_id,
         )
         may_still_wait = earlier.learner.peer_id != self.organiser.learner.peer_id and not setup.is_over_at(time.time())
-        for event in setup.leaves():
+        for event in setup.leave_events():
             self.folder.store(event)
         if may_still_wait:
             self.terminal.say("Telling the earlier organiser that you have left.")

@@ -14,7 +14,7 @@ _EVERY_INTERFACE = ("0.0.0.0", "::")  # noqa: S104  they are only compared
 
 def lines(parameters: RoundParameters, columns: Columns, learner: Address, *, has_tls: bool) -> list[str]:
     """Returns the lines to print. There are none if no setting could make the round fit."""
-    if not own_features.description_of(columns):
+    if not own_features.encode_description(columns):
         return []
     if settings := limits.missing_settings(parameters):
         return [f"note: for people to answer in a dialogue, without a file, a new round needs {' '.join(settings)}"]

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network.options import learner_of, peer_tls_of
+from p2p_labeldp.network.options import load_peer_tls, parse_learner_address
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.tls import Tls
 
@@ -28,7 +28,7 @@ def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
         if match := _BETWEEN_SIGNS.fullmatch(text):
             text = match["address"]
         try:
-            learner_of(text, "address")
+            parse_learner_address(text, "address")
         except ConfigurationError:
             terminal.say(
                 "An address is ID@HOST:PORT or ID@https://HOST, with an ID of 64 letters and digits. Paste only the"
@@ -40,6 +40,6 @@ def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
 
 def organiser_at(text: str, tls_authority: str | None) -> Organiser:
     """Returns the organiser with this address, or raises ``ConfigurationError``."""
-    learner, is_secure = learner_of(text, "--learner")
-    tls = peer_tls_of(None, None, tls_authority, has_port=False, is_secure=is_secure)
+    learner, is_secure = parse_learner_address(text, "--learner")
+    tls = load_peer_tls(None, None, tls_authority, has_port=False, is_secure=is_secure)
     return Organiser(text=text, learner=learner, tls=tls)

@@ -13,7 +13,7 @@ from p2p_labeldp.cli.dialogue.quoting import quoted
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.network.peer_causes import cause_of, objection_in
+from p2p_labeldp.network.peer_causes import explain_outcome, objection_in
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.randomness import secure
 from p2p_labeldp.reports.chances import about_guessing
@@ -136,7 +136,7 @@ class _Progress:
         """Returns the reason. Only a fault is called one, because people would otherwise try again."""
         if ordinary := _ORDINARY_ENDINGS.get(ended.reason or ended.outcome):
             return ordinary
-        cause = quoted(cause_of(ended, self.objection, self.explained), _CAUSE_COLUMNS)
+        cause = quoted(explain_outcome(ended, self.objection, self.explained), _CAUSE_COLUMNS)
         return f"Something went wrong. These details may quote the organiser: {cause}"
 
     def report_sentence(self) -> str:

@@ -10,7 +10,7 @@ import typer
 
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.network.options import bind_of as bind_of
-from p2p_labeldp.network.options import peer_tls_of
+from p2p_labeldp.network.options import load_peer_tls
 from p2p_labeldp.network.options import tls_of as tls_of
 from p2p_labeldp.wording import printable
 
@@ -62,7 +62,7 @@ class Serving:
     def peer_tls(self, *, has_port: bool, is_secure: bool) -> Tls | None:
         """Like ``tls``, for peers. ``is_secure`` says that the address of their learner begins with ``https://``."""
         files = self.tls_certificate, self.tls_key, self.tls_authority
-        return peer_tls_of(*files, has_port=has_port, is_secure=is_secure)
+        return load_peer_tls(*files, has_port=has_port, is_secure=is_secure)
 
     def open_log(self) -> JsonLines | None:
         """With ``--log-json``, redirects the package's loggers to JSON lines and returns their writer."""

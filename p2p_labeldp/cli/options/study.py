@@ -31,7 +31,7 @@ def keys_in(file: str, *, role: str = "", ids: Collection[bytes] = ()) -> Keys:
     from p2p_labeldp.randomness import Secret
 
     secret = keys_of(file)[0]
-    secret_or_id.check_apart(secret, ids)
+    secret_or_id.check_secret_is_not_an_id(secret, ids)
     keys = Keys(Secret(secret).identity())
     if role and keys.peer_id not in ids:
         raise ConfigurationError(f"{file!r} given; the key of the invitation's {role} is needed", field="--key")

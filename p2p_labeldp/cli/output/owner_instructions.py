@@ -37,7 +37,7 @@ _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'[$`!"“”„]|%\w|%.*%|\\(?!,)')
 
 def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled: bool, has_tls: bool) -> list[str]:
     """Returns the lines to print. ``options`` are those that fit the round, among them a limit."""
-    if not own_features.description_of(reading.columns):
+    if not own_features.encode_description(reading.columns):
         return ["note: the table is too wide to describe to the peers, so they must give their features as lists"]
     example = {"features": dict.fromkeys((column.name for column in reading.columns), BLANK), "label": BLANK}
     written = json.dumps(example, ensure_ascii=False)

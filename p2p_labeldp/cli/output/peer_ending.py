@@ -2,7 +2,7 @@
 
 from p2p_labeldp.cli.options.exit_status import AFTER_A_FAULT, INTERRUPTED
 from p2p_labeldp.events import Ended, Explained, Outcome, Reason
-from p2p_labeldp.network.peer_causes import cause_of
+from p2p_labeldp.network.peer_causes import explain_outcome
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.wording import printable
 
@@ -24,7 +24,7 @@ def of(
     """Returns a peer's exit status and the last line to print.
 
     ``spent`` says whether its label is recorded as released, and ``stopped`` whether a signal stopped the peer. If
-    it was only ``interrupted``, its round is still in its state file. The last two arguments go to ``cause_of``.
+    it was only ``interrupted``, its round is still in its state file. The last two arguments go to ``explain_outcome``.
     """
     if explained is not None and explained.is_fault:
         return Exit.FAULT, printable(f"{explained.cause}. {AFTER_A_FAULT}")
@@ -41,4 +41,4 @@ def of(
     status = Exit.SPENT if spent else Exit.FREE
     if ended.reason in (Reason.POLICY, Reason.LABEL_SPENT):
         status = Exit.REFUSED
-    return status, printable(f"{earlier}no report: {cause_of(ended, objection, explained)}. {label}")
+    return status, printable(f"{earlier}no report: {explain_outcome(ended, objection, explained)}. {label}")

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 
 from p2p_labeldp.cli.output import peer_ending
 from p2p_labeldp.events import Ended, Explained, Outcome, Reason
-from p2p_labeldp.network.peer_causes import cause_of
+from p2p_labeldp.network.peer_causes import explain_outcome
 from p2p_labeldp.sites.endings import Exit
 from p2p_labeldp.updates.protocol.contributor import LEAST_PATIENCE_SECONDS
 from p2p_labeldp.updates.protocol.manifest import OpenedFederation
@@ -58,7 +58,7 @@ def ending(
     """Returns the exit status and the last line of a peer.
 
     ``spent`` is the epsilon of its reports in all runs, or None if the line must not show it. ``answered`` says whether
-    the peer has answered any round, with a report or without. The last two arguments are those of ``cause_of``.
+    the peer has answered any round, with a report or without. The last two arguments are those of ``explain_outcome``.
     """
     if spent is not None:
         ledger = f"Epsilon spent in all runs: {spent:.6g}" + ("" if budget is None else f" of {budget:.6g}")
@@ -74,7 +74,7 @@ def ending(
         return status, f"the run is over. {ledger}"
     if status is Exit.STOPPED or ended is None:
         return status, f"stopped by a signal; the same command continues. {ledger}"
-    cause = _CAUSES.get(ended.reason or ended.outcome) or cause_of(ended, objection)
+    cause = _CAUSES.get(ended.reason or ended.outcome) or explain_outcome(ended, objection)
     return status, printable(f"left the run: {cause}. {ledger}")
 
 

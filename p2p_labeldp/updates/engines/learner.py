@@ -23,7 +23,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
-from p2p_labeldp.network.learner import LearnerSetup, hosting
+from p2p_labeldp.network.learner import LearnerSetup, open_host
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.randomness import Replay
 from p2p_labeldp.runtime.address import Address
@@ -61,7 +61,7 @@ async def _as_ordered(
             store(event)
 
     with ExitStack() as files:
-        async with hosting(replace(setup, announce=addresses.append), store=None if setup.clock else keep) as host:
+        async with open_host(replace(setup, announce=addresses.append), store=None if setup.clock else keep) as host:
             given = await order(addresses[0])
             if setup.clock is not None and (given.state is not None or not given.terms.study):
                 raise ConfigurationError("only a local run can use the simulated clock", field="network.clock")

@@ -278,7 +278,7 @@ def test_a_withdrawal_is_confirmed_and_frees_no_answer(account, monkeypatch, is_
     assert "nothing to leave" in withdraw(LEAVE)[1].screen
     join_and_be_killed(account, is_released=is_released)
     monkeypatch.setattr(participation, "take_part", take_part)
-    monkeypatch.setattr(leaving, "_tell", stay_silent)
+    monkeypatch.setattr(leaving, "_notify_learner", stay_silent)
     assert withdraw({})[0] == 5
 
     status, terminal = withdraw(LEAVE)

@@ -55,7 +55,7 @@ def test_a_used_key_without_its_state_file_needs_new_state(key):
 def test_without_the_check_of_the_used_file_the_same_start_succeeds(key, monkeypatch):
     use(key)
     lose(key)
-    monkeypatch.setattr(key_state, "_state_of", lambda *_: None)
+    monkeypatch.setattr(key_state, "_read_state_id", lambda *_: None)
     assert use(key) is None
 
 

@@ -183,7 +183,7 @@ async def test_a_request_for_the_manifest_is_not_repeated_while_it_waits(servers
     (learner,) = members_at("learner", each=1)
     client = HttpClient(to_one=1)
     silences = []
-    ask = partial(manifest_request.first_reply, end=LONGEST_SECONDS, silent=lambda: silences.append("silent"))
+    ask = partial(manifest_request.retry_until_reply, end=LONGEST_SECONDS, silent=lambda: silences.append("silent"))
     await asyncio.gather(*(ask(client, key_of(number), learner, b"") for number in range(40)))
     assert servers.received == 40
     assert not silences

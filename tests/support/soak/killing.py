@@ -307,7 +307,7 @@ class Round:
             for file in self._directory.glob(f"{name}*"):
                 shutil.copy(file, folder)
             with closing(store.Store(Path(folder, name), peer_id=self._ids[party])) as copy:
-                on_disk = [*copy.facts(), *store._releases(copy._db)]
+                on_disk = [*copy.facts(), *store._read_all_releases(copy._db)]
         recorded = self._journal(party)
         with (self._directory / f"{party}.facts").open("ab") as journal:
             journal.writelines(_journal_entry(event) for event in on_disk if event not in recorded)

@@ -123,7 +123,7 @@ async def test_only_a_peer_in_a_run_waits_for_its_clock_to_be_set(monkeypatch):
         return await fetch(*arguments, **more)
 
     monkeypatch.setattr(peers, "fetch_manifest", with_the_clock)
-    monkeypatch.setattr(peers, "CLOCK_SECONDS", 0.0)
+    monkeypatch.setattr(peers, "CLOCK_RETRY_SECONDS", 0.0)
     async with learner() as run:
         await answer_once_and_stop(run.address)
         wrong += [ClockSkew(theirs=300.0, ours=0.0, allowed_seconds=60.0)] * 3
