@@ -143,6 +143,6 @@ def with_settings(
         len(table.label_space),
         kind=base.mechanism.kind,
         target_epsilon=epsilon,
-        most=suggested_clusters.most_on(engine, split),
+        most=suggested_clusters.max_clusters_for_engine(engine, split),
     )
     return msgspec.structs.replace(config, clusters=configs.Clusters(count=count, minimum_size=minimum_size))

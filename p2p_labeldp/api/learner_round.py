@@ -264,12 +264,14 @@ async def open_round(
             if isinstance(public, PublicRun):
                 lead: _Lead = _lead_updates(public, setup, stopped, out=directory, classes=classes)
             else:
-                if suggest and (count := deployed_learner.signed_count(public, setup)):
+                if suggest and (count := deployed_learner.signed_cluster_count(public, setup)):
                     public = cast("PublicRound", await asyncio.to_thread(public_side, table, count))
                     prepared = await asyncio.to_thread(public.prepared)
                 assert prepared is not None
                 is_given = gives_tolerated_loss(None, overrides_of(settings))
-                prepared = deployed_learner.as_begun(prepared, public, setup, _log.warning, loss_is_given=is_given)
+                prepared = deployed_learner.restore_original_defaults(
+                    prepared, public, setup, _log.warning, loss_is_given=is_given
+                )
                 if envelope is None:  # the settings of a round that has begun can no longer change
                     due = await asyncio.to_thread(early_warnings.of_real_round, prepared, has_fixed_count=not suggest)
                     array_warnings.warn(map(for_python, due), UserWarning)

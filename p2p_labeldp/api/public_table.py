@@ -27,7 +27,7 @@ from p2p_labeldp.network import own_features
 from p2p_labeldp.remedies import for_python
 
 _FIELD = "features"
-_NO_ROWS = f"the table has no rows; give the peers' rows or similar ones, or {public_round.INVENTED_ROWS}"
+_NO_ROWS = f"the table has no rows; give the peers' rows or similar ones, or {public_round.NO_ROWS_REMEDY}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -74,7 +74,7 @@ def _of_frame(frame: Any, label_space: LabelSpace) -> PublicTable:
     choices = Choices(decimal=".", read=category_options(frame))
     with renaming_field({FIELD: _FIELD, READ: _FIELD}):
         inspection = look_at(rows_of(frame), label=None, choices=choices)
-        rows, reading = public_round.features_seen(inspection, choices, classes=label_space.classes)
+        rows, reading = public_round.extract_features(inspection, choices, classes=label_space.classes)
     return PublicTable(
         rows=rows,
         reading=reading,

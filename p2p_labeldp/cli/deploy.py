@@ -275,7 +275,7 @@ def _plan(
             )
         else:
             table_notes.warn_of_revealing_columns(chosen)
-        public_round.say_published_cells_of(chosen, lambda line: typer.echo(line, err=True))
+        public_round.warn_of_configured_table(chosen, lambda line: typer.echo(line, err=True))
         peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
         shards = min(peers, needs.SHARDS) if shards is None else shards
         planning.check_sizes(peers=peers, shards=shards)
@@ -382,7 +382,7 @@ def _note_losses(plan: Plan, chosen: Config) -> None:
     shards_needed = plan.shards_needed
     mechanism = chosen.mechanism
     cluster_options = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
-    deployed = preparation.for_real_parties(chosen)
+    deployed = preparation.with_deployed_adversary(chosen)
     if deployed.exchange.adversary is not None:  # against a malicious learner, a majority of the members must remain
         cluster_options += ["--adversary", deployed.exchange.adversary]
     _note(

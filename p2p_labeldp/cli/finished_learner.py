@@ -114,10 +114,10 @@ def _asked_for(
         differing = ["classes"] if run.classes != reading.classes else []
         return chosen.config, reading, differing
     manifest = manifests.open_manifest(signed, keys=keys, learner=keys.peer_id).manifest
-    prepared = tolerated_colluders.as_signed(public_round.prepare_deployed(chosen), manifest)
+    prepared = tolerated_colluders.adopt_signed_threshold(public_round.prepare_deployed(chosen), manifest)
     terms = prepared.deployed_terms
     differing = [name for name in ("classes", "clustering") if getattr(manifest, name) != getattr(terms, name)]
-    return preparation.for_real_parties(prepared.config), public_round.reading_of(prepared), differing
+    return preparation.with_deployed_adversary(prepared.config), public_round.reading_of(prepared), differing
 
 
 def _differing_keys(saved: dict[str, dict[str, object]], asked: Config) -> list[str]:

@@ -279,7 +279,7 @@ def make(
         i: Address(id_of(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
         for turn, i in enumerate(dealt)
     }
-    colluders = tolerated_colluders.for_known_peers(prepared)
+    colluders = tolerated_colluders.threshold_for_known_peers(prepared)
     sizes = tuple(sorted(Counter(clusters).values()))
     limits = peer_limits.of_round(prepared, sizes, colluders)
     office = Keys(secure().identity())

@@ -73,7 +73,7 @@ def play(
     if isinstance(mechanism, MaskedFeatureSums):
         assert features is not None
         if risks and mechanism.num_classes == 2:
-            labels, sums = _summed_terms(mechanism, features, labels, seed)
+            labels, sums = _release_feature_sum(mechanism, features, labels, seed)
         else:
             labels = model_labels(mechanism, features, labels, seed=seed)
             sums = None
@@ -101,7 +101,7 @@ def play(
     )
 
 
-def _summed_terms(
+def _release_feature_sum(
     mechanism: MaskedFeatureSums, features: npt.NDArray[np.float64], labels: Labels, seed: int | None
 ) -> tuple[Integers, LabelSums]:
     """Releases the noisy sum of the terms of class 1. Returns labels drawn from the fitted risks, and the sum."""

@@ -162,10 +162,10 @@ def check_method(config: Config, num_classes: int, mechanism: object = None) -> 
             field="learner.method",
         )
     if not isinstance(mechanism, UniformRR | no_privacy.NoPrivacy | MaskedCounts | MaskedFeatureSums | None):
-        raise no_risks()
+        raise risk_method_error()
 
 
-def no_risks() -> ConfigurationError:
+def risk_method_error() -> ConfigurationError:
     """Returns the error for the method ``risk`` with a mechanism whose noise the learner cannot correct for."""
     return ConfigurationError(
         "'risk' given, which cannot correct for the noise of this mechanism; use 'plain', or one of the mechanisms"
@@ -206,10 +206,10 @@ def check_rows(config: Config, peers: int, engine: str) -> None:
     minimum_size = config.clusters.minimum_size
     count = config.clusters.count
     check_one_cluster(peers, minimum_size)
-    most_clusters = peers // minimum_size
-    if count > max(1, most_clusters):
+    max_clusters = peers // minimum_size
+    if count > max(1, max_clusters):
         raise ConfigurationError(
-            f"{count} given; {peers} rows for training allow at most {most_clusters}, with {minimum_size} or more each;"
+            f"{count} given; {peers} rows for training allow at most {max_clusters}, with {minimum_size} or more each;"
             " use fewer clusters" + _OR_SMALLER,
             field="clusters.count",
         )

@@ -88,11 +88,13 @@ async def lead(
 
     began = time.monotonic() - prepared.seconds
     progress = progress or NoProgress()
-    prepared = tolerated_colluders.as_signed(prepared, learner.signed_manifest(setup))
+    prepared = tolerated_colluders.adopt_signed_threshold(prepared, learner.signed_manifest(setup))
     parameters = prepared.deployed_terms
     keys = setup.keys
     opened_at: float | None = None
-    prepared = replace(prepared, config=preparation.for_real_parties(prepared.config))  # the result names the adversary
+    prepared = replace(
+        prepared, config=preparation.with_deployed_adversary(prepared.config)
+    )  # the result names the adversary
     resumed = learner.in_a_round(setup.store)
     if not resumed:
         config_checks.check_deployable(prepared.config)
@@ -123,7 +125,7 @@ async def lead(
 
     def remember(event: Event) -> None:
         kept.add(event)
-        status.hear(event)
+        status.count_event(event)
 
     def on_event(event: Event) -> None:
         remember(event)
@@ -168,13 +170,13 @@ async def lead(
     listening = replace(setup, sink=on_event, announce=announce, retold=remember, linger=linger, watcher=status)
     columns = public_round.reading_of(prepared).columns
     listening = replace(listening, columns=columns)
-    following = asyncio.create_task(status.follow())
+    following = asyncio.create_task(status.report_periodically())
     try:
         collected = await learner.run_learner(planned, listening, stopped)
     finally:
         following.cancel()
-        await so_far.finished()
-    status.look_at_merging()
+        await so_far.wait_until_saved()
+    status.report_merging()
     say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
     progress.learning()
     done = await asyncio.to_thread(train, collected, kept.events)
@@ -186,7 +188,7 @@ async def lead(
     if out is not None and setup.store is not None:
         await asyncio.to_thread(save_run, done, out)
     elif out is not None:
-        await _save_at_last(done, out, stopped)
+        await _save_with_retries(done, out, stopped)
     return done
 
 
@@ -224,7 +226,7 @@ def open_round_warning(prepared: PreparedRun, keys: Keys) -> str:
     )
 
 
-async def _save_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) -> None:
+async def _save_with_retries(done: Run, out: RunDirectory, stopped: asyncio.Event) -> None:
     """Saves a result whose reports are in no state file. It tries until it succeeds, since peers have their receipts.
 
     Raises:
@@ -236,7 +238,7 @@ async def _save_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) ->
             return await asyncio.to_thread(save_run, done, out)
         except OSError as exc:
             problem = f"{str(out.path)!r} can't be written: {exc.strerror or exc}"
-        if stopped.is_set() and (place := await asyncio.to_thread(_saved_elsewhere, done)) is not None:
+        if stopped.is_set() and (place := await asyncio.to_thread(_save_to_temporary_directory, done)) is not None:
             raise OSError(f"{problem}; the result is saved in {place!r} instead")
         if not warned:
             warned = True
@@ -248,7 +250,7 @@ async def _save_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) ->
         await asyncio.sleep(_RETRY_SECONDS)
 
 
-def _saved_elsewhere(done: Run) -> str | None:
+def _save_to_temporary_directory(done: Run) -> str | None:
     """Saves a result in a new temporary directory, and returns its path; None if that fails too."""
     with suppress(OSError), tempfile.TemporaryDirectory(prefix="p2p-labeldp-") as scratch:
         save_run(done, RunDirectory(Path(scratch)))
@@ -264,10 +266,10 @@ def prepared_for(
     A round that an earlier version has signed keeps that version's defaults. The tolerated loss is one of them, unless
     ``loss_is_given``.
     """
-    return as_begun(prepare_deployed(config), config, setup, say, loss_is_given=loss_is_given)
+    return restore_original_defaults(prepare_deployed(config), config, setup, say, loss_is_given=loss_is_given)
 
 
-def signed_count(public: PublicRound, setup: LearnerSetup) -> int | None:
+def signed_cluster_count(public: PublicRound, setup: LearnerSetup) -> int | None:
     """Returns the number of clusters that the learner has already signed, if ``public`` has another; otherwise None.
 
     An earlier version can have suggested another number. Unless the user gave one, the caller fits the clusters again
@@ -275,10 +277,10 @@ def signed_count(public: PublicRound, setup: LearnerSetup) -> int | None:
     """
     from p2p_labeldp.network import learner
 
-    return other_count(public, learner.signed_manifest(setup))
+    return differing_cluster_count(public, learner.signed_manifest(setup))
 
 
-def other_count(public: PublicRound, signed: Manifest | None) -> int | None:
+def differing_cluster_count(public: PublicRound, signed: Manifest | None) -> int | None:
     """Returns the number of clusters in ``signed``, if ``public`` has another number for the same rows."""
     if signed is None or signed.clustering["mean"] != public.clustering["mean"]:
         return None
@@ -286,7 +288,7 @@ def other_count(public: PublicRound, signed: Manifest | None) -> int | None:
     return None if count == len(public.clustering["centroids"]) else count
 
 
-def as_begun(
+def restore_original_defaults(
     planned: PreparedRun,
     config: Config | PublicRound,
     setup: LearnerSetup,

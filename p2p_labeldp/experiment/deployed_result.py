@@ -45,8 +45,10 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     if prepared.study.terms.mail and gossip is not None and not gossip.knew_cluster:
         gossip = None  # peers without a port do not gossip, so nothing has failed
     classes = prepared.split.label_space.classes
-    shares = single_cluster.shares(collected.rosters, noisy, events, classes) if prepared.config.resamples else []
-    result = _result(
+    shares = (
+        single_cluster.estimate_shares(collected.rosters, noisy, events, classes) if prepared.config.resamples else []
+    )
+    result = _build_result(
         prepared.config,
         collected,
         events,
@@ -59,17 +61,17 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
         complete=collected.complete,
         unverified=not prepared.split.verified,
         verdict=verdict,
-        learner=training.described(model, name, noisy, prepared.mechanism, converged=fits.converged),
+        learner=training.describe_training(model, name, noisy, prepared.mechanism, converged=fits.converged),
         gossip=gossip,
         shares=shares,
-        question=_question(reading_of(prepared)),
+        question=_label_name(reading_of(prepared)),
     )
     return Run(
         result=msgspec.structs.replace(result, turnout=all_members),
         facts=list(dict.fromkeys(events)),  # a restarted learner can publish the events of its rosters twice
         noisy=noisy,
         config=prepared.config,
-        basis=_basis(collected, keys, len(prepared.split.label_space)),
+        basis=_statement_inputs(collected, keys, len(prepared.split.label_space)),
         model=model,
         reading=reading_of(prepared),
         mechanism=prepared.mechanism,
@@ -118,7 +120,7 @@ def learn_from_sites(
         model = training.fit_reports(
             noisy, name, label_space=classes, risks=method == "risk", means=method == "means", with_many_classes=True
         )
-    result = _result(
+    result = _build_result(
         settings,
         collected,
         events,
@@ -131,20 +133,20 @@ def learn_from_sites(
         bytes=sent.bytes_sent,
         notes=notes,
         plain_notes={},
-        shares=single_cluster.shares(collected.rosters, noisy, events, classes.classes),
-        question=_question(reading),
-        learner=training.described(model, name, noisy, converged=fits.converged),
+        shares=single_cluster.estimate_shares(collected.rosters, noisy, events, classes.classes),
+        question=_label_name(reading),
+        learner=training.describe_training(model, name, noisy, converged=fits.converged),
     )
-    basis = _basis(collected, keys, len(classes))
+    basis = _statement_inputs(collected, keys, len(classes))
     return Run(result=result, facts=events, noisy=noisy, config=settings, basis=basis, model=model, reading=reading)
 
 
-def _question(reading: TableReading) -> str:
+def _label_name(reading: TableReading) -> str:
     """Returns the name of the label, unless it is the one that stands in for a missing name."""
     return "" if reading.label == "label" else reading.label
 
 
-def _result(config: Config, collected: Collected, events: Sequence[Event], **fields: Any) -> Result:
+def _build_result(config: Config, collected: Collected, events: Sequence[Event], **fields: Any) -> Result:
     """Returns a result with these further fields. Its outcomes are those that the learner's own events show."""
     participation = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
     members = sum(roster.size for roster in collected.rosters)
@@ -161,7 +163,7 @@ def _result(config: Config, collected: Collected, events: Sequence[Event], **fie
     )
 
 
-def _basis(collected: Collected, keys: Keys, classes: int) -> StatementInputs:
+def _statement_inputs(collected: Collected, keys: Keys, classes: int) -> StatementInputs:
     return StatementInputs(
         engine=Engine.DEPLOYMENT, num_classes=classes, rosters=collected.rosters, evidence=collected.evidence, keys=keys
     )

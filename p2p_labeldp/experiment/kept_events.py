@@ -6,7 +6,7 @@ are kept, which is enough to find a mistake in a setting. The others are counted
 
 from p2p_labeldp.events import Event, Rejected
 
-KEPT_REFUSALS = 100
+MAX_KEPT_REFUSALS = 100
 
 
 class KeptEvents:
@@ -20,7 +20,7 @@ class KeptEvents:
     def add(self, event: Event) -> None:
         """Keeps an event, or counts it in the one event that stands for all further refusals."""
         self._refusals += isinstance(event, Rejected)
-        if not isinstance(event, Rejected) or (further := self._refusals - KEPT_REFUSALS) <= 0:
+        if not isinstance(event, Rejected) or (further := self._refusals - MAX_KEPT_REFUSALS) <= 0:
             self.events.append(event)
             return
         if further == 1:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.network.peers import HostWatcher
     from p2p_labeldp.runtime.sockets.host import Host
 
-_NAMED = 10  # clusters with a line of their own, and hosts in such a line
+_MAX_LISTED = 10  # clusters with a line of their own, and hosts in such a line
 _WAITING_LINE_SECONDS = 55.0  # below a minute, because a busy learner looks late
 _LONG_WAIT_SECONDS = 3600.0
 _number = partial(counted, separators=True)
@@ -81,7 +81,7 @@ class LearnerStatus:
         if self._watcher is not None:
             self._watcher.watch(host)
 
-    def hear(self, event: Event) -> None:
+    def count_event(self, event: Event) -> None:
         """Counts an event of the learner."""
         match event:
             case Signed():
@@ -91,19 +91,19 @@ class LearnerStatus:
             case Accepted():
                 self._reports += 1
 
-    async def follow(self) -> None:
+    async def report_periodically(self) -> None:
         """Looks at the round at intervals, until it is cancelled."""
         while True:
             await asyncio.sleep(SECONDS_BETWEEN_LOOKS)
             if self._host is not None and self._host.unready is None:
                 machine = self._host.machine
                 progress = machine.progress if isinstance(machine, Collector) else None
-                self.look(self._host.now, joined=self._host.records, progress=progress)
+                self.report_progress(self._host.now, joined=self._host.records, progress=progress)
                 if self._patience and isinstance(machine, Collector):
-                    self.look_at_waits(machine, self._host.now)
-            self.look_at_merging()
+                    self.report_waits(machine, self._host.now)
+            self.report_merging()
 
-    def look_at_merging(self) -> None:
+    def report_merging(self) -> None:
         """Says once that small clusters were merged, or why they were not."""
         collector = None if self._host is None else self._host.machine
         if not isinstance(collector, Collector) or self._said_of_merging:
@@ -116,11 +116,11 @@ class LearnerStatus:
                 f"note: clusters were too small, so {peers} are in {_number(len(grouping.unions), 'merged roster')}"
             )
         elif grouping.is_declined:
-            self._warn("warning: " + low_turnout.declined_merging(grouping))
+            self._warn("warning: " + low_turnout.explain_declined_merging(grouping))
 
-    def look(self, now: float, *, joined: int, progress: PhaseProgress | None = None) -> None:
+    def report_progress(self, now: float, *, joined: int, progress: PhaseProgress | None = None) -> None:
         """Says a line if one is due, ``now`` seconds after the round opened."""
-        state = self._state(joined, progress)
+        state = self._describe_state(joined, progress)
         if state != self._line.said:
             self._changed_at = now
         if not self._line.is_due(state, now, self._longest_silence(now - self._changed_at)):
@@ -137,14 +137,14 @@ class LearnerStatus:
             return MOST_SILENT_SECONDS
         return _WAITING_LINE_SECONDS if unchanged_seconds <= _LONG_WAIT_SECONDS else waiting.GONE_SECONDS
 
-    def look_at_waits(self, collector: Collector, now: float) -> None:
+    def report_waits(self, collector: Collector, now: float) -> None:
         """Says which clusters wait and for whom, if that has changed. With mail, it adds the last time for a roster."""
-        self._look_at_absence(collector, now)
+        self._report_absence(collector, now)
         awaited = collector.awaited(now)
         before = self._awaited
         self._awaited = awaited
         changed = [cluster for cluster, members in awaited.items() if members != before.get(cluster)]
-        for cluster in changed[:_NAMED]:
+        for cluster in changed[:_MAX_LISTED]:
             size = len(collector.rosters[cluster].members)
             places = _describe_members(collector, awaited[cluster])
             self._warn(f"{now:4.0f} s  cluster {cluster} waits for {len(awaited[cluster])} of {size} members: {places}")
@@ -164,7 +164,7 @@ class LearnerStatus:
         if awaited:
             self._meanwhile(collector, now)
 
-    def _look_at_absence(self, collector: Collector, now: float) -> None:
+    def _report_absence(self, collector: Collector, now: float) -> None:
         if collector.puts_off_rosters:
             line = "some peers have stopped coming; the rosters wait until they return or count as absent"
         elif collector.left_out:
@@ -176,7 +176,7 @@ class LearnerStatus:
             self._said_of_absence = line
             self._say(f"{now:4.0f} s  {line}")
 
-    def _state(self, joined: int, progress: PhaseProgress | None) -> str:
+    def _describe_state(self, joined: int, progress: PhaseProgress | None) -> str:
         if progress is not None and progress.work == "gossip":
             clusters = f"{progress.done:,} of {_number(progress.total, 'cluster')}"
             return f"gossip: {_number(joined, 'peer')} joined, and the members of {clusters} have found each other"
@@ -205,8 +205,8 @@ def _describe_members(collector: Collector, members: list[bytes]) -> str:
     ids = [place.peer_id.hex()[:SHORT_ID] for place in by_host.pop(NOWHERE[0], [])]
     descriptions = []
     if ids:
-        listed_ids = ", ".join(ids[:_NAMED])
-        if len(ids) > _NAMED:
+        listed_ids = ", ".join(ids[:_MAX_LISTED])
+        if len(ids) > _MAX_LISTED:
             listed_ids += ", ..."
         descriptions.append(f"{len(ids)} without a port ({listed_ids})")
     for host, addresses in sorted(by_host.items()):
@@ -215,7 +215,7 @@ def _describe_members(collector: Collector, members: list[bytes]) -> str:
         else:
             address = addresses[0]
             descriptions.append(f"{address.peer_id.hex()[:SHORT_ID]}@{authority(host, address.port)}")
-    text = ", ".join(descriptions[:_NAMED])
-    if len(descriptions) > _NAMED:
-        text += f", and others at {len(descriptions) - _NAMED} hosts"
+    text = ", ".join(descriptions[:_MAX_LISTED])
+    if len(descriptions) > _MAX_LISTED:
+        text += f", and others at {len(descriptions) - _MAX_LISTED} hosts"
     return text

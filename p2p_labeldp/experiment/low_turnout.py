@@ -15,11 +15,11 @@ from p2p_labeldp.protocol.learner.merging import Grouping
 from p2p_labeldp.remedies import remedy
 
 TURNOUT = 0.8
-_ENOUGH_TO_MERGE = 3  # times the minimum size; clusters below that size can then always form two rosters
-_TOLERATED = 0.01  # share of the peers that come
+_MERGE_SIZE_FACTOR = 3  # times the minimum size; clusters below that size can then always form two rosters
+_MAX_LOST_FRACTION = 0.01  # share of the peers that come
 
 
-def lost_share(sizes: Sequence[int], minimum_size: int, turnout: float = TURNOUT) -> float:
+def lost_fraction(sizes: Sequence[int], minimum_size: int, turnout: float = TURNOUT) -> float:
     """Returns the expected share of the peers that come whose cluster is then smaller than ``minimum_size``."""
     from scipy.special import bdtr
 
@@ -36,9 +36,9 @@ def note(
     ``sizes_with`` fits a given number of clusters, so that the suggested number is one that has been tried. A learner
     that ``merges`` small clusters needs the note only if it may not get two rosters.
     """
-    if (lost := lost_share(sizes, minimum_size)) < _TOLERATED:
+    if (lost := lost_fraction(sizes, minimum_size)) < _MAX_LOST_FRACTION:
         return ""
-    if merges and TURNOUT * sum(sizes) >= _ENOUGH_TO_MERGE * minimum_size and len(sizes) > 2:
+    if merges and TURNOUT * sum(sizes) >= _MERGE_SIZE_FACTOR * minimum_size and len(sizes) > 2:
         return ""
     cost = (
         f"if only {100 * TURNOUT:.0f} % of the {sum(sizes):,} expected peers come, about {100 * lost:.0f} % of those"
@@ -47,16 +47,16 @@ def note(
     count = len(sizes)
     while count > 1:
         count = count * 3 // 4
-        if lost_share(sizes_with(count), minimum_size) < _TOLERATED:
+        if lost_fraction(sizes_with(count), minimum_size) < _MAX_LOST_FRACTION:
             return cost + remedy(f". --clusters {count} avoids that, with larger clusters")
     for smaller in range(minimum_size - 1, 2, -1):
-        if lost_share([sum(sizes)], smaller) < _TOLERATED:
+        if lost_fraction([sum(sizes)], smaller) < _MAX_LOST_FRACTION:
             advice = remedy(f". --clusters 1 --set clusters.minimum_size={smaller} avoids that, with more noise")
-            return cost + advice + _about_dialogue(smaller)
+            return cost + advice + _dialogue_caveat(smaller)
     return f"{cost}. Only more peers avoid that"
 
 
-def declined_merging(grouping: Grouping) -> str:
+def explain_declined_merging(grouping: Grouping) -> str:
     """Returns why small clusters were not merged, and the settings that would give a useful round with these peers."""
     text = (
         "the small clusters are not merged, because a single roster would remain, from which no model can learn;"
@@ -69,10 +69,10 @@ def declined_merging(grouping: Grouping) -> str:
         f". In a new round, --set clusters.minimum_size={size} gives these peers several rosters, and ",
         python=f". In a new round, the setting clusters.minimum_size={size} gives these peers several rosters, and ",
     )
-    return text + smaller + shares + _about_dialogue(size)
+    return text + smaller + shares + _dialogue_caveat(size)
 
 
-def _about_dialogue(minimum_size: int) -> str:
+def _dialogue_caveat(minimum_size: int) -> str:
     """Returns a further sentence if a learner with the advised size would offer no address for the dialogue."""
     if minimum_size >= DIALOGUE_MINIMUM_SIZE:
         return ""

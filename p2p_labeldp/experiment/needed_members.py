@@ -10,9 +10,9 @@ from p2p_labeldp.experiment.tolerated_colluders import possible_groups
 from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
-_USUAL_LEAVERS = Fraction(1, 5)  # share of real peers that a round should be able to lose
+_EXPECTED_DROPOUT = Fraction(1, 5)  # share of real peers that a round should be able to lose
 _ADVISED_LOSS = 0.25
-_FEWER_NEEDED = "lower mechanism.colluders, mechanism.colluding_share or mechanism.tolerated_loss"
+_FEWER_MEMBERS_REMEDY = "lower mechanism.colluders, mechanism.colluding_share or mechanism.tolerated_loss"
 
 
 def announcement(parameters: RoundParameters) -> str:
@@ -32,16 +32,16 @@ def advice(parameters: RoundParameters) -> list[str]:
     """Returns what to change if a round of masked counts is likely to end without a sum."""
     groups = _dependable_groups(parameters)
     if not groups:
-        return [f"the peers will refuse every group; {_FEWER_NEEDED}"]
+        return [f"the peers will refuse every group; {_FEWER_MEMBERS_REMEDY}"]
     lines = []
     if 0 < parameters.quorum < groups[0].size:
         lines.append(
             f"joining can end with {parameters.quorum} peers, but a sum needs {groups[0].size}; raise exchange.quorum,"
-            f" or {_FEWER_NEEDED}"
+            f" or {_FEWER_MEMBERS_REMEDY}"
         )
     expected = _expected_group(parameters, groups)
     leavers = expected.size - expected.minimum
-    if leavers < _USUAL_LEAVERS * expected.size:
+    if leavers < _EXPECTED_DROPOUT * expected.size:
         example = f", for example to {_ADVISED_LOSS:g}" if parameters.tolerated_loss < _ADVISED_LOSS else ""
         lines.append(
             f"nobody is counted if {leavers + 1} of {expected.size} peers leave, and real peers often do; raise"

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from p2p_labeldp.network.peers import HostWatcher
     from p2p_labeldp.runtime.sockets.host import Host
 
-_SHORTEST_ID = 4  # hex digits; people look for their own id in a list, and read it out
-_MOST_LISTED = 50
+_MIN_ID_DIGITS = 4  # hex digits; people look for their own id in a list, and read it out
+_MAX_LISTED = 50
 
 
 class Organiser:
@@ -102,13 +102,13 @@ def short_ids(peer_ids: Sequence[bytes], *, among: Presence) -> str:
     """Returns the beginnings of these ids in alphabetical order, long enough to tell all joined peers apart."""
     length = _distinguishing_length([*among.present, *among.silent])
     names = sorted(peer_id.hex()[:length] for peer_id in peer_ids)
-    if len(names) > _MOST_LISTED:
-        names[_MOST_LISTED:] = [f"and {len(names) - _MOST_LISTED:,} more"]
+    if len(names) > _MAX_LISTED:
+        names[_MAX_LISTED:] = [f"and {len(names) - _MAX_LISTED:,} more"]
     return " ".join(names)
 
 
 def _distinguishing_length(peer_ids: Collection[bytes]) -> int:
-    for length in range(_SHORTEST_ID, SHORT_ID):
+    for length in range(_MIN_ID_DIGITS, SHORT_ID):
         if len({peer_id.hex()[:length] for peer_id in peer_ids}) == len(peer_ids):
             return length
     return SHORT_ID

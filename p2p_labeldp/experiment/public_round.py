@@ -29,12 +29,14 @@ from p2p_labeldp.protocol import manifest_size
 from p2p_labeldp.wording import counted
 
 SUFFIX = ".public.json"
-INVENTED_ROWS = "for a questionnaire, add a few invented rows that have the extremes of each number and every category"
+NO_ROWS_REMEDY = "for a questionnaire, add a few invented rows that have the extremes of each number and every category"
 """The remedy for a table without rows."""
-_LEAST_SECONDS = {"join": 60.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
+_MIN_PHASE_SECONDS = {"join": 60.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
 """Shortest default of each phase. The defaults of a local run leave no time to start peers, or for a slow network."""
-_MARGIN = 1.5  # on the minimum size of a cluster if the rows are only a sample, because its number of peers varies
-_MOST_ROWS = 10**7  # of a cluster in a file; bounds the memory that the file can ask for
+_SAMPLE_SIZE_MARGIN = (
+    1.5  # on the minimum size of a cluster if the rows are only a sample, because its number of peers varies
+)
+_MAX_CLUSTER_ROWS = 10**7  # of a cluster in a file; bounds the memory that the file can ask for
 
 
 class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -51,7 +53,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     config: Config
     reading: TableReading
     clustering: dict[str, Any]
-    sizes: list[Annotated[int, msgspec.Meta(ge=0, le=_MOST_ROWS)]]
+    sizes: list[Annotated[int, msgspec.Meta(ge=0, le=_MAX_CLUSTER_ROWS)]]
     version: Literal[1] = 1
 
     def to_json(self) -> str:
@@ -82,10 +84,10 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
             feature_names=names,
         )
         known = clustering.Clustered(clustering=fitted, clusters=np.repeat(np.arange(fitted.count), self.sizes))
-        config = preparation.for_real_parties(self.config)
+        config = preparation.with_deployed_adversary(self.config)
         local = preparation.prepare(config, engine="processes", seed=None, split=split, clustered=known)
-        unset = [phase for phase in _LEAST_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
-        longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _LEAST_SECONDS[phase]) for phase in unset}
+        unset = [phase for phase in _MIN_PHASE_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
+        longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _MIN_PHASE_SECONDS[phase]) for phase in unset}
         pace = replace(local.pace, **longer)
         parameters = msgspec.structs.replace(local.study.terms, deadlines=pace.deadlines())
         return replace(local, pace=pace, study=replace(local.study, terms=parameters), reading=self.reading)
@@ -147,7 +149,7 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label
     Raises:
         ConfigurationError: The table cannot be read or is ambiguous, or a setting does not fit it.
     """
-    rows, reading = features_in(config, say=say, label=label)
+    rows, reading = read_features(config, say=say, label=label)
     public_round = of_features(config, rows, reading, suggest=suggest)
     if single_rows := clustering.Clustering.from_payload(public_round.clustering).single_row_centres(rows):
         say(
@@ -169,7 +171,7 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None], label
     return public_round
 
 
-def features_in(
+def read_features(
     config: Config, *, say: Callable[[str], None], label: str | None = None
 ) -> tuple[npt.NDArray[np.float64], TableReading]:
     """Returns the features of the table ``data.csv``, which has no labels, and how its columns were read."""
@@ -182,7 +184,9 @@ def features_in(
     except ConfigurationError as exc:
         if exc.code != table_layout.NO_ROWS:
             raise
-        problem = f"the file has a header and no rows; {INVENTED_ROWS}, and set exchange.quorum to the number of people"
+        problem = (
+            f"the file has a header and no rows; {NO_ROWS_REMEDY}, and set exchange.quorum to the number of people"
+        )
         raise ConfigurationError(problem, field=exc.field) from exc
     if label is not None and not label.strip():
         raise ConfigurationError(
@@ -193,16 +197,16 @@ def features_in(
             f"the table has the column {column_name!r}, but a learner must not have the labels; remove that column"
         )
         raise ConfigurationError(problem, field="data.label")
-    rows, reading = features_seen(inspection, choices, classes=classes, label=label or "label")
+    rows, reading = extract_features(inspection, choices, classes=classes, label=label or "label")
     for finding in inspection.findings:
         say(f"note: {finding.text}")
     for warning in label_warnings(reading):
         say(f"warning: {warning}")
-    say_published_cells(reading, rows, say)
+    warn_of_published_cells(reading, rows, say)
     return rows, reading
 
 
-def say_published_cells(reading: TableReading, features: npt.ArrayLike, say: Callable[[str], None]) -> None:
+def warn_of_published_cells(reading: TableReading, features: npt.ArrayLike, say: Callable[[str], None]) -> None:
     """Names the columns of a learner's table whose cells may be personal, because its peers will see them."""
     rows = np.asarray(features, dtype=np.float64)
     for note in published_cells.notes(reading.columns, rows):
@@ -211,14 +215,14 @@ def say_published_cells(reading: TableReading, features: npt.ArrayLike, say: Cal
         say(f"warning: {warning}")
 
 
-def say_published_cells_of(config: Config, say: Callable[[str], None]) -> None:
-    """Calls ``say_published_cells`` for the labelled table of a configuration, if it has one."""
+def warn_of_configured_table(config: Config, say: Callable[[str], None]) -> None:
+    """Calls ``warn_of_published_cells`` for the labelled table of a configuration, if it has one."""
     table = preparation.own_table(config)
     if table is not None and table.reading is not None:
-        say_published_cells(table.reading, table.features, say)
+        warn_of_published_cells(table.reading, table.features, say)
 
 
-def features_seen(
+def extract_features(
     seen: user_tables.Look, choices: user_tables.Choices, *, classes: tuple[str, ...], label: str = "label"
 ) -> tuple[npt.NDArray[np.float64], TableReading]:
     """Returns the features of an examined table without labels, and its reading. Raises ``UnsettledTable``."""
@@ -261,7 +265,7 @@ def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableRea
     minimum_rows = minimum_size
     rows_are_sample = peers != len(rows)
     if rows_are_sample:
-        minimum_rows = min(math.ceil(_MARGIN * minimum_size * len(rows) / peers), len(rows))
+        minimum_rows = min(math.ceil(_SAMPLE_SIZE_MARGIN * minimum_size * len(rows) / peers), len(rows))
     if suggest:
         usual = suggested_clusters.count_for(
             peers,
@@ -298,7 +302,7 @@ def prepare_deployed(source: Config | PublicRound, *, seed: int | None = None) -
     if isinstance(source, PublicRound):
         return source.prepared()
     config_checks.check_run_by_peers(source)
-    config = _without_limit_on_processes(preparation.for_real_parties(source))
+    config = _without_limit_on_processes(preparation.with_deployed_adversary(source))
     return preparation.prepare(config, engine="processes", seed=seed)
 
 

@@ -57,7 +57,7 @@ class ResultSoFar:
             self._save(self._out, collected_so_far, [*self._events, *collector.settled(now)])
         )
 
-    async def finished(self) -> None:
+    async def wait_until_saved(self) -> None:
         """Returns when nothing is being saved, so that the final result can replace this one."""
         if self._saving is not None:
             await self._saving

@@ -87,8 +87,12 @@ def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
     """Runs the round on the chosen engine."""
     engine = table.named(prepared.engine)
     if not engine.has_peers:
-        return _population(prepared) if prepared.mechanism is None else _central(prepared, prepared.mechanism)
-    played = _processes(prepared, progress) if engine.has_processes else virtual.play(prepared.study)
+        return (
+            _run_on_population(prepared)
+            if prepared.mechanism is None
+            else _run_central_mechanism(prepared, prepared.mechanism)
+        )
+    played = _run_on_processes(prepared, progress) if engine.has_processes else virtual.play(prepared.study)
     return RoundResult(
         facts=played.facts,
         outcomes=count_outcomes(played.facts, len(prepared.study)),
@@ -104,7 +108,7 @@ def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
     )
 
 
-def _processes(prepared: PreparedRun, progress: Progress) -> EngineResult:
+def _run_on_processes(prepared: PreparedRun, progress: Progress) -> EngineResult:
     """Runs the round with processes, and computes its guarantees as soon as a peer has accepted its roster.
 
     The guarantees depend only on the cluster sizes and are cached. The accounting after the round reuses them if all
@@ -172,7 +176,7 @@ def noisy_of(prepared: PreparedRun, collected: Collected) -> NoisyReports:
     return replace(noisy, counts=counts, targets=distributions[noisy.clusters], flips=None)
 
 
-def _population(prepared: PreparedRun) -> RoundResult:
+def _run_on_population(prepared: PreparedRun) -> RoundResult:
     """Runs the round as arrays. A cluster below the minimum size abstains, as its peers would on a network."""
     began = time.monotonic()
     local = prepared.study
@@ -211,7 +215,7 @@ def _population(prepared: PreparedRun) -> RoundResult:
     )
 
 
-def _central(prepared: PreparedRun, mechanism: AnyMechanism) -> RoundResult:
+def _run_central_mechanism(prepared: PreparedRun, mechanism: AnyMechanism) -> RoundResult:
     """Releases all labels at once. No peer abstains, because none waits for another."""
     began = time.monotonic()
     local = prepared.study

@@ -16,10 +16,10 @@ from p2p_labeldp.results.class_shares import ClassShare, Survey
 from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.verdict import Usefulness, Verdict
 
-_LARGEST_PLANNED = 200  # a larger roster takes seconds to plan, and its few flips hardly change the interval
+_MAX_PLANNED_SIZE = 200  # a larger roster takes seconds to plan, and its few flips hardly change the interval
 
 
-def shares(
+def estimate_shares(
     rosters: Sequence[CollectedRoster], noisy: NoisyReports, events: Iterable[Event], classes: Sequence[str]
 ) -> list[ClassShare]:
     """Returns the shares in the pool of a round's only roster; nothing if it has other rosters or no reports.
@@ -46,7 +46,7 @@ def announcement(prepared: PreparedRun) -> str:
     parameters = prepared.deployed_terms
     peers = parameters.quorum or int(prepared.sizes[0])
     try:
-        flip = plan_for(min(peers, _LARGEST_PLANNED), parameters).flip_probability
+        flip = plan_for(min(peers, _MAX_PLANNED_SIZE), parameters).flip_probability
     except PrivacyError:  # no roster of that size can be signed
         return ""
     survey = Survey(members=peers, reports=peers, flip_probability=flip, num_classes=len(parameters.classes))
@@ -56,17 +56,17 @@ def announcement(prepared: PreparedRun) -> str:
     )
 
 
-def explained(verdict: Verdict, prepared: PreparedRun) -> Verdict:
+def explain_verdict(verdict: Verdict, prepared: PreparedRun) -> Verdict:
     """Returns the verdict on the reports of one cluster, with this cause in place of epsilon, and with its remedy."""
     by_chance = "" if verdict.usefulness is Usefulness.NONE else " only by chance"
     sentence = (
         f"{verdict.usefulness.value}{by_chance} with a single cluster: the reported labels do not depend on the"
         " features, at any epsilon"
     )
-    return msgspec.structs.replace(verdict, sentence=sentence).advising([_way_to_more_clusters(prepared)])
+    return msgspec.structs.replace(verdict, sentence=sentence).advising([_advise_more_clusters(prepared)])
 
 
-def _way_to_more_clusters(prepared: PreparedRun) -> str:
+def _advise_more_clusters(prepared: PreparedRun) -> str:
     """Advises settings that have been tried on the features, because merging can leave one cluster again."""
     if len(prepared.sizes) > 1:
         return "a model needs reports from several clusters, so more of their members must take part"

@@ -44,7 +44,7 @@ MOST_MEMBERS_OF_CLASSES = 300
 CLUSTERS_PER_CLASS = 4
 MEMBERS_AT_EPSILON_1 = 40
 """The size to which many classes may shrink a cluster at epsilon 1."""
-LEAST_MEMBERS = 25
+MIN_MEMBERS = 25
 """The size to which many classes may shrink a cluster at any epsilon."""
 MEMBERS_BY_SCALE = 10
 """Ratio of the suggested cluster size for masked counts to the noise scale."""
@@ -99,12 +99,12 @@ def count_for(
         scale = MaskedCounts.calibrated(num_classes=num_classes, epsilon=target_epsilon).noise_scale
         count = max(count, rows // max(LEAST_COUNTED, round(MEMBERS_BY_SCALE * scale)))
     elif num_classes > 2:
-        members = max(LEAST_MEMBERS, MEMBERS_AT_EPSILON_1 / math.sqrt(target_epsilon))
+        members = max(MIN_MEMBERS, MEMBERS_AT_EPSILON_1 / math.sqrt(target_epsilon))
         count = max(count, min(CLUSTERS_PER_CLASS * num_classes, int(rows / members)))
     return max(1, min(count, rows // minimum_size, count if most is None else most))
 
 
-def most_on(engine: str, split: Split, file_bytes: int | None = None) -> int | None:
+def max_clusters_for_engine(engine: str, split: Split, file_bytes: int | None = None) -> int | None:
     """Returns how many clusters of these rows fit into a manifest; None for an engine without peers, which has none.
 
     The further clusters for many classes must also fit into a learner's file of ``file_bytes``, which has them as text.

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 
-def as_signed(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
+def adopt_signed_threshold(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
     """Returns the round with the number of its manifest in the configuration, so that its guarantees use this number.
 
     ``signed`` is the manifest if the round is already proposed or begun. Its number is kept, because version 0.2.0
@@ -48,7 +48,7 @@ def as_signed(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
     )
 
 
-def for_known_peers(prepared: PreparedRun) -> int:
+def threshold_for_known_peers(prepared: PreparedRun) -> int:
     """Returns the number for a round whose peers are the prepared rows, as in ``deploy``; 0 without masked counts.
 
     If each cluster is a group, it is that of the smallest cluster, because the number holds for all groups.

@@ -49,7 +49,7 @@ def method_for_table(learner: Learner, classes: int, *, resamples: bool = True) 
     return "risk" if classes == 2 or is_linear_on_resampled else "plain"
 
 
-def chosen_method(prepared: PreparedRun) -> LearnerMethod:
+def choose_method(prepared: PreparedRun) -> LearnerMethod:
     """Returns the method of a run. By default, built-in data sets keep the paper's method, ``plain``."""
     learner = prepared.config.learner
     split = prepared.split
@@ -66,7 +66,7 @@ def with_method(prepared: PreparedRun, method: LearnerMethod) -> PreparedRun:
 
 def has_risks(prepared: PreparedRun) -> bool:
     """Returns whether the learner uses the method ``risk``, provided that it knows the mechanism's noise."""
-    return chosen_method(prepared) == "risk"
+    return choose_method(prepared) == "risk"
 
 
 def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
@@ -77,29 +77,30 @@ def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
         label_space=prepared.split.label_space,
         mechanism=prepared.mechanism,
         risks=has_risks(prepared),
-        means=chosen_method(prepared) == "means",
+        means=choose_method(prepared) == "means",
         seed=prepared.public_seed,
         with_many_classes=True,
     )
-    if model is not None and prepared.config.learner.method == "risk" and method_of(model) != "risk":
-        raise config_checks.no_risks()  # the reports come from a user's function, which ``prepare`` has not seen
+    if model is not None and prepared.config.learner.method == "risk" and identify_method(model) != "risk":
+        # The reports come from a user's function, which ``prepare`` has not seen.
+        raise config_checks.risk_method_error()
     return model
 
 
-def method_of(model: Any) -> str:
+def identify_method(model: Any) -> str:
     """Returns the method with which ``fit_reports`` has trained a model: ``plain``, ``means`` or ``risk``."""
     if cluster_means.is_fitted_to_means(model):
         return "means"
     return "risk" if hasattr(model, "calibration_") else "plain"
 
 
-def described(
+def describe_training(
     model: Any, model_name: str, noisy: NoisyReports, mechanism: object = None, *, converged: bool
 ) -> LearnerResult | None:
     """Says how ``fit_reports`` has trained ``model`` with these arguments; None without a model."""
     if model is None:
         return None
-    method = method_of(model)
+    method = identify_method(model)
     logistic = model_name == erm.CORRECTED
     summed = noisy.counts is not None or isinstance(mechanism, MaskedFeatureSums)
     if method == "means" and summed:
@@ -252,7 +253,7 @@ def held_out_verdict(
         alternatives=[] if is_deployed else other_mechanisms(prepared.kind.key, partial(_keys_refused_with, prepared)),
     )
     if prepared.kind.key == kinds.RESAMPLING and len(np.unique(noisy.clusters)) == 1:
-        return single_cluster.explained(verdict, prepared)
+        return single_cluster.explain_verdict(verdict, prepared)
     return verdict
 
 
@@ -280,7 +281,7 @@ def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
         split.test_labels == calibration.case,
         case=split.label_space.classes[calibration.case],
         threshold=calibration.threshold,
-        calibrated=method_of(model) == "risk",
+        calibrated=identify_method(model) == "risk",
     )
 
 

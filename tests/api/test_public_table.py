@@ -44,7 +44,7 @@ def test_a_frame_with_words_and_gaps_is_read_like_the_file_of_the_command():
     frame = WORDS.assign(site="north", ill=["no", "yes"] * 3)
     frame.to_csv("table.csv", index=False)
     data = config.Data(csv="table.csv", label="label", classes=CLASSES.classes)
-    rows, reading = public_round.features_in(config.Config(data=data), say=lambda _line: None)
+    rows, reading = public_round.read_features(config.Config(data=data), say=lambda _line: None)
     table = public_table.read(frame, CLASSES)
     assert (table.rows.tolist(), table.reading) == (rows.tolist(), reading)
     assert "'site'" in table.warnings[0]

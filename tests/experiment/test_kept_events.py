@@ -1,7 +1,7 @@
 """Refused requests cannot fill the memory of a learner."""
 
 from p2p_labeldp.events import Listening, Rejected
-from p2p_labeldp.experiment.kept_events import KEPT_REFUSALS, KeptEvents
+from p2p_labeldp.experiment.kept_events import MAX_KEPT_REFUSALS, KeptEvents
 
 
 def test_refusals_beyond_the_first_are_counted_and_other_events_are_kept():
@@ -10,5 +10,5 @@ def test_refusals_beyond_the_first_are_counted_and_other_events_are_kept():
         kept.add(Rejected(peer="learner", at=number, about="GetPool: not_in_roster"))
         kept.add(Listening(peer=number))
     refusals = [event for event in kept.events if isinstance(event, Rejected)]
-    assert (len(refusals), sum(event.count for event in refusals)) == (KEPT_REFUSALS + 1, 1000)
+    assert (len(refusals), sum(event.count for event in refusals)) == (MAX_KEPT_REFUSALS + 1, 1000)
     assert [event.peer for event in kept.events if isinstance(event, Listening)] == list(range(1000))

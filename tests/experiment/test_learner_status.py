@@ -21,8 +21,8 @@ def signed(cluster, adversary):
 def test_each_change_gets_a_line():
     said = []
     status = LearnerStatus(DEADLINES, said.append)
-    status.look(2.0, joined=1)
-    status.look(4.0, joined=1)
+    status.report_progress(2.0, joined=1)
+    status.report_progress(4.0, joined=1)
     steps = [
         [signed(0, "malicious"), signed(1, "malicious"), signed(1, "malicious")],  # a restart repeats events
         [Pooled(peer="learner", cluster=1, pool=b"")],
@@ -30,8 +30,8 @@ def test_each_change_gets_a_line():
     ]
     for now, events in enumerate(steps, start=10):
         for event in events:
-            status.hear(event)
-        status.look(now, joined=40)
+            status.count_event(event)
+        status.report_progress(now, joined=40)
     assert said == [
         "   2 s  join: 1 peer joined; joining ends within 298 s",
         "  10 s  exchange: 40 peers in 2 rosters, 0 of 2 pools fixed, 0 reports; the round ends within 430 s",
@@ -43,9 +43,9 @@ def test_each_change_gets_a_line():
 def test_a_round_without_changes_gets_a_line_at_least_every_15_seconds():
     said = []
     status = LearnerStatus(DEADLINES, said.append)
-    status.hear(signed(0, None))
+    status.count_event(signed(0, None))
     for now in range(2, 100, 2):
-        status.look(now, joined=20)
+        status.report_progress(now, joined=20)
     assert {later - earlier for earlier, later in pairwise(int(line.split()[0]) for line in said)} == {14}
     assert "pool" not in said[0]
 
@@ -53,11 +53,11 @@ def test_a_round_without_changes_gets_a_line_at_least_every_15_seconds():
 def test_gossip_calls_and_sums_show_how_far_they_are():
     said = []
     status = LearnerStatus(DEADLINES, said.append)
-    status.look(2.0, joined=40, progress=PhaseProgress("gossip", 1, 2))
-    status.hear(signed(0, None))
-    status.look(4.0, joined=40, progress=PhaseProgress("sums", 20, 80))
-    status.hear(signed(0, "malicious"))
-    status.look(6.0, joined=40, progress=PhaseProgress("calls", 379, 380))
+    status.report_progress(2.0, joined=40, progress=PhaseProgress("gossip", 1, 2))
+    status.count_event(signed(0, None))
+    status.report_progress(4.0, joined=40, progress=PhaseProgress("sums", 20, 80))
+    status.count_event(signed(0, "malicious"))
+    status.report_progress(6.0, joined=40, progress=PhaseProgress("calls", 379, 380))
     assert said == [
         "   2 s  gossip: 40 peers joined, and the members of 1 of 2 clusters have found each other",
         "   4 s  exchange: 20 peers in 1 roster, 25 % of the sums done, 0 reports",
@@ -69,7 +69,7 @@ def test_a_patient_round_that_stands_still_gets_a_line_each_minute_for_an_hour()
     said = []
     status = LearnerStatus(DEADLINES, said.append, patience=86_400)
     for now in range(2, 3600, 2):
-        status.look(now, joined=20)
+        status.report_progress(now, joined=20)
     times = [int(line.split()[0]) for line in said]
     assert max(later - earlier for earlier, later in pairwise([*times, 3600])) <= 60
 
@@ -91,7 +91,7 @@ def test_the_progress_counts_answered_calls_only_where_all_call_all(selections):
 
 def test_it_offers_no_reports_so_far_if_there_are_none():
     said = []
-    LearnerStatus(DEADLINES, said.append, patience=86_400).look_at_waits(waiting_cluster().learner, 200.0)
+    LearnerStatus(DEADLINES, said.append, patience=86_400).report_waits(waiting_cluster().learner, 200.0)
     assert "to end the round without any report" in said[-1]
 
 

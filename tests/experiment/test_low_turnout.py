@@ -14,7 +14,7 @@ def test_the_estimate_agrees_with_a_simulation():
     """The standard error is below 0.002, so another seed fails with a probability below 1e-6."""
     sizes = [20, 24, 31, 60]
     came = np.random.default_rng(0).binomial(sizes, 0.8, size=(20_000, 4))
-    assert low_turnout.lost_share(sizes, 20) == pytest.approx(came[came < 20].sum() / came.sum(), abs=0.01)
+    assert low_turnout.lost_fraction(sizes, 20) == pytest.approx(came[came < 20].sum() / came.sum(), abs=0.01)
 
 
 def test_a_single_cluster_needs_a_smaller_minimum_size():
@@ -25,8 +25,8 @@ def test_a_single_cluster_needs_a_smaller_minimum_size():
 def test_advice_says_if_its_size_rules_out_the_dialogue():
     assert re.search("minimum_size=6 .* 8 or more if .* dialogue", low_turnout.note([12], 8, lambda _count: [12]))
     assert "dialogue" not in low_turnout.note([22], 20, lambda _count: [22])
-    assert "dialogue" in low_turnout.declined_merging(Grouping(useful_minimum=7))
-    assert "dialogue" not in low_turnout.declined_merging(Grouping(useful_minimum=8))
+    assert "dialogue" in low_turnout.explain_declined_merging(Grouping(useful_minimum=7))
+    assert "dialogue" not in low_turnout.explain_declined_merging(Grouping(useful_minimum=8))
 
 
 @pytest.mark.slow

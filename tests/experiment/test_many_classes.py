@@ -93,7 +93,7 @@ def test_a_run_names_the_method_and_is_verified_and_predicts(capsys):
 def test_a_deployed_learner_of_a_table_uses_risk():
     reading = public_round.numbers(13, user_tables.from_arrays(X, Y).label_space)
     public = public_round.of_features(config.from_mapping({"data": {"name": "rows"}}), X, reading, suggest=True)
-    assert training.chosen_method(public.prepared()) == "risk"
+    assert training.choose_method(public.prepared()) == "risk"
 
 
 @pytest.mark.slow

@@ -59,7 +59,8 @@ def in_each_order(tmp_path, monkeypatch, capsys):
             monkeypatch.chdir(tmp_path / str(number))
             Path("table.csv").write_text("\n".join(["dose,ward,diagnosis", *rows, ""]))
             Path("round.toml").write_text(ROUND)
-            experiment.preparation._read.cache_clear()  # the files have one name and size, and maybe one time
+            # The files have one name and size, and maybe one time.
+            experiment.preparation._read_table_cached.cache_clear()
             with monkeypatch.context() as patch:
                 if number:
                     fixed = random.Random(2).randbytes

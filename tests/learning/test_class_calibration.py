@@ -143,4 +143,4 @@ def test_a_copy_of_the_model_can_be_trained_again():
 
 def test_fit_reports_keeps_its_default_for_more_than_two_classes():
     model = training.fit_reports(resampled(*people(100, 0), 0.2), erm.CORRECTED, label_space=CLASSES)
-    assert training.method_of(model) == "plain"
+    assert training.identify_method(model) == "plain"

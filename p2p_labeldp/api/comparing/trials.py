@@ -253,7 +253,7 @@ def _score(prepared: PreparedRun, fit: Callable[[], Any], guarantees: Sequence[C
     if _has_auc(split):
         auc = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
     accuracy = training.held_out_accuracy(prepared, model)
-    return _Score(accuracy, auc, method=training.method_of(model), converged=fits.converged, **_worst(guarantees))
+    return _Score(accuracy, auc, method=training.identify_method(model), converged=fits.converged, **_worst(guarantees))
 
 
 def _worst(guarantees: Sequence[ClusterResult | _Score]) -> dict[str, Any]:

@@ -59,7 +59,7 @@ def measured(
             sizes += prepared.sizes.tolist()
             if len(prepared.sizes) == 1:
                 single_cluster_runs += 1
-    fields: dict[str, Any] = {"learner_method": training.method_of(model), "converged": fits.converged}
+    fields: dict[str, Any] = {"learner_method": training.identify_method(model), "converged": fits.converged}
     fields["accuracy_cluster_size"] = float(np.median(sizes))
     fields["single_cluster_runs"] = single_cluster_runs
     for name in ("accuracy", "auc"):

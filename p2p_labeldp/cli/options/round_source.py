@@ -126,7 +126,7 @@ def _of_labels(
     if asked is not None:
         config_checks.check_run_by_peers(asked.config)  # before a table is read and clustered
     if asked is not None and not asked.own:
-        public_round.say_published_cells_of(asked.config, say)
+        public_round.warn_of_configured_table(asked.config, say)
         return asked.config
     if asked is None:
         target = [] if options.epsilon is None else [f"mechanism.target_epsilon={options.epsilon}"]
@@ -186,7 +186,7 @@ def with_signed_count(
     from p2p_labeldp.experiment import deployed_learner, public_round
 
     if not isinstance(planned, public_round.PublicRound) or not (
-        count := deployed_learner.other_count(planned, signed)
+        count := deployed_learner.differing_cluster_count(planned, signed)
     ):
         return planned
     asked = _subject(source, overrides, options)

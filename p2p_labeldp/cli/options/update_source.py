@@ -63,7 +63,7 @@ def prepared(source: Subject, say: Callable[[str], None]) -> Prepared:
         say(f"note: {note}")
     for warning in prepared_run.warnings:
         say(f"warning: {warning}")
-    public_round.say_published_cells(prepared_run.public.reading, prepared_run.public.features, say)
+    public_round.warn_of_published_cells(prepared_run.public.reading, prepared_run.public.features, say)
     return prepared_run
 
 
@@ -85,9 +85,9 @@ def of_learner(source: Subject, say: Callable[[str], None], *, label: str | None
         if any(change.partition("=")[0].strip() == "data.label" for change in source.changes):
             refuse_given({"label": label}, "given together with data.label, which names the label too; leave it out")
             public = PublicRows.of_table(source.title, label=data.label or "", choices=preparation.choices_of(data))
-            public_round.say_published_cells(public.reading, public.features, say)
+            public_round.warn_of_published_cells(public.reading, public.features, say)
         else:
-            rows, reading = public_round.features_in(config, say=say, label=label)
+            rows, reading = public_round.read_features(config, say=say, label=label)
             public = PublicRows.of(reading, rows, (), "public rows")
         run = public_run.of_public_rows(config, public, given=given_updates(source.changes))
     say(f"note: {public.declaration}")

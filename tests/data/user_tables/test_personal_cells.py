@@ -34,7 +34,7 @@ def learner_reads(**data):
     """Returns the names of the columns that a learner publishes, and what it says."""
     said = []
     config = from_mapping({"data": {"csv": "t.csv", "label": "label", "classes": CLASSES, **data}}, deployed=True)
-    _, reading = public_round.features_in(config, say=said.append)
+    _, reading = public_round.read_features(config, say=said.append)
     return [column.name for column in reading.columns], "\n".join(said)
 
 

@@ -43,13 +43,13 @@ def test_nothing_is_merged_if_a_single_roster_would_remain(homes, rosters):
     assert played.roster_homes == rosters
     assert played.learner.grouping.is_declined
     assert sum(bool(played.events_of(peer, Flipped)) for peer in range(6)) == len("".join(rosters))
-    assert "In a new round, --clusters 1 gives" in low_turnout.declined_merging(played.learner.grouping)
+    assert "In a new round, --clusters 1 gives" in low_turnout.explain_declined_merging(played.learner.grouping)
 
 
 def test_the_advised_minimum_size_is_the_largest_that_gives_two_rosters():
     homes = "0" * 5 + "1" * 4 + "4" * 11
     grouping = SparseRound(homes, join=10.0, minimum_size=12).play(20).learner.grouping
-    assert "--set clusters.minimum_size=9 gives" in low_turnout.declined_merging(grouping)
+    assert "--set clusters.minimum_size=9 gives" in low_turnout.explain_declined_merging(grouping)
     assert len(SparseRound(homes, join=10.0, minimum_size=9).play(11).roster_homes) == 2
 
 

@@ -105,7 +105,7 @@ def test_the_learner_says_once_why_the_rosters_wait_and_how_many_they_leave_out(
     played, said = hourly_round(quorum=0).visit(*ALL), []
     status = LearnerStatus(played.terms.deadlines, said.append, patience=played.terms.patience)
     for hour in range(4, 9):
-        status.look_at_waits(on_the_hour(played, [hour], range(2, 8)).learner, played.network.now)
+        status.report_waits(on_the_hour(played, [hour], range(2, 8)).learner, played.network.now)
     waits, leaves_out = (line for line in said if "stopped coming" in line)
     assert "the rosters wait" in waits
     assert "leave out 2 peers" in leaves_out

@@ -165,7 +165,7 @@ def test_a_latecomer_gets_its_roster_if_the_pool_lacks_its_endorsement():
 def test_the_learner_says_for_how_many_members_a_cluster_waits():
     played, said = slow_round().visit(*ALL), []
     played.visit(*[*range(2, 8)] * 2).wait(60)
-    LearnerStatus(played.terms.deadlines, said.append, patience=played.terms.patience).look_at_waits(
+    LearnerStatus(played.terms.deadlines, said.append, patience=played.terms.patience).report_waits(
         played.learner, played.network.now
     )
     ids = ", ".join(played.ids[peer].hex()[:SHORT_ID] for peer in (0, 1))

@@ -10,7 +10,7 @@ from p2p_labeldp import config
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Listed
-from p2p_labeldp.experiment.run_experiment import Run, _shareable, save_run, versions
+from p2p_labeldp.experiment.run_experiment import Run, _shareable_events, save_run, versions
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
 from p2p_labeldp.results import adversaries, round_guarantees, turnout
@@ -47,7 +47,7 @@ def kept_of(scene, engine):
         recorded = [event for event in recorded if event.peer == "learner" or isinstance(event, Listed | Accepted)]
         outcomes = turnout.of_events(recorded).outcomes
     else:
-        recorded = list(_shareable(recorded))
+        recorded = list(_shareable_events(recorded))
         outcomes = count_outcomes(recorded, len(scene.local_round))
     noisy = NoisyReports(
         peers=[report.peer for report in found.reports],
