@@ -306,7 +306,7 @@ def _hold_dialogue(
     from p2p_labeldp.cli.dialogue import conversation
 
     with terminal.Terminal() as own_terminal:
-        return conversation.hold(own_terminal, address=learner, tls_authority=tls_authority, leave=leave)
+        return conversation.run_dialogue(own_terminal, address=learner, tls_authority=tls_authority, leave=leave)
 
 
 def _require_option(value: str | None, option: str) -> str:

@@ -26,9 +26,9 @@ def _stored(tmp_path, monkeypatch):
 def test_an_earlier_answer_stays_spent_and_keeps_its_name(own_state):
     answers = shutil.copytree("answers", state_directory() / "answers")
     (answers / "peer.key").chmod(0o600)  # git does not keep this mode
-    with own_folder.opened() as folder:
+    with own_folder.open_or_create() as folder:
         assert earlier_answers.spent_label_ids(folder) == ["answer-1"]
-        assert "flu in March" in earlier_answers.described(folder, "answer-1")
+        assert "flu in March" in earlier_answers.describe_question(folder, "answer-1")
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ import re
 from collections.abc import Sequence
 from itertools import count, islice, product
 
-from p2p_labeldp.cli.dialogue.typed_choices import named_choice, simplified, words_in
+from p2p_labeldp.cli.dialogue.typed_choices import match_choice, simplify, split_words
 
 _WHOLE_NUMBER = re.compile(r"(?P<sign>[-+]?) ?(?P<digits>\d{1,9})(?:[.,]0)?(?P<rest>\D*)")
 _OR_MORE = re.compile(r"^\+|\b(or more|oder mehr|ou plus|o mas|o piu|ou mais|of meer)\b")
@@ -33,35 +33,35 @@ _NUMBER_OF_WORD = {word: number for number, words in _NUMBER_WORDS.items() for w
 _ARTICLE_AS_ONE = re.compile(r"\b(un[ae]?|uma?|ein(e[nrs]?)?|een)($| (fois|vez|volta|mal|keer)\b)")
 
 
-def keys_of(classes: Sequence[str]) -> list[str]:
+def assign_keys(classes: Sequence[str]) -> list[str]:
     """Returns a different key for each class."""
     own_numbers = [_split_number(name)[0] for name in classes]
     if all(own_numbers) and len(set(own_numbers)) == len(classes):
         return own_numbers
     places = [str(place) for place in range(1, len(classes) + 1)]
-    if all(map(_fits_place, classes, places)):
+    if all(map(_matches_position, classes, places)):
         return places
     return _free_letters(classes)
 
 
-def label_of(typed: str, classes: Sequence[str]) -> int | None:
+def parse_label(typed: str, classes: Sequence[str]) -> int | None:
     """Returns the index of the class whose key or name was typed, or None. "5 - good" is also named by 5 and good."""
     number, rest = _split_number(typed)
-    wanted = simplified(typed)
+    wanted = simplify(typed)
     if number and not rest and not wanted.endswith("-"):  # "2-" can be a slip for -2
         wanted = number
-    keys = keys_of(classes)
+    keys = assign_keys(classes)
     if wanted in keys:
         return keys.index(wanted)
-    if (name := named_choice(typed, classes)) is not None:
+    if (name := match_choice(typed, classes)) is not None:
         return classes.index(name)
     labels = [label for label, name in enumerate(classes) if wanted in _split_number(name)]
     if wanted and len(labels) == 1:
         return labels[0]
-    return _open_class_with(wanted, classes)
+    return _find_open_ended_class(wanted, classes)
 
 
-def _open_class_with(digit: str, classes: Sequence[str]) -> int | None:
+def _find_open_ended_class(digit: str, classes: Sequence[str]) -> int | None:
     """Returns the index of "3 or more" for the digit 5, because an error would tell a neighbour of a large count.
 
     Longer numbers are not taken, since a person who sees no echo may press a key twice.
@@ -77,25 +77,25 @@ def _open_class_with(digit: str, classes: Sequence[str]) -> int | None:
 
 def _split_number(name: str) -> tuple[str, str]:
     """Returns the whole number that begins a name, and the rest. Both are empty unless that is its only number."""
-    match = _WHOLE_NUMBER.fullmatch(simplified(name))
+    match = _WHOLE_NUMBER.fullmatch(simplify(name))
     if match is None:
         return "", ""
     return str(int(match["sign"] + match["digits"])), match["rest"].strip(" -=:.()")
 
 
-def _fits_place(name: str, place: str) -> bool:
+def _matches_position(name: str, place: str) -> bool:
     """Returns whether a name has no number, or begins with that of its place and has no other."""
-    if any(character.isnumeric() for character in simplified(name)):
+    if any(character.isnumeric() for character in simplify(name)):
         return _split_number(name)[0] == place
-    if place != "1" and _ARTICLE_AS_ONE.search(simplified(name)):
+    if place != "1" and _ARTICLE_AS_ONE.search(simplify(name)):
         return False
-    return all(_NUMBER_OF_WORD.get(word, place) == place for word in words_in(name))
+    return all(_NUMBER_OF_WORD.get(word, place) == place for word in split_words(name))
 
 
 def _free_letters(classes: Sequence[str]) -> list[str]:
     """Returns letters, and then groups of them, that neither begin a class nor are one of its words."""
-    taken = {word for name in classes for word in words_in(name)}
-    taken |= {simplified(name)[:1] for name in classes}
+    taken = {word for name in classes for word in split_words(name)}
+    taken |= {simplify(name)[:1] for name in classes}
     candidates = ("".join(letters) for length in count(1) for letters in product(_LETTERS, repeat=length))
     free = (key for key in candidates if key not in taken)
     return list(islice(free, len(classes)))

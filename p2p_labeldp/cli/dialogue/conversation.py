@@ -19,8 +19,8 @@ from p2p_labeldp.cli.dialogue import (
     public_answers,
     withdrawal,
 )
-from p2p_labeldp.cli.dialogue.organiser import Organiser, ask_organiser, organiser_at
-from p2p_labeldp.cli.dialogue.quoting import quoted
+from p2p_labeldp.cli.dialogue.organiser import Organiser, ask_organiser, parse_organiser
+from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.data.user_tables import column_description
@@ -40,15 +40,17 @@ class _Refused(Exception):
     """The person cannot join this round. The text says why, in a full sentence."""
 
 
-def hold(terminal: Terminal, *, address: str | None, tls_authority: str | None, leave: bool = False) -> int:
+def run_dialogue(terminal: Terminal, *, address: str | None, tls_authority: str | None, leave: bool = False) -> int:
     """Holds the whole dialogue, takes part in the round or leaves it, and returns the exit status."""
     try:
         if leave:
             withdrawal.withdraw(terminal, address=address, tls_authority=tls_authority)
             return 0
-        organiser = ask_organiser(terminal, tls_authority) if address is None else organiser_at(address, tls_authority)
-        shown = _look_at(terminal, organiser)
-        with own_folder.opened() as folder:
+        organiser = (
+            ask_organiser(terminal, tls_authority) if address is None else parse_organiser(address, tls_authority)
+        )
+        shown = _fetch_preview(terminal, organiser)
+        with own_folder.open_or_create() as folder:
             folder.keep_receipt()  # the last dialogue can have been killed before it did so
             setup = _Interview(terminal, folder, organiser, shown).prepare_peer()
             return participation.run(terminal, folder, setup, organiser.tls).value
@@ -64,9 +66,9 @@ def hold(terminal: Terminal, *, address: str | None, tls_authority: str | None, 
         return INTERRUPTED
 
 
-def _look_at(terminal: Terminal, organiser: Organiser) -> preview.Preview:
+def _fetch_preview(terminal: Terminal, organiser: Organiser) -> preview.Preview:
     def say_why(reason: str) -> None:
-        terminal.say(f"No answer yet, so trying for a minute: {quoted(reason, _REASON_COLUMNS)}")
+        terminal.say(f"No answer yet, so trying for a minute: {quote(reason, _REASON_COLUMNS)}")
         _recall_last_answer(terminal, organiser)
 
     try:
@@ -79,11 +81,11 @@ def _recall_last_answer(terminal: Terminal, organiser: Organiser) -> None:
     """Tells a person who returns to a silent learner what has become of their answer."""
     if not own_folder.exists():
         return
-    with own_folder.opened() as folder:
+    with own_folder.open_or_create() as folder:
         past = folder.last_round()
         if past is None or past.joined.learner != organiser.learner.peer_id:
             return
-        terminal.say(earlier_answers.about_last_answer(folder, past))
+        terminal.say(earlier_answers.describe_last_answer(folder, past))
         if past.ended is None and past.committed is None:
             terminal.say(f"Ctrl-C stops the waiting. {participation.TO_WITHDRAW}")
 
@@ -126,14 +128,16 @@ class _Interview:
         opened = self.shown.opened
         stored = (event for event in self.folder.store.facts() if isinstance(event, Described))
         features = next((event.features for event in stored if event.round_id == opened.round_id), ())
-        self.terminal.say(f"You have joined this round with {earlier_answers.described(self.folder, label_id)}.")
+        self.terminal.say(
+            f"You have joined this round with {earlier_answers.describe_question(self.folder, label_id)}."
+        )
         signed_enrolment = enrolment.obtain(self.terminal, self.folder, opened.manifest.enrolment_key)
         label = participation.UNUSED_LABEL
         if not self.folder.is_released(label_id):
             self.terminal.say(f"Ctrl-C stops here. {participation.TO_WITHDRAW}")
             self.terminal.say("Your private answer is never stored and has not been used yet, so give it again:")
             label = private_answer.ask_label(self.terminal, opened.manifest.classes)
-        return self._peer_with(Example(features=features, label=label, label_id=label_id), signed_enrolment)
+        return self._build_peer(Example(features=features, label=label, label_id=label_id), signed_enrolment)
 
     def _new_peer(self, unfinished: Past | None) -> PeerSetup:
         terminal = self.terminal
@@ -142,7 +146,7 @@ class _Interview:
         columns = self._columns_of_acceptable_round()
         limits.ask_to_loosen(terminal, opened.manifest)
         if unfinished is not None and time.time() < unfinished.joined.over_by:
-            question = earlier_answers.described(folder, unfinished.joined.label_id)
+            question = earlier_answers.describe_question(folder, unfinished.joined.label_id)
             terminal.say(f"You are still in the round of {question}, and can be in only one round at a time.")
             terminal.require("leave", "to leave that round for good, or press Enter to stop")
         label_id = earlier_answers.choose_label_id(terminal, folder)
@@ -156,7 +160,7 @@ class _Interview:
             self._leave(unfinished)
         features = tuple(feature for answer in answers for feature in answer.features)
         self._store_for_a_restart(label_id, name, features)
-        return self._peer_with(Example(features=features, label=label, label_id=label_id), signed_enrolment)
+        return self._build_peer(Example(features=features, label=label, label_id=label_id), signed_enrolment)
 
     def _columns_of_acceptable_round(self) -> column_description.Columns:
         opened = self.shown.opened
@@ -178,9 +182,9 @@ class _Interview:
     def _leave(self, unfinished: Past) -> None:
         """Ends the earlier round. Its learner is told, unless that round is over or the learner has opened this one."""
         label_id = unfinished.joined.label_id
-        question = earlier_answers.questions_in(self.folder).get(label_id)
-        earlier = self.organiser if question is None else organiser_at(question.address, None)
-        setup = participation.setup_of(
+        question = earlier_answers.read_questions(self.folder).get(label_id)
+        earlier = self.organiser if question is None else parse_organiser(question.address, None)
+        setup = participation.build_setup(
             self.folder,
             Example(features=(), label=participation.UNUSED_LABEL, label_id=label_id),
             label_space=self.shown.opened.label_space if question is None else LabelSpace(classes=question.classes),
@@ -208,9 +212,9 @@ class _Interview:
             Described(peer=peer, round_id=opened.round_id, columns=self.shown.description, features=features)
         )
 
-    def _peer_with(self, example: Example, signed_enrolment: bytes) -> PeerSetup:
+    def _build_peer(self, example: Example, signed_enrolment: bytes) -> PeerSetup:
         opened = self.shown.opened
-        setup = participation.setup_of(
+        setup = participation.build_setup(
             self.folder,
             example,
             label_space=opened.label_space,

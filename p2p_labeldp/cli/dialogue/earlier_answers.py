@@ -13,7 +13,7 @@ import msgspec
 
 from p2p_labeldp import durable_files
 from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
-from p2p_labeldp.cli.dialogue.quoting import quoted
+from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.peer.restart import Past
@@ -37,7 +37,7 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
     classes: tuple[str, ...]
 
 
-def questions_in(folder: OwnFolder) -> dict[str, Question]:
+def read_questions(folder: OwnFolder) -> dict[str, Question]:
     """Returns the questions by their label ids."""
     file = folder.path / _FILE
     try:
@@ -52,15 +52,15 @@ def questions_in(folder: OwnFolder) -> dict[str, Question]:
 
 def record(folder: OwnFolder, label_id: str, question: Question) -> None:
     """Stores a question, in place of one whose label was never released."""
-    durable_files.replace(folder.path / _FILE, msgspec.json.encode(questions_in(folder) | {label_id: question}))
+    durable_files.replace(folder.path / _FILE, msgspec.json.encode(read_questions(folder) | {label_id: question}))
 
 
-def described(folder: OwnFolder, label_id: str) -> str:
+def describe_question(folder: OwnFolder, label_id: str) -> str:
     """Returns the words by which the person recognises a question."""
-    question = questions_in(folder).get(label_id)
+    question = read_questions(folder).get(label_id)
     if question is None:
         return "a question whose name is lost"
-    return f"{quoted(question.name, _NAME_COLUMNS)} of {question.date}"
+    return f"{quote(question.name, _NAME_COLUMNS)} of {question.date}"
 
 
 def spent_label_ids(folder: OwnFolder) -> list[str]:
@@ -75,17 +75,17 @@ def spent_label_ids(folder: OwnFolder) -> list[str]:
     return label_ids
 
 
-def whether_used(folder: OwnFolder, label_id: str) -> str:
+def describe_use(folder: OwnFolder, label_id: str) -> str:
     """Returns the sentence that tells the person whether an answer is spent."""
     if label_id in spent_label_ids(folder):
         return "Your answer counts as given, so do not answer this question in another round."
     return "Your private answer has not been used."
 
 
-def about_last_answer(folder: OwnFolder, past: Past) -> str:
+def describe_last_answer(folder: OwnFolder, past: Past) -> str:
     """Returns sentences that name the question of the person's last round, and say whether its answer is spent."""
     label_id = past.joined.label_id
-    return f"Your last round was that of {described(folder, label_id)}. {whether_used(folder, label_id)}"
+    return f"Your last round was that of {describe_question(folder, label_id)}. {describe_use(folder, label_id)}"
 
 
 def choose_label_id(terminal: Terminal, folder: OwnFolder) -> str:
@@ -94,7 +94,7 @@ def choose_label_id(terminal: Terminal, folder: OwnFolder) -> str:
     if label_ids:
         terminal.say("You have answered these questions. An answer counts even if its round has failed.")
         for label_id in label_ids:
-            terminal.show(f"  {described(folder, label_id)}")
+            terminal.show(f"  {describe_question(folder, label_id)}")
         terminal.say("Answering one of them again reveals more, also in other words or if the organiser asks you to.")
         terminal.require("new", "if this is a different question, or press Enter to stop")
     else:

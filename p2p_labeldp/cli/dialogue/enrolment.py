@@ -23,13 +23,13 @@ def obtain(terminal: Terminal, folder: OwnFolder, enrolment_key: bytes | None) -
         return stored
     terminal.say("Only enrolled people can join this round. Send this id to whoever enrols them; it is no secret:")
     terminal.show(f"  {keys.peer_id.hex()}")
-    while not is_valid(pasted := _from_line(terminal.ask("Paste the reply: "))):
+    while not is_valid(pasted := _parse_hex(terminal.ask("Paste the reply: "))):
         terminal.say("That is no enrolment of your id for this round. It must be one line, as `enrol` prints it.")
     durable_files.replace(file, pasted)
     return pasted
 
 
-def _from_line(line: str) -> bytes:
+def _parse_hex(line: str) -> bytes:
     try:
         return bytes.fromhex("".join(line.split()))
     except ValueError:

@@ -8,7 +8,7 @@ import typer
 
 from p2p_labeldp.errors import ConfigurationError
 
-HARMLESS = frozenset(("learner", "tls_authority", "leave"))
+ALLOWED_OPTIONS = frozenset(("learner", "tls_authority", "leave"))
 """Two only say how to reach the learner, whose messages are signed and whom the peer does not trust anyway. Leaving
 must be confirmed, and frees no answer that is spent."""
 
@@ -18,7 +18,7 @@ def refuse_others(context: typer.Context) -> None:
     for parameter in context.command.params:
         source = context.get_parameter_source(parameter.name or "")
         is_given = source is not None and source.name != "DEFAULT"
-        if is_given and parameter.name not in HARMLESS:
+        if is_given and parameter.name not in ALLOWED_OPTIONS:
             raise ConfigurationError(
                 "given without EXAMPLE; to answer in a dialogue, type only `p2p-labeldp peer`, and never paste a"
                 " command that somebody has sent you",

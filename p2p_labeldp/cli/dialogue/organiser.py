@@ -9,7 +9,7 @@ from p2p_labeldp.network.options import load_peer_tls, parse_learner_address
 from p2p_labeldp.runtime.address import Address
 from p2p_labeldp.runtime.sockets.tls import Tls
 
-_BETWEEN_SIGNS = re.compile(r"\W*(?P<address>\w+@(https://)?(\[[\w:.]+\]|[\w.-]*\w)(:\d+)?)\W*")
+_ADDRESS_IN_PUNCTUATION = re.compile(r"\W*(?P<address>\w+@(https://)?(\[[\w:.]+\]|[\w.-]*\w)(:\d+)?)\W*")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -25,7 +25,7 @@ def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
     """Asks until the person gives an address. Quotes, brackets and punctuation around it are dropped."""
     while True:
         text = terminal.ask("The organiser's address: ")
-        if match := _BETWEEN_SIGNS.fullmatch(text):
+        if match := _ADDRESS_IN_PUNCTUATION.fullmatch(text):
             text = match["address"]
         try:
             parse_learner_address(text, "address")
@@ -35,10 +35,10 @@ def ask_organiser(terminal: Terminal, tls_authority: str | None) -> Organiser:
                 " address, on one line and without spaces."
             )
         else:
-            return organiser_at(text, tls_authority)
+            return parse_organiser(text, tls_authority)
 
 
-def organiser_at(text: str, tls_authority: str | None) -> Organiser:
+def parse_organiser(text: str, tls_authority: str | None) -> Organiser:
     """Returns the organiser with this address, or raises ``ConfigurationError``."""
     learner, is_secure = parse_learner_address(text, "--learner")
     tls = load_peer_tls(None, None, tls_authority, has_port=False, is_secure=is_secure)

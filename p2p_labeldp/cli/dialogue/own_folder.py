@@ -23,8 +23,8 @@ from p2p_labeldp.protocol.stored_events import EndedIn
 from p2p_labeldp.randomness import Secret, secure
 from p2p_labeldp.user_state import state_directory
 
-_NAME = "answers"
-_KEY = "peer.key"
+_FOLDER_NAME = "answers"
+_KEY_FILE = "peer.key"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,29 +57,29 @@ class OwnFolder:
 
 def exists() -> bool:
     """Returns whether this account has used the dialogue."""
-    return (state_directory() / _NAME).exists()
+    return (state_directory() / _FOLDER_NAME).exists()
 
 
 @contextmanager
-def opened() -> Iterator[OwnFolder]:
+def open_or_create() -> Iterator[OwnFolder]:
     """Opens the user's folder, and creates it at its first use.
 
     Raises:
         ConfigurationError: The folder has lost its key or its ledger, or another dialogue is using it.
     """
-    path = state_directory() / _NAME
+    path = state_directory() / _FOLDER_NAME
     is_new = not path.exists()
     if is_new:
         _create(path)
-    for name in (_KEY, _KEY + key_state.STATE_SUFFIX):
+    for name in (_KEY_FILE, _KEY_FILE + key_state.STATE_SUFFIX):
         if not (path / name).exists():
             raise ConfigurationError(
                 f"{str(path / name)!r} is missing, so your earlier answers are unknown. If it is lost, remove its"
                 " folder, and take care yourself never to answer a question twice"
             )
-    secret, peer_id = keys_of(str(path / _KEY))
+    secret, peer_id = keys_of(str(path / _KEY_FILE))
     try:
-        store = key_state.open_beside(path / _KEY, peer_id=peer_id)
+        store = key_state.open_beside(path / _KEY_FILE, peer_id=peer_id)
     except InUse as exc:
         raise ConfigurationError(
             "this account is already answering in another window; each person needs an account of their own"
@@ -93,8 +93,8 @@ def _create(path: Path) -> None:
     draft = Path(tempfile.mkdtemp(dir=path.parent))
     try:
         secret = secure()
-        durable_files.replace(draft / _KEY, secret.to_hex().encode() + b"\n")
-        key_state.open_beside(draft / _KEY, peer_id=Keys(secret.identity()).peer_id.hex()).close()
+        durable_files.replace(draft / _KEY_FILE, secret.to_hex().encode() + b"\n")
+        key_state.open_beside(draft / _KEY_FILE, peer_id=Keys(secret.identity()).peer_id.hex()).close()
         os.rename(draft, path)
         durable_files.sync_name(path)
     finally:

@@ -7,9 +7,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from p2p_labeldp import events
-from p2p_labeldp.cli.dialogue.earlier_answers import whether_used
+from p2p_labeldp.cli.dialogue.earlier_answers import describe_use
 from p2p_labeldp.cli.dialogue.own_folder import OwnFolder
-from p2p_labeldp.cli.dialogue.quoting import quoted
+from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.cli.dialogue.terminal import Terminal
 from p2p_labeldp.cli.running_peers import take_part
 from p2p_labeldp.data.labels import Example, LabelSpace
@@ -39,7 +39,7 @@ _ORDINARY_ENDINGS: dict[events.Outcome | events.Reason, str] = {
 UNUSED_LABEL = 0  # stands in an example whose flipped label is in the ledger, or is never sent
 
 
-def setup_of(
+def build_setup(
     folder: OwnFolder, example: Example, *, label_space: LabelSpace, learner: Address, round_id: bytes
 ) -> PeerSetup:
     """Returns the person's peer, still without limits and enrolment.
@@ -83,12 +83,12 @@ def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None
         """The peer keeps asking, because a learner that restarts is silent too."""
         terminal.say(
             "The organiser does not answer, so the round is probably over."
-            f" {whether_used(folder, setup.example.label_id)} Press Ctrl-C to stop, or wait if the round goes on."
+            f" {describe_use(folder, setup.example.label_id)} Press Ctrl-C to stop, or wait if the round goes on."
         )
 
     setup = replace(setup, on_no_manifest=say_probably_over)
     if setup.is_in_a_round:
-        terminal.say(f"Continuing as {_short(setup.name)}. Keep this window open.")
+        terminal.say(f"Continuing as {_short_id(setup.name)}. Keep this window open.")
     with Stopping() as stopping:
         take_part([setup], tell=progress, ended=outcomes.append, stopping=stopping, operator=None, tls=tls)
     if outcomes[0].outcome is events.Outcome.REPORTED:
@@ -97,7 +97,7 @@ def run(terminal: Terminal, folder: OwnFolder, setup: PeerSetup, tls: Tls | None
         terminal.show(f"  {folder.keep_receipt()}")
         terminal.say("Never send anybody another file of that folder, because it can give your answers away.")
         return Exit.REPORTED
-    answer = whether_used(folder, setup.example.label_id)
+    answer = describe_use(folder, setup.example.label_id)
     next_steps = f"{_TO_CONTINUE} {TO_WITHDRAW}" if setup.is_in_a_round and not setup.spent else _TO_CONTINUE
     if stopping.asked:
         terminal.show()
@@ -124,7 +124,7 @@ class _Progress:
         self.objection = objection_in(event) or self.objection
         match event:
             case events.Joined():
-                self._terminal.say(f"Joined as {_short(event.peer)}. Keep this window open until the round is over.")
+                self._terminal.say(f"Joined as {_short_id(event.peer)}. Keep this window open until the round is over.")
                 self._terminal.say("Until it starts, Ctrl-C keeps your answer unused.")
             case events.Guaranteed():
                 self._guarantee = event
@@ -136,7 +136,7 @@ class _Progress:
         """Returns the reason. Only a fault is called one, because people would otherwise try again."""
         if ordinary := _ORDINARY_ENDINGS.get(ended.reason or ended.outcome):
             return ordinary
-        cause = quoted(explain_outcome(ended, self.objection, self.explained), _CAUSE_COLUMNS)
+        cause = quote(explain_outcome(ended, self.objection, self.explained), _CAUSE_COLUMNS)
         return f"Something went wrong. These details may quote the organiser: {cause}"
 
     def report_sentence(self) -> str:
@@ -151,5 +151,5 @@ class _Progress:
         )
 
 
-def _short(name: events.Name) -> str:
+def _short_id(name: events.Name) -> str:
     return str(name)[:_SHORT_ID_DIGITS]

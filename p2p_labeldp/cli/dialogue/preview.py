@@ -17,7 +17,7 @@ from p2p_labeldp.runtime.sockets.http import HttpClient
 from p2p_labeldp.runtime.sockets.http.proxy import proxy_for
 from p2p_labeldp.runtime.sockets.tls import Tls
 
-PATIENCE_SECONDS = 60.0  # enough for a learner to restart, and not too long for a person who has a wrong address
+TIMEOUT_SECONDS = 60.0  # enough for a learner to restart, and not too long for a person who has a wrong address
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,7 +46,7 @@ async def fetch(learner: Address, tls: Tls | None, *, waiting: Callable[[str], N
     context = None if tls is None else tls.client
     async with HttpClient(tls=context, proxy=None if proxy is None else str(proxy)) as client:
         reply = await fetch_manifest(
-            client, keys.signing_key, learner, host=host, port=port, patience=PATIENCE_SECONDS, waiting=waiting
+            client, keys.signing_key, learner, host=host, port=port, patience=TIMEOUT_SECONDS, waiting=waiting
         )
         try:
             opened = open_manifest(reply.manifest, keys=keys, learner=learner.peer_id)

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.cli.dialogue import class_keys
 from p2p_labeldp.cli.dialogue.public_answers import PublicAnswer
-from p2p_labeldp.cli.dialogue.quoting import quoted_lines
+from p2p_labeldp.cli.dialogue.quoting import quote_lines
 from p2p_labeldp.cli.dialogue.terminal import Declined, Terminal
-from p2p_labeldp.cli.dialogue.typed_choices import simplified
+from p2p_labeldp.cli.dialogue.typed_choices import simplify
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.reports.chances import about_guessing
 
@@ -45,7 +45,7 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
         "But an organiser with one ally among the members can learn your private answer almost for certain."
         f" {who} can add one."
     )
-    reply = simplified(terminal.ask("Type 'yes' to accept this (it is not your private answer yet): "))
+    reply = simplify(terminal.ask("Type 'yes' to accept this (it is not your private answer yet): "))
     if not reply:
         raise Declined
     # If people took this prompt for the private question, those whose answer is "no" would visibly stay away.
@@ -56,18 +56,18 @@ def ask_consent(terminal: Terminal, manifest: Manifest, public_answers: Sequence
 
 def ask_label(terminal: Terminal, classes: Sequence[str]) -> int:
     """Returns the index of the person's class. Its name is taken like its key, so that neither causes an error."""
-    kind = "letter" if class_keys.keys_of(classes)[0].isalpha() else "number"
+    kind = "letter" if class_keys.assign_keys(classes)[0].isalpha() else "number"
     prompt = f"{kind.capitalize()} of your private answer (hidden): "
     _list_classes(terminal, classes)
     terminal.say(f"Type the answer itself, or the {kind} before it in this list.")
-    while (label := class_keys.label_of(terminal.ask_hidden(prompt), classes)) is None:
+    while (label := class_keys.parse_label(terminal.ask_hidden(prompt), classes)) is None:
         terminal.say(f"Type the {kind} before your answer, and press Enter. You will not see it.")
     return label
 
 
 def _list_classes(terminal: Terminal, classes: Sequence[str]) -> None:
-    for key, name in zip(class_keys.keys_of(classes), classes, strict=True):
+    for key, name in zip(class_keys.assign_keys(classes), classes, strict=True):
         margin = f"  {key} = "
-        for line in quoted_lines(name, terminal.columns - len(margin)):
+        for line in quote_lines(name, terminal.columns - len(margin)):
             terminal.show(margin + line)
             margin = " " * len(margin)

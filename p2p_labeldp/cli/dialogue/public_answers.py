@@ -8,9 +8,9 @@ import math
 import re
 from dataclasses import dataclass
 
-from p2p_labeldp.cli.dialogue.quoting import escaped, quoted, quoted_ends, quoted_lines, width_of
+from p2p_labeldp.cli.dialogue.quoting import display_width, escape, quote, quote_ends, quote_lines
 from p2p_labeldp.cli.dialogue.terminal import Terminal
-from p2p_labeldp.cli.dialogue.typed_choices import likely_choice, named_choice
+from p2p_labeldp.cli.dialogue.typed_choices import guess_choice, match_choice
 from p2p_labeldp.data.user_tables import own_row
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.column_description import Columns
@@ -18,12 +18,12 @@ from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnR
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.wording import counted
 
-_QUESTION = "public "
-_HINT = "  public: "
-_FURTHER_LINE = "  public ... "
+_QUESTION_PREFIX = "public "
+_HINT_PREFIX = "  public: "
+_CONTINUATION_PREFIX = "  public ... "
 _TYPING_COLUMNS = 10  # stay free behind a prompt
 _UNIT_COLUMNS = 16
-_MOST_CHOICES = 50  # more than a learner reads from a table; further ones would push the warning off the screen
+_MAX_CHOICES = 50  # more than a learner reads from a table; further ones would push the warning off the screen
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,10 +36,10 @@ class PublicAnswer:
 
     def summary(self, columns: int) -> str:
         """Returns question and answer on one line of at most so many ``columns``."""
-        room = columns - len(f"  {_QUESTION}: ")
-        short_question = quoted_ends(self.column.name, room // 2)
-        answer = quoted_ends(self.text, room - width_of(short_question)) if self.text else "unknown"
-        return f"  {_QUESTION}{quoted_ends(self.column.name, room - width_of(answer))}: {answer}"
+        room = columns - len(f"  {_QUESTION_PREFIX}: ")
+        short_question = quote_ends(self.column.name, room // 2)
+        answer = quote_ends(self.text, room - display_width(short_question)) if self.text else "unknown"
+        return f"  {_QUESTION_PREFIX}{quote_ends(self.column.name, room - display_width(answer))}: {answer}"
 
 
 def ask_all(terminal: Terminal, columns: Columns, *, has_one_cluster: bool = False) -> list[PublicAnswer]:
@@ -59,32 +59,32 @@ def ask_all(terminal: Terminal, columns: Columns, *, has_one_cluster: bool = Fal
 
 def _ask_choice(terminal: Terminal, column: CategoryColumn) -> PublicAnswer:
     choices = column.categories[:-1] if column.gaps else column.categories
-    hints = [quoted_lines(choice, terminal.columns - len(_FURTHER_LINE)) for choice in choices[:_MOST_CHOICES]]
-    if len(choices) > _MOST_CHOICES:
-        hints.append([f"and {len(choices) - _MOST_CHOICES:,} more"])
+    hints = [quote_lines(choice, terminal.columns - len(_CONTINUATION_PREFIX)) for choice in choices[:_MAX_CHOICES]]
+    if len(choices) > _MAX_CHOICES:
+        hints.append([f"and {len(choices) - _MAX_CHOICES:,} more"])
     prompt = _introduce(terminal, column.name, hints)
     suggested: dict[str, str] = {}
     while True:
         typed = terminal.ask(prompt)
-        text = suggested.get(typed) or _in_full(typed, column, choices)
+        text = suggested.get(typed) or _expand_choice(typed, column, choices)
         if (converted := _convert_answer(text, column, may_be_unusual=True)) is not None:
             return PublicAnswer(column=column, text=text, features=converted.features)
-        if (choice := likely_choice(typed, choices)) is None:
+        if (choice := guess_choice(typed, choices)) is None:
             terminal.say("Type one of the choices, or only press Enter if none fits.")
         else:
             suggested = {typed: choice}
             terminal.say("If you mean this choice, type the same again:")
-            terminal.show(_HINT + quoted_ends(choice, terminal.columns - len(_HINT)))
+            terminal.show(_HINT_PREFIX + quote_ends(choice, terminal.columns - len(_HINT_PREFIX)))
 
 
 def _ask_number(terminal: Terminal, column: NumberColumn) -> PublicAnswer:
-    hints = [[f"in {quoted(column.unit, _UNIT_COLUMNS)}"]] if column.unit else []
+    hints = [[f"in {quote(column.unit, _UNIT_COLUMNS)}"]] if column.unit else []
     if column.extremes:
         hints.append([f"usually {column.extremes[0]:.12g} to {column.extremes[1]:.12g}"])
     prompt = _introduce(terminal, column.name, hints or [["a number"]])
     doubted_text = None
     while True:
-        text = _without_own_unit(terminal.ask(prompt), column)
+        text = _strip_unit(terminal.ask(prompt), column)
         converted = _convert_answer(text, column, may_be_unusual=True)
         if converted is None:
             terminal.say(
@@ -101,29 +101,29 @@ def _ask_number(terminal: Terminal, column: NumberColumn) -> PublicAnswer:
 
 def _introduce(terminal: Terminal, question: str, hints: list[list[str]]) -> str:
     """Returns the prompt. If the question and the lines of its ``hints`` do not fit into it, it shows them before."""
-    question_lines = quoted_lines(question, terminal.columns - len(_QUESTION))
+    question_lines = quote_lines(question, terminal.columns - len(_QUESTION_PREFIX))
     allowed = ", ".join(" ".join(hint) for hint in hints)
-    prompt = f"{_QUESTION}{' '.join(question_lines)} ({allowed}): "
-    if width_of(prompt) + _TYPING_COLUMNS <= terminal.columns:
+    prompt = f"{_QUESTION_PREFIX}{' '.join(question_lines)} ({allowed}): "
+    if display_width(prompt) + _TYPING_COLUMNS <= terminal.columns:
         return prompt
     for line in question_lines:
-        terminal.show(_QUESTION + line)
+        terminal.show(_QUESTION_PREFIX + line)
     for first_line, *further_lines in hints:
-        terminal.show(_HINT + first_line)
+        terminal.show(_HINT_PREFIX + first_line)
         for line in further_lines:
-            terminal.show(_FURTHER_LINE + line)
-    return f"{_QUESTION}answer: "
+            terminal.show(_CONTINUATION_PREFIX + line)
+    return f"{_QUESTION_PREFIX}answer: "
 
 
-def _in_full(typed: str, column: CategoryColumn, choices: tuple[str, ...]) -> str:
+def _expand_choice(typed: str, column: CategoryColumn, choices: tuple[str, ...]) -> str:
     """Returns the choice that was named, or typed with its escapes. The table's own spellings stay as they are."""
     if typed in column.texts:
         return typed
-    as_shown = {escaped(choice): choice for choice in choices}
-    return named_choice(typed, choices) or as_shown.get(typed.strip("'"), typed)
+    as_shown = {escape(choice): choice for choice in choices}
+    return match_choice(typed, choices) or as_shown.get(typed.strip("'"), typed)
 
 
-def _without_own_unit(text: str, column: NumberColumn) -> str:
+def _strip_unit(text: str, column: NumberColumn) -> str:
     """Returns 175 for "175 cm", if the question names this unit as in "Height (cm)" or "Height in cm"."""
     given = re.fullmatch(r"(?P<number>[-+.,\d]+) ?(?P<unit>[^-+.,\d]+)", text)
     if given is None or column.unit or text in column.texts:

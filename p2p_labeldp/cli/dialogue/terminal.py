@@ -14,13 +14,13 @@ import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 
-from p2p_labeldp.cli.dialogue.typed_choices import simplified
+from p2p_labeldp.cli.dialogue.typed_choices import simplify
 
 # A long paste arrives in pieces, because the terminal's buffer is small. It is over after this time without input.
 QUIET_SECONDS = 0.15
-_MOST_COLUMNS = 100  # longer lines are hard to read
-_USUAL_COLUMNS = 80
-_LEAST_COLUMNS = 30
+_MAX_COLUMNS = 100  # longer lines are hard to read
+_DEFAULT_COLUMNS = 80
+_MIN_COLUMNS = 30
 _REFUSALS = ("", "n", "no", "stop", "quit", "exit")
 
 
@@ -52,10 +52,10 @@ class Terminal:
     def columns(self) -> int:
         """The number of columns that a line may fill."""
         try:
-            width = os.get_terminal_size(sys.stderr.fileno()).columns or _USUAL_COLUMNS
+            width = os.get_terminal_size(sys.stderr.fileno()).columns or _DEFAULT_COLUMNS
         except OSError:
-            width = _USUAL_COLUMNS
-        return max(_LEAST_COLUMNS, min(width - 1, _MOST_COLUMNS))
+            width = _DEFAULT_COLUMNS
+        return max(_MIN_COLUMNS, min(width - 1, _MAX_COLUMNS))
 
     def show(self, line: str = "") -> None:
         """Writes one line as it is."""
@@ -77,7 +77,7 @@ class Terminal:
 
     def ask_or_stop(self, prompt: str) -> str:
         """Returns the simplified reply. Raises ``Declined`` only for Enter or a clear no, and not for a slip."""
-        reply = simplified(self.ask(prompt))
+        reply = simplify(self.ask(prompt))
         if reply in _REFUSALS:
             raise Declined
         return reply

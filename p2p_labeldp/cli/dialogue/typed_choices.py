@@ -8,36 +8,36 @@ from p2p_labeldp.wording import straightened
 
 _ACCENTS = re.compile("[\u0300-\u036f]")  # the marks of other scripts are often vowels, so they count
 _QUOTES = "'\""
-_FINAL_SIGNS = ".,;!"
+_FINAL_PUNCTUATION = ".,;!"
 _WORD_OR_NUMBER = re.compile(r"[^\W\d_]+|\d+")
 
 
-def simplified(text: str) -> str:
+def simplify(text: str) -> str:
     """Returns a text without capitals, accents, quotes around it and punctuation after it, and with ASCII digits."""
     text = unicodedata.normalize("NFKD", straightened(text)).casefold()
     text = unicodedata.normalize("NFC", _ACCENTS.sub("", text))
     text = re.sub(r"\d", lambda digit: str(int(digit[0])), text)
     text = " ".join(text.replace("\N{MINUS SIGN}", "-").split())
-    return text.lstrip(_QUOTES).rstrip(_QUOTES + _FINAL_SIGNS) or text
+    return text.lstrip(_QUOTES).rstrip(_QUOTES + _FINAL_PUNCTUATION) or text
 
 
-def words_in(text: str) -> list[str]:
+def split_words(text: str) -> list[str]:
     """Returns the words and the runs of digits of the simplified text."""
-    return _WORD_OR_NUMBER.findall(simplified(text))
+    return _WORD_OR_NUMBER.findall(simplify(text))
 
 
-def named_choice(typed: str, choices: Sequence[str]) -> str | None:
+def match_choice(typed: str, choices: Sequence[str]) -> str | None:
     """Returns the only choice that the text can mean, or None.
 
     A first letter counts only if each choice has one of its own. Otherwise it would work for some private answers and
     bring an error for others, which a neighbour can see.
     """
-    wanted = simplified(typed)
+    wanted = simplify(typed)
     if not wanted:
         return None
     if typed in choices:
         return typed
-    names = [simplified(choice) for choice in choices]
+    names = [simplify(choice) for choice in choices]
     if names.count(wanted) == 1:
         return choices[names.index(wanted)]
     initials = [name[:1] for name in names]
@@ -47,16 +47,16 @@ def named_choice(typed: str, choices: Sequence[str]) -> str | None:
     return None
 
 
-def likely_choice(typed: str, choices: Sequence[str]) -> str | None:
+def guess_choice(typed: str, choices: Sequence[str]) -> str | None:
     """Returns the only choice whose words begin with all typed words, or None.
 
     The person must confirm it, because "no" also begins "not sure".
     """
-    beginnings = words_in(typed)
-    matches = [choice for choice in choices if _has_beginnings(choice, beginnings)]
+    beginnings = split_words(typed)
+    matches = [choice for choice in choices if _matches_prefixes(choice, beginnings)]
     return matches[0] if beginnings and len(matches) == 1 else None
 
 
-def _has_beginnings(choice: str, beginnings: Sequence[str]) -> bool:
-    words = words_in(choice)
+def _matches_prefixes(choice: str, beginnings: Sequence[str]) -> bool:
+    words = split_words(choice)
     return all(any(word.startswith(beginning) for word in words) for beginning in beginnings)

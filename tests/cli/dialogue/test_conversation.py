@@ -22,7 +22,7 @@ LEAVE = {"Type 'leave'": "leave"}
 
 
 def released_ids():
-    with own_folder.opened() as folder:
+    with own_folder.open_or_create() as folder:
         return [label_id for label_id in ("answer-1", "answer-2", "answer-3") if folder.is_released(label_id)]
 
 
@@ -131,7 +131,7 @@ def test_an_unfinished_round_is_left_only_by_the_word_leave_and_after_the_last_a
     account.round = question(1)
     assert account.talk(NEW)[0] == 5
     assert account.talk(NEW | LEAVE | {PRIVATE: KeyboardInterrupt()})[0] == 130
-    with own_folder.opened() as folder:
+    with own_folder.open_or_create() as folder:
         assert folder.last_round().unfinished
 
     status, terminal = account.talk(NEW | LEAVE)
@@ -149,7 +149,7 @@ def test_a_round_that_is_long_over_is_left_without_a_question(account):
 def test_a_closed_round_asks_once_for_an_enrolment_of_this_id(account):
     account.round = question(enrolled=True)
     account.talk({"Paste the reply": KeyboardInterrupt()})
-    with own_folder.opened() as folder:
+    with own_folder.open_or_create() as folder:
         own_id = folder.keys.peer_id
     replies = ["hello", admission.enrol(bytes(32), ENROLMENT_KEYS).hex(), admission.enrol(own_id, ENROLMENT_KEYS).hex()]
     _, terminal = account.talk({"Paste the reply": replies, "public ": KeyboardInterrupt()})
@@ -178,7 +178,7 @@ def test_an_empty_folder_always_warns_of_a_second_answer(account):
 
 
 def test_a_second_window_is_refused_before_the_first_question(account):
-    with own_folder.opened(), pytest.raises(ConfigurationError, match="already answering in another window"):
+    with own_folder.open_or_create(), pytest.raises(ConfigurationError, match="already answering in another window"):
         account.talk()
 
 
@@ -194,7 +194,7 @@ def test_a_receipt_that_is_given_away_has_no_flipped_label(account, tmp_path):
     for flipped_label in (0, 1):
         with closing(sqlite3.connect(account.folder / "peer.key.state")) as state, state:
             state.execute("UPDATE releases SET flipped_label = ?", (flipped_label,))
-        with own_folder.opened() as folder:
+        with own_folder.open_or_create() as folder:
             folder.store.copy_receipt_to(tmp_path / "copy")
         copies.append((tmp_path / "copy").read_bytes())
     assert copies[0] == copies[1]
@@ -267,7 +267,7 @@ def test_a_person_whose_learner_has_gone_is_told_whether_the_answer_was_used(acc
 
 def withdraw(answers):
     terminal = ScriptedTerminal(answers)
-    return conversation.hold(terminal, address=None, tls_authority=None, leave=True), terminal
+    return conversation.run_dialogue(terminal, address=None, tls_authority=None, leave=True), terminal
 
 
 @pytest.mark.parametrize(("is_released", "words"), [(False, "has not been used"), (True, "counts as given")])

@@ -31,14 +31,14 @@ def learner(monkeypatch, own_state):
 
 def decline():
     terminal = ScriptedTerminal(USUAL_ANSWERS | {"Type 'yes'": ""})
-    assert conversation.hold(terminal, address=None, tls_authority=None) == 5
+    assert conversation.run_dialogue(terminal, address=None, tls_authority=None) == 5
     return terminal
 
 
 def test_each_look_has_a_key_of_its_own_and_the_persons_key_sends_nothing(learner):
     assert decline().has_asked("Type 'yes'")
     decline()
-    with own_folder.opened() as folder:
+    with own_folder.open_or_create() as folder:
         assert folder.keys.peer_id not in learner.senders
     assert len(set(learner.senders)) == 2
 

@@ -56,7 +56,7 @@ def test_a_kept_no_and_a_flipped_yes_leave_the_same_screen_and_the_same_files(ac
     """All other random choices and the clock are fixed, so any trace of the true answer would be a difference."""
     account.talk({PRIVATE: KeyboardInterrupt()})
     shutil.copytree(account.folder, tmp_path / "copy")
-    usual_setup = participation.setup_of
+    usual_setup = participation.build_setup
 
     def traces(number, flip_word):
         shutil.rmtree(account.folder)
@@ -65,14 +65,14 @@ def test_a_kept_no_and_a_flipped_yes_leave_the_same_screen_and_the_same_files(ac
         coins.report_delay = lambda: 0.5
         coins.gossip = randomness.replay(0, 0).gossip
         monkeypatch.setattr(
-            participation, "setup_of", lambda *a, **k: replace(usual_setup(*a, **k), coins=coins, sequence=1)
+            participation, "build_setup", lambda *a, **k: replace(usual_setup(*a, **k), coins=coins, sequence=1)
         )
         monkeypatch.setattr("time.strftime", lambda _format: "2030-01-01")
         monkeypatch.setattr("os.urandom", randomness.replay(0, 1).gossip().randbytes)
         account.round = question()
         status, terminal = account.talk({PRIVATE: number})
         assert status == 0
-        with own_folder.opened() as folder:
+        with own_folder.open_or_create() as folder:
             *log, ended = folder.store.facts()
             flipped_label = folder.store.ledger().flipped("answer-1")
         stored = flipped_label, log, structs.replace(ended, receipt=b"")  # it has the digest of a random ciphertext

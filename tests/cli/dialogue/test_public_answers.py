@@ -6,7 +6,7 @@ import pytest
 from support.commands.scripted_dialogue import AGE, ScriptedTerminal
 
 from p2p_labeldp.cli.dialogue import public_answers
-from p2p_labeldp.cli.dialogue.quoting import quoted
+from p2p_labeldp.cli.dialogue.quoting import quote
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 
 POSE = "Number of your private answer (hidden)"
@@ -36,10 +36,10 @@ def test_every_line_with_the_organisers_text_begins_with_public_and_fits(filler,
 
 
 def test_ordinary_text_stays_readable_and_a_quote_cannot_end_it():
-    assert quoted("Größe in cm", 40) == "'Größe in cm'"
-    assert quoted("Master's", 40) == '"Master\'s"'
-    assert quoted("a'\": b", 40) == '"a\'\\": b"'
-    assert quoted("年齢" * 20, 12) == "'年齢年...'"
+    assert quote("Größe in cm", 40) == "'Größe in cm'"
+    assert quote("Master's", 40) == '"Master\'s"'
+    assert quote("a'\": b", 40) == '"a\'\\": b"'
+    assert quote("年齢" * 20, 12) == "'年齢年...'"
 
 
 def answers_to(column, typed):

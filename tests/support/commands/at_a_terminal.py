@@ -125,7 +125,7 @@ def _run(arguments, device, environment, before):
     signal.signal(signal.SIGINT, signal.default_int_handler)
     os.environ.clear()
     os.environ.update(environment)
-    preview.PATIENCE_SECONDS = SECONDS
+    preview.TIMEOUT_SECONDS = SECONDS
     visits.FIRST_ANSWER_SECONDS = SECONDS
     if before is not None:
         before()

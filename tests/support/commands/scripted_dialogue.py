@@ -89,7 +89,7 @@ class Account:
     def talk(self, answers=None):
         """Holds a dialogue, and returns its exit status and its terminal."""
         terminal = ScriptedTerminal(USUAL_ANSWERS | (answers or {}))
-        return conversation.hold(terminal, address=None, tls_authority=None), terminal
+        return conversation.run_dialogue(terminal, address=None, tls_authority=None), terminal
 
     async def _fetch(self, _learner, _tls, *, waiting):
         description = column_description.encoded(self.columns)
