@@ -11,7 +11,7 @@ from typing import TypeAlias
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.data.user_tables.column_description import listed
+from p2p_labeldp.data.user_tables.column_description import quote_list
 from p2p_labeldp.data.user_tables.earlier_rules import EARLIER_RULES
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.experiment import public_round
@@ -69,10 +69,10 @@ def _means_and_reading(source: Source) -> tuple[list[float], TableReading]:
 def _warning(earlier: TableReading, today: TableReading) -> str:
     names = [column.name for column in earlier.columns]
     todays_names = {column.name for column in today.columns}
-    text = f"an earlier version began this round, so it keeps that version's columns after all: {listed(names)}"
+    text = f"an earlier version began this round, so it keeps that version's columns after all: {quote_list(names)}"
     if left_out_today := [name for name in names if name not in todays_names]:
         text += (
-            f"; everybody who has the learner's address can still see cells of {listed(left_out_today)}, which may be"
-            " personal"
+            f"; everybody who has the learner's address can still see cells of {quote_list(left_out_today)},"
+            " which may be personal"
         )
     return text

@@ -92,7 +92,7 @@ def replies(columns: Columns | None) -> dict[type[messages.Message], bytes]:
     encoded_replies: dict[type[messages.Message], bytes] = {messages.GetColumns: wire.encode(messages.Columns(()))}
     if columns is None:
         return encoded_replies
-    names = messages.Columns(own_row.real_names(column_description.features_of(columns)))
+    names = messages.Columns(own_row.real_names(column_description.list_feature_names(columns)))
     with suppress(MalformedMessage, UnicodeError):
         encoded_names = wire.encode(names)
         wire.decode(encoded_names)  # as a peer would
@@ -104,9 +104,9 @@ def replies(columns: Columns | None) -> dict[type[messages.Message], bytes]:
 def encode_description(columns: Columns) -> bytes:
     """Returns the description that a learner sends; empty if it exceeds the limits of a peer."""
     with suppress(MalformedMessage, UnicodeError):
-        description = column_description.encoded(columns)
+        description = column_description.encode(columns)
         if len(description) <= messages.MAX_READING_BYTES:
-            column_description.decoded(description)
+            column_description.decode_and_validate(description)
             return description
     return b""
 
@@ -129,7 +129,7 @@ async def resolve_features(
     if peer.has_joined(round_id):
         if past is not None:
             if is_secret:
-                return await _convert_with_fixed_delay(given, column_description.parsed(past.columns))
+                return await _convert_with_fixed_delay(given, column_description.decode_trusted(past.columns))
             return _features_as_joined(given, past)
         if not row.names:
             return row.numbers
@@ -137,7 +137,7 @@ async def resolve_features(
     columns = await _request_columns(given, peer.learner, client, key, is_secret=is_secret)
     features = await _convert_with_fixed_delay(given, columns) if is_secret else _convert_or_refuse(given, columns)
     if peer.store is not None and (row.names or past is not None):  # a list replaces what an earlier start has stored
-        description = column_description.encoded(columns)
+        description = column_description.encode(columns)
         public_features = () if is_secret else features
         peer.store(Described(peer=peer.name, round_id=round_id, columns=description, features=public_features))
     return features
@@ -151,13 +151,13 @@ async def _request_columns(
     if not row.names:  # the description would only be used for warnings, so the peer does not wait for it
         with suppress(LabelDPError, TimeoutError):
             async with asyncio.timeout(SILENT_SECONDS):
-                return column_description.decoded(await fetch_reading(client, key, learner) or b"")
+                return column_description.decode_and_validate(await fetch_reading(client, key, learner) or b"")
         return ()
     problem = _LIST_REQUIRED_ERROR
     try:
         description = await fetch_reading(client, key, learner)
         if description:
-            return column_description.decoded(description)
+            return column_description.decode_and_validate(description)
         if description is None and not row.is_numeric and (row.is_raw or not is_secret):
             raise RoundIsOver("the round is over")
     except MalformedMessage:
@@ -181,7 +181,7 @@ def _convert_or_refuse(given: GivenRow, columns: Columns) -> tuple[float, ...]:
 
 async def _convert_with_fixed_delay(given: GivenRow, columns: Columns) -> tuple[float, ...]:
     """Converts a secret row. Whether it returns, and when, depends only on the columns and on the row's names."""
-    texts = [text for column in columns for text in column_description.texts_of(column)]
+    texts = [text for column in columns for text in column_description.iter_texts(column)]
     seconds = _BASE_SECONDS + _SECONDS_PER_COLUMN * len(columns)
     seconds += _SECONDS_PER_TEXT * len(texts) + _SECONDS_PER_CHARACTER * sum(map(len, texts))
     loop = asyncio.get_running_loop()
@@ -210,7 +210,7 @@ def _warn_of_doubts(given: GivenRow, converted: Converted, *, with_values: bool)
 
 
 def _features_as_joined(given: GivenRow, past: Described) -> tuple[float, ...]:
-    columns = column_description.parsed(past.columns)
+    columns = column_description.decode_trusted(past.columns)
     names = tuple(column.name for column in columns)
     row = replace(given.row, keep=names)  # an unusual value has been accepted before
     with suppress(OtherNames):

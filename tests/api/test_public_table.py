@@ -62,7 +62,7 @@ def test_numbers_have_no_range_which_a_peer_of_an_earlier_version_would_enforce(
 
 def test_a_wide_table_whose_names_alone_fit_a_message_is_still_described():
     reading = public_table.read(np.random.default_rng(0).normal(size=(3, 2000)), CLASSES).reading
-    assert len(column_description.decoded(own_features.encode_description(reading.columns))) == 2000
+    assert len(column_description.decode_and_validate(own_features.encode_description(reading.columns))) == 2000
 
 
 @pytest.mark.parametrize(

@@ -144,7 +144,7 @@ async def test_a_finished_learner_is_not_taken_for_an_older_one():
 
 def test_a_learner_does_not_send_what_peers_would_refuse():
     assert own_features.encode_description(tuple(NumberColumn(name=str(i)) for i in range(10_000))) == b""
-    assert column_description.decoded(own_features.encode_description((AGE, WARD))) == (AGE, WARD)
+    assert column_description.decode_and_validate(own_features.encode_description((AGE, WARD))) == (AGE, WARD)
 
 
 @pytest.mark.usefixtures("clock")

@@ -169,10 +169,10 @@ class _Interview:
         if settings := limits.obstacles(opened.manifest):
             raise _Refused(f"This round cannot be answered here. Its learner needs {' '.join(settings)}.")
         try:
-            columns = column_description.decoded(self.shown.description)
+            columns = column_description.decode_and_validate(self.shown.description)
         except MalformedMessage as exc:
             raise _Refused("This round cannot be answered here, because it does not describe its questions.") from exc
-        dimension = len(column_description.features_of(columns))
+        dimension = len(column_description.list_feature_names(columns))
         if objection := disagreement(
             opened, policy=limits.agreed_policy(opened.manifest), dimension=dimension, study=False
         ):

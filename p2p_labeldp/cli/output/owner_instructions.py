@@ -16,7 +16,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from p2p_labeldp.data import class_lists
-from p2p_labeldp.data.user_tables.column_description import allowed, listed, shown
+from p2p_labeldp.data.user_tables.column_description import describe_allowed_values, quote, quote_list
 from p2p_labeldp.data.user_tables.own_row import BLANK
 from p2p_labeldp.experiment import tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -66,8 +66,8 @@ def lines(reading: TableReading, learner: Address, options: str, *, is_enrolled:
         "send the following to every owner who takes part with a file:",
         f"  Save this line as my.json, and replace each {BLANK} with your own value. Write null without quotes.",
         f"    {written if written.isprintable() else json.dumps(example)}",
-        *(f"  {shown(column.name)} is {allowed(column)}." for column in reading.columns),
-        f"  The label, your answer for {shown(reading.label)}, is one of {listed(reading.classes)}.",
+        *(f"  {quote(column.name)} is {describe_allowed_values(column)}." for column in reading.columns),
+        f"  The label, your answer for {quote(reading.label)}, is one of {quote_list(reading.classes)}.",
         *preparations,
         *_explanations(options.split()),
         "  Then run this command, with the names of your own files:",

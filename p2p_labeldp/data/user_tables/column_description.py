@@ -1,7 +1,7 @@
 """The columns of a learner's table as its peers get them: as JSON for a program, and in words for a person.
 
-A peer does not trust its learner. So ``decoded`` bounds all that could make a conversion slow or its result infinite,
-and every text of a description is shortened and quoted before it is shown.
+A peer does not trust its learner. So ``decode_and_validate`` bounds all that could make a conversion slow or its result
+infinite, and every text of a description is shortened and quoted before it is shown.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,39 +14,39 @@ from p2p_labeldp.errors import MalformedMessage
 
 Columns = tuple[ColumnReading, ...]
 
-_LONGEST_TEXT = 1000
-_MOST_NAME_CHARACTERS = 6_000_000
+_MAX_TEXT_CHARACTERS = 1000
+_MAX_NAME_CHARACTERS = 6_000_000
 """Of all features together. Each category repeats the name of its column, so a short description could stand for
 hundreds of megabytes. A table's column has at most 21 categories, and 21 times the longest description is less."""
-_SHOWN_CHARACTERS = 60
-_SHOWN_TEXTS = 25  # more than the categories of any column that we read from a table
+_MAX_QUOTED_CHARACTERS = 60
+_MAX_QUOTED_TEXTS = 25  # more than the categories of any column that we read from a table
 
 
-def encoded(columns: Columns) -> bytes:
+def encode(columns: Columns) -> bytes:
     """Returns the columns as JSON, as ``columns.json`` has them."""
     return msgspec.json.encode(columns)
 
 
-def parsed(description: bytes) -> Columns:
-    """The inverse of ``encoded``, for a description that has been checked before. Raises ``MalformedMessage``."""
+def decode_trusted(description: bytes) -> Columns:
+    """The inverse of ``encode``, for a description that has been checked before. Raises ``MalformedMessage``."""
     try:
         return msgspec.json.decode(description, type=Columns)
     except (ValueError, RecursionError) as exc:  # its text could quote the learner
         raise MalformedMessage("it is no list of columns") from exc
 
 
-def decoded(description: bytes) -> Columns:
+def decode_and_validate(description: bytes) -> Columns:
     """Reads a learner's description, whose length its message has bounded. Raises ``MalformedMessage``."""
-    columns = parsed(description)
+    columns = decode_trusted(description)
     if not columns or len({column.name for column in columns}) < len(columns):
         raise MalformedMessage("it has no columns, or two of one name")
     for column in columns:
-        if any(len(text) > _LONGEST_TEXT for text in texts_of(column)):
-            raise MalformedMessage(f"it has a text of more than {_LONGEST_TEXT:,} characters")
+        if any(len(text) > _MAX_TEXT_CHARACTERS for text in iter_texts(column)):
+            raise MalformedMessage(f"it has a text of more than {_MAX_TEXT_CHARACTERS:,} characters")
         if not _is_usable(column):
-            raise MalformedMessage(f"it has impossible rules for {shown(column.name)}")
-    if sum(map(_name_characters, columns)) > _MOST_NAME_CHARACTERS:
-        raise MalformedMessage(f"the names of its features have more than {_MOST_NAME_CHARACTERS:,} characters")
+            raise MalformedMessage(f"it has impossible rules for {quote(column.name)}")
+    if sum(map(_name_characters, columns)) > _MAX_NAME_CHARACTERS:
+        raise MalformedMessage(f"the names of its features have more than {_MAX_NAME_CHARACTERS:,} characters")
     return columns
 
 
@@ -57,7 +57,7 @@ def _name_characters(column: ColumnReading) -> int:
     return sum(len(column.name) + 1 + len(category) for category in column.categories)
 
 
-def texts_of(column: ColumnReading) -> Iterator[str]:
+def iter_texts(column: ColumnReading) -> Iterator[str]:
     """Yields every text that a learner has chosen for a column."""
     yield column.name
     yield from column.texts
@@ -75,28 +75,28 @@ def _is_usable(column: ColumnReading) -> bool:
     return column.decimal in ("", ".", ",") and low <= high and all(abs(value) < MAX_NUMBER for value in numbers)
 
 
-def features_of(columns: Columns) -> tuple[str, ...]:
+def list_feature_names(columns: Columns) -> tuple[str, ...]:
     """Returns the names of the features that come from the columns."""
     return tuple(name for column in columns for name in column.features)
 
 
-def shown(text: str) -> str:
+def quote(text: str) -> str:
     """Quotes a text for a message. It is shortened, and its control characters become escape sequences."""
-    return repr(text if len(text) <= _SHOWN_CHARACTERS else f"{text[:_SHOWN_CHARACTERS]}...")
+    return repr(text if len(text) <= _MAX_QUOTED_CHARACTERS else f"{text[:_MAX_QUOTED_CHARACTERS]}...")
 
 
-def listed(texts: Sequence[str]) -> str:
+def quote_list(texts: Sequence[str]) -> str:
     """Quotes the first of some texts for a message."""
-    more = f" and {len(texts) - _SHOWN_TEXTS:,} more" if len(texts) > _SHOWN_TEXTS else ""
-    return ", ".join(map(shown, texts[:_SHOWN_TEXTS])) + more
+    more = f" and {len(texts) - _MAX_QUOTED_TEXTS:,} more" if len(texts) > _MAX_QUOTED_TEXTS else ""
+    return ", ".join(map(quote, texts[:_MAX_QUOTED_TEXTS])) + more
 
 
-def allowed(column: ColumnReading) -> str:
+def describe_allowed_values(column: ColumnReading) -> str:
     """Says which values a person can give for a column."""
     if isinstance(column, CategoryColumn):
         known = column.categories[:-1] if column.gaps else column.categories
-        return f"one of {listed(known)}, or null if unknown or none of these"
-    unit = f" in {shown(column.unit)}" if column.unit else " without a unit"
+        return f"one of {quote_list(known)}, or null if unknown or none of these"
+    unit = f" in {quote(column.unit)}" if column.unit else " without a unit"
     usual = f", usually from {column.extremes[0]:.12g} to {column.extremes[1]:.12g}" if column.extremes else ""
     unknown = ", or null if unknown" if has_median(column) else ", because the learner names none for an unknown value"
     return f"a number{unit}{usual}{unknown}"

@@ -22,7 +22,14 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned
-from p2p_labeldp.data.user_tables.column_description import Columns, allowed, features_of, has_median, listed, shown
+from p2p_labeldp.data.user_tables.column_description import (
+    Columns,
+    describe_allowed_values,
+    has_median,
+    list_feature_names,
+    quote,
+    quote_list,
+)
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, Floats, NumberColumn, is_missing
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.own_separators import Habits, chosen_sign
@@ -88,11 +95,11 @@ class OwnRow:
         names = tuple(names)
         for name, value in zip(names, values, strict=False):
             if hasattr(value, "__len__") and not isinstance(value, str) and getattr(value, "shape", None) != ():
-                raise ConfigurationError(f"{shown(name)} has several values; give one", field="features")
+                raise ConfigurationError(f"{quote(name)} has several values; give one", field="features")
         row = cls(values=tuple(map(Value.of, values)), names=names, is_raw=is_raw, keep=tuple(keep))
         if blank := [name for name, one in zip(names, row.values, strict=False) if one.text.upper() == BLANK]:
             raise ConfigurationError(
-                f"{BLANK} still stands for {listed(blank)}; write your own values", field="features"
+                f"{BLANK} still stands for {quote_list(blank)}; write your own values", field="features"
             )
         if not values:
             raise ConfigurationError("none are given; give a value for each column", field="features")
@@ -119,7 +126,7 @@ class Misfit:
 
     def sentence(self, *, with_value: bool) -> str:
         """Says what is wrong. The names and the allowed values come from the learner, so they are no secret."""
-        return f"{shown(self.name)} {f'is {self.value}' if with_value else 'does not fit'}, but must be " + self.allowed
+        return f"{quote(self.name)} {f'is {self.value}' if with_value else 'does not fit'}, but must be " + self.allowed
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +140,7 @@ class Guess:
     def sentence(self, *, with_value: bool) -> str:
         """Says how the value was read."""
         reading = f"{self.value} is read as {self.number:.15g}" if with_value else "the likelier meaning is used"
-        return f"{shown(self.name)} can have a decimal sign or a separator of thousands; {reading}"
+        return f"{quote(self.name)} can have a decimal sign or a separator of thousands; {reading}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -166,7 +173,7 @@ def converted(row: OwnRow, columns: Columns) -> Converted:
     Raises:
         OtherNames: A name is missing, or the round does not have it.
     """
-    features = features_of(columns)
+    features = list_feature_names(columns)
     if not row.is_raw:
         if not row.names or not real_names(features):  # the order is all that is known
             return _convert_encoded_row(row, row.values, columns)
@@ -210,7 +217,7 @@ def _notes_on_unused_keep(row: OwnRow, columns: Columns) -> tuple[str, ...]:
     unmatched = [name for name in row.keep if numeric.find(name) is None]
     if not unmatched:
         return ()
-    return (f"keeping {listed(unmatched)} has no effect, because the round has no such column of numbers",)
+    return (f"keeping {quote_list(unmatched)} has no effect, because the round has no such column of numbers",)
 
 
 def _by_column(row: OwnRow, columns: Columns) -> list[Value]:
@@ -223,18 +230,18 @@ def _by_column(row: OwnRow, columns: Columns) -> list[Value]:
     matched = [name for name in map(find, needed) if name is not None]
     if len(matched) == len(needed) and sorted(matched) == sorted(value_of_name):
         return [value_of_name[name] for name in matched]
-    features = features_of(columns)
+    features = list_feature_names(columns)
     if not row.is_raw and len(value_of_name.keys() & set(features)) > len(value_of_name.keys() & set(needed)):
         needed = list(features)
     matching_name = {name: find(name) for name in needed}
     missing = [name for name in needed if matching_name[name] is None]
     used = set(matching_name.values())
     further = [name for name in value_of_name if name not in used]
-    faults = [f"the row lacks the feature {listed(missing)}"] if missing else []
-    faults += [f"the round has no feature {listed(further)}"] if further else []
+    faults = [f"the row lacks the feature {quote_list(missing)}"] if missing else []
+    faults += [f"the round has no feature {quote_list(further)}"] if further else []
     rules = next((one for one in columns if missing and one.name == missing[0]), None)
-    first = f"; {shown(rules.name)} must be {allowed(rules)}" if rules else ""
-    raise OtherNames(f"{', and '.join(faults) or 'the names are ambiguous'}; give exactly {listed(needed)}{first}")
+    first = f"; {quote(rules.name)} must be {describe_allowed_values(rules)}" if rules else ""
+    raise OtherNames(f"{', and '.join(faults) or 'the names are ambiguous'}; give exactly {quote_list(needed)}{first}")
 
 
 def _category(value: Value, column: CategoryColumn) -> Converted:
@@ -243,7 +250,7 @@ def _category(value: Value, column: CategoryColumn) -> Converted:
         return Converted(features=features)
     if is_missing(column.texts.get(value.text, value.text)):
         return Converted(features=_unknown(column))
-    return _mistake(value, column, allowed(column))
+    return _mistake(value, column, describe_allowed_values(column))
 
 
 def _number(value: Value, column: NumberColumn, habits: Habits, *, is_kept: bool) -> Converted:
@@ -256,12 +263,12 @@ def _number(value: Value, column: NumberColumn, habits: Habits, *, is_kept: bool
     has_other_unit = form is not None and form.unit and not column.unit  # `predict` reads 21 kPa as 21, with a note
     lacks_median = not has_median(column) and np.isnan(column.values(Cells.of([value.text]))[0])
     if features is None or has_other_unit or lacks_median:
-        return _mistake(value, column, allowed(column))
+        return _mistake(value, column, describe_allowed_values(column))
     is_unusual = column.unusual(np.array(features[:1]))[0] and not is_kept
     if is_unusual and column.range is not None:
         name = column.name if column.name.isidentifier() and len(column.name) < 60 else "COLUMN"
         advice = remedy(f"; if the value is right, add --keep {name}", python="; if it is right, name it in keep=")
-        return _mistake(value, column, allowed(column) + advice)
+        return _mistake(value, column, describe_allowed_values(column) + advice)
     is_guess = choice is not None and choice.is_guess
     return Converted(
         features=features,
@@ -309,17 +316,17 @@ def _cell_for(value: Value, column: ColumnReading) -> str:
 def _in_words(value: Value) -> str:
     if value.is_typed:
         return value.text
-    return shown(value.text) if value.text else "unknown"
+    return quote(value.text) if value.text else "unknown"
 
 
 def _convert_encoded_row(row: OwnRow, values: Sequence[Value], columns: Columns) -> Converted:
     numbers = OwnRow(values=tuple(values)).numbers
-    names = features_of(columns)
+    names = list_feature_names(columns)
     fits = len(names) == len(numbers)
     named = zip(names if fits and real_names(names) else row.names, values, strict=False)
     mistakes = tuple(Misfit(name, _in_words(value), "a number") for name, value in named if value.number is None)
     if not fits:  # the peer refuses the round, if the manifest agrees with the columns
-        order = f"the example has {len(numbers)} numbers, but needs one for each of {listed(names)}"
+        order = f"the example has {len(numbers)} numbers, but needs one for each of {quote_list(names)}"
         return Converted(features=numbers, mistakes=mistakes, notes=(order,) if real_names(names) else ())
     kept = _kept_column_names(row, columns)
     doubts = []
@@ -359,10 +366,10 @@ def _is_unlikely(column: ColumnReading, part: Floats) -> npt.NDArray[np.bool_]:
 
 
 def _encodings(column: ColumnReading) -> str:
-    """Like ``allowed``, for the features of an encoded row."""
+    """Like ``describe_allowed_values``, for the features of an encoded row."""
     if isinstance(column, CategoryColumn):
         if len(column.categories) == 2:
-            return f"0 for {shown(column.categories[0])} or 1 for {shown(column.categories[1])}"
-        return f"1 for one of {listed(column.categories)}, and 0 for the others"
+            return f"0 for {quote(column.categories[0])} or 1 for {quote(column.categories[1])}"
+        return f"1 for one of {quote_list(column.categories)}, and 0 for the others"
     usual = f"from about {column.extremes[0]:.12g} to {column.extremes[1]:.12g}" if column.extremes else "a number"
     return f"{usual} and then 0, or {column.median:.12g}, 1 if unknown" if column.marked else usual

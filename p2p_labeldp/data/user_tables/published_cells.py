@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables.column_description import Columns, listed, shown, texts_of
+from p2p_labeldp.data.user_tables.column_description import Columns, iter_texts, quote, quote_list
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, ColumnReading, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.disclosure_warnings import is_named_as_personal
 from p2p_labeldp.data.user_tables.identifier_columns import is_numbered
@@ -31,7 +31,7 @@ def warnings(columns: Columns, features: Floats) -> list[str]:
         if _is_personal(column, single_texts):
             cells = "all its texts" if isinstance(column, CategoryColumn) else "its smallest, median and largest value"
             advice = remedy("; --leave-out removes it", python="; drop this column")
-            lines.append(f"{shown(column.name)} may be personal, and {_EVERYBODY} {cells}" + advice)
+            lines.append(f"{quote(column.name)} may be personal, and {_EVERYBODY} {cells}" + advice)
     return lines
 
 
@@ -45,7 +45,7 @@ def notes(columns: Columns, features: Floats) -> list[str]:
     if not names:
         return []
     advice = remedy("; if a column is personal, --leave-out removes it")
-    return [f"{_EVERYBODY} all texts of {listed(names)}, also those that only one row has" + advice]
+    return [f"{_EVERYBODY} all texts of {quote_list(names)}, also those that only one row has" + advice]
 
 
 def _with_single_texts(columns: Columns, features: Floats) -> Iterator[tuple[ColumnReading, list[str]]]:
@@ -62,7 +62,7 @@ def _with_single_texts(columns: Columns, features: Floats) -> Iterator[tuple[Col
 
 
 def _is_personal(column: ColumnReading, single_texts: list[str]) -> bool:
-    if any(map(is_contact, texts_of(column))):
+    if any(map(is_contact, iter_texts(column))):
         return True
     has_personal_name = (
         is_named_as_personal(column.name) or is_numbered(column.name) or names_personal_number(column.name)

@@ -22,7 +22,7 @@ def learner(monkeypatch, own_state):
         async def post(self, key, _address, request, **_options):
             self.senders.append(key.peer_id)
             is_first = isinstance(wire.decode(request), GetManifest)
-            return wire.encode(self.reply if is_first else Reading(column_description.encoded((AGE,))))
+            return wire.encode(self.reply if is_first else Reading(column_description.encode((AGE,))))
 
     listening = Learner()
     monkeypatch.setattr(preview.HttpClient, "post", listening.post)

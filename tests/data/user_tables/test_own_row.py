@@ -162,10 +162,10 @@ def test_the_typography_of_an_editor_counts_only_where_it_tells_categories_apart
 def test_the_names_of_the_features_are_bounded_but_any_table_that_fits_a_message_passes():
     wide = CategoryColumn(name="x" * 1000, categories=tuple(map(str, range(7000))))
     with pytest.raises(MalformedMessage, match="names of its features"):
-        column_description.decoded(column_description.encoded((wide,)))
+        column_description.decode_and_validate(column_description.encode((wide,)))
     table = tuple(CategoryColumn(name=f"{i:01000}", categories=tuple("abcdefghijklmnopqrstu")) for i in range(262))
-    assert len(column_description.encoded(table)) > MAX_READING_BYTES
-    assert column_description.decoded(column_description.encoded(table)) == table
+    assert len(column_description.encode(table)) > MAX_READING_BYTES
+    assert column_description.decode_and_validate(column_description.encode(table)) == table
 
 
 def test_keep_accepts_an_unusual_number_and_nothing_else():
@@ -198,7 +198,7 @@ def test_what_no_learner_could_use_is_refused_at_once(values):
     ],
 )
 def test_encoded_numbers_stay_as_they_are_and_are_only_doubted(numbers, doubted):
-    names = column_description.features_of(COLUMNS)
+    names = column_description.list_feature_names(COLUMNS)
     for row in OwnRow.of(numbers), OwnRow.of(numbers[::-1], names[::-1]):
         found = converted(row, COLUMNS)
         assert (list(found.features), found.mistakes, [one.name for one in found.doubts]) == (numbers, (), doubted)
@@ -222,7 +222,7 @@ def test_encoded_numbers_stay_as_they_are_and_are_only_doubted(numbers, doubted)
 )
 def test_an_impossible_description_is_refused(description):
     with pytest.raises(MalformedMessage):
-        column_description.decoded(description)
+        column_description.decode_and_validate(description)
 
 
 def test_the_texts_of_a_learner_are_shown_short_and_as_text():
@@ -259,7 +259,7 @@ ANY_COLUMN = st.builds(
 @settings(derandomize=True, max_examples=150, deadline=None, suppress_health_check=list(HealthCheck))
 @given(ANY_COLUMN, VALUES, st.booleans())
 def test_no_description_makes_the_conversion_fail_for_some_values(column, value, is_raw):
-    columns = column_description.decoded(column_description.encoded((column,)))
+    columns = column_description.decode_and_validate(column_description.encode((column,)))
     found = converted(OwnRow.of([value], ["a"], is_raw=is_raw), columns)
     assert len(found.features) == len(column.features)
     assert all(map(math.isfinite, found.features))
@@ -301,7 +301,7 @@ def test_each_row_of_a_table_gets_the_features_that_predict_computes(tmp_path, c
     except ConfigurationError:  # the learner would not start
         assume(False)
     assume(len(expected.kept) == len(rows) and table.names == names)
-    described = column_description.decoded(column_description.encoded(readings))
+    described = column_description.decode_and_validate(column_description.encode(readings))
     for row, features in zip(rows, expected.features.tolist(), strict=True):
         used = [(name, value) for name, value in zip(names, row, strict=True) if name in {one.name for one in readings}]
         found = raw(json.loads(json.dumps(dict(random.sample(used, len(used))))), described)

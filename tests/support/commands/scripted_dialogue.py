@@ -92,7 +92,7 @@ class Account:
         return conversation.run_dialogue(terminal, address=None, tls_authority=None), terminal
 
     async def _fetch(self, _learner, _tls, *, waiting):
-        description = column_description.encoded(self.columns)
+        description = column_description.encode(self.columns)
         return preview.Preview(opened=self.round.opened, description=description, is_late=self.is_late)
 
     def _take_part(self, parties, *, tell, ended, **_options):
