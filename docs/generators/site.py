@@ -44,6 +44,7 @@ NAVIGATION = {
         "docs/reference/proof",
         "docs/reference/benchmarks",
         "docs/reference/older-versions",
+        "docs/reference/advisories",
     ],
     "Project": ["SECURITY", "CHANGELOG", "CONTRIBUTING", "docs/architecture"],
 }
